@@ -3,8 +3,8 @@
 
 use anyhow::Context;
 use kube::Api;
-use kube::api::{ApiResource, DeleteParams, DynamicObject, ListParams, Patch, PatchParams};
-use kube::core::GroupVersionKind;
+use kube::api::{ApiResource, DeleteParams, DynamicObject, GetParams, ListParams, Patch, PatchParams};
+use kube::core::{GroupVersionKind, Request};
 use serde_json::Value;
 
 use super::Case;
@@ -62,23 +62,26 @@ impl Case {
     /// One object as `kubectl get KIND/NAME --output=json` prints it, such as `secret/node-0-key`; none when it is not there.
     pub async fn get(&self, object: &str) -> anyhow::Result<Option<Value>> {
         let (kind, name) = split(object)?;
-        let resource = resource(kind)?;
-        let found = self.api_of(&resource).get_opt(name).await;
-        found
-            .with_context(|| format!("read {object}"))?
-            .map(|found| value(&resource, found))
-            .transpose()
+        let request = self.request_of(&resource(kind)?).get(name, &GetParams::default())?;
+        match self.client().request_text(request).await {
+            Err(kube::Error::Api(status)) if status.code == 404 => Ok(None),
+            found => Ok(Some(found.with_context(|| format!("read {object}"))?.parse()?)),
+        }
     }
 
     /// Every object of one kind in the case's namespace, by name.
     pub async fn list(&self, kind: &str) -> anyhow::Result<Vec<Value>> {
         let resource = resource(kind)?;
-        let found = self.api_of(&resource).list(&ListParams::default()).await;
-        found
-            .with_context(|| format!("list {kind}"))?
-            .into_iter()
-            .map(|found| value(&resource, found))
-            .collect()
+        let request = self.request_of(&resource).list(&ListParams::default())?;
+        let found = self.client().request_text(request).await;
+        let mut list: Value = found.with_context(|| format!("list {kind}"))?.parse()?;
+        let mut objects = list["items"].as_array_mut().map(std::mem::take).unwrap_or_default();
+        // Lists leave out the kind of their items.
+        for object in &mut objects {
+            object["apiVersion"] = resource.api_version.as_str().into();
+            object["kind"] = resource.kind.as_str().into();
+        }
+        Ok(objects)
     }
 
     /// Merges this into an object, as `kubectl patch --type=merge` does.
@@ -99,6 +102,12 @@ impl Case {
         deleted.map(drop).with_context(|| format!("delete {object}"))
     }
 
+    /// Reads are answered as text and parsed by `str::parse`, which is compiled with `serde_json` and optimised with it. The generic
+    /// deserialisation of `Api` is compiled here, unoptimised.
+    fn request_of(&self, resource: &ApiResource) -> Request {
+        Request::new(self.api_of(resource).resource_url())
+    }
+
     fn api_of(&self, resource: &ApiResource) -> Api<DynamicObject> {
         Api::namespaced_with(self.client(), self.namespace(), resource)
     }
@@ -108,15 +117,6 @@ fn split(object: &str) -> anyhow::Result<(&str, &str)> {
     object
         .split_once('/')
         .with_context(|| format!("{object:?}: found no KIND/NAME"))
-}
-
-/// The object with its kind, which lists leave out.
-fn value(resource: &ApiResource, mut object: DynamicObject) -> anyhow::Result<Value> {
-    object.types = Some(kube::api::TypeMeta {
-        api_version: resource.api_version.clone(),
-        kind: resource.kind.clone(),
-    });
-    Ok(serde_json::to_value(object)?)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use jiff::Timestamp;
+use memchr::memmem::Finder;
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -52,9 +53,15 @@ impl Audit {
         let mut file = std::fs::File::open(&self.file)?;
         file.seek(SeekFrom::Start(self.from))?;
         let mut writes = vec![];
+        // Most lines belong to other cases, and parsing one costs far more than searching it.
+        let name = Finder::new(user);
         for line in BufReader::new(file).lines() {
+            let line = line?;
+            if name.find(line.as_bytes()).is_none() {
+                continue;
+            }
             // The last line may still be being written.
-            let Ok(event) = serde_json::from_str::<Value>(&line?) else {
+            let Ok(event) = line.parse::<Value>() else {
                 continue;
             };
             if event.pointer("/user/username").and_then(Value::as_str) == Some(user)
