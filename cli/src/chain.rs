@@ -39,7 +39,8 @@ pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Re
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
         let ports = &node.process.ports;
-        let Ok::<Value, _>(mut answer) = NodeClient::new(ports.rpc, ports.metrics)?.post("/", &ask).await else {
+        let client = NodeClient::new(ports.rpc, ports.metrics)?.administering(&node);
+        let Ok::<Value, _>(mut answer) = client.post("/", &ask).await else {
             continue;
         };
         if let Ok(report) = serde_json::from_value::<NodeReport>(answer["result"].take()) {

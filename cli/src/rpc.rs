@@ -1,7 +1,10 @@
 //! What nodes answer: JSON-RPC and metrics, with a bound on time and size.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
+use althing_operator::edge::local::LocalNode;
+use althing_types::config::ADMIN_TOKEN_FILE;
 use anyhow::{Context, bail};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -20,6 +23,7 @@ pub(crate) struct NodeClient {
     http: reqwest::Client,
     rpc: String,
     metrics: String,
+    token_file: Option<PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -45,7 +49,14 @@ impl NodeClient {
             http,
             rpc: format!("http://127.0.0.1:{rpc_port}"),
             metrics: format!("http://127.0.0.1:{metrics_port}"),
+            token_file: None,
         })
+    }
+
+    /// The same client, which shows the admin token of this node.
+    pub(crate) fn administering(self, node: &LocalNode) -> Self {
+        let token_file = Some(node.folder.join("data").join(ADMIN_TOKEN_FILE));
+        Self { token_file, ..self }
     }
 
     /// Calls a method of FISCO's at `/`, or of Ethereum's at `/group/<id>`.
@@ -62,11 +73,16 @@ impl NodeClient {
     /// Posts a request, or a batch of them, as it is.
     pub(crate) async fn post<T: DeserializeOwned>(&self, path: &str, body: &Value) -> anyhow::Result<T> {
         let url = format!("{}{path}", self.rpc);
-        let request = self
+        let mut request = self
             .http
             .post(&url)
             .header("content-type", "application/json")
             .body(body.to_string());
+        if let Some(file) = &self.token_file {
+            let token = std::fs::read_to_string(file)
+                .with_context(|| format!("read {}, which the node writes at each start", file.display()))?;
+            request = request.bearer_auth(token);
+        }
         let (_, text) = read(request).await.with_context(|| format!("ask {url}"))?;
         serde_json::from_str(&text).with_context(|| format!("read the answer of {url}"))
     }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use althing_types::config::ADMIN_TOKEN_FILE;
 use anyhow::Context;
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use serde::Deserialize;
@@ -90,6 +91,13 @@ impl Member {
     /// Its client for a group.
     pub fn rpc(&self, group: u32) -> anyhow::Result<Rpc> {
         Rpc::new(format!("http://127.0.0.1:{}/group/{group}", self.rpc_port))
+    }
+
+    /// Its client for a group, with the admin token of its present start.
+    pub fn admin(&self, group: u32) -> anyhow::Result<Rpc> {
+        let file = self.folder.join("data").join(ADMIN_TOKEN_FILE);
+        let token = std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()))?;
+        self.rpc(group)?.with_token(&token)
     }
 
     /// A session with it.

@@ -64,17 +64,23 @@ impl Rpc {
     pub fn new(url: impl Into<String>) -> anyhow::Result<Self> {
         Ok(Self {
             url: url.into(),
-            http: reqwest::Client::builder().timeout(PATIENCE).no_proxy().build()?,
+            http: builder().build()?,
         })
     }
 
     /// The same client at another address of this machine.
     pub(crate) fn from(&self, address: IpAddr) -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder().timeout(PATIENCE).no_proxy();
         Ok(Self {
             url: self.url.clone(),
-            http: http.local_address(address).build()?,
+            http: builder().local_address(address).build()?,
         })
+    }
+
+    /// The same client, which shows an admin token.
+    pub(crate) fn with_token(self, token: &str) -> anyhow::Result<Self> {
+        let headers = [(reqwest::header::AUTHORIZATION, format!("Bearer {token}").parse()?)];
+        let http = builder().default_headers(headers.into_iter().collect()).build()?;
+        Ok(Self { http, ..self })
     }
 
     /// The endpoint.
@@ -152,6 +158,10 @@ impl Rpc {
         let what = format!("the receipt of {hash} at {}", self.url);
         crate::until_some(&what, patience, || async { self.receipt(hash).await.ok().flatten() }).await
     }
+}
+
+fn builder() -> reqwest::ClientBuilder {
+    reqwest::Client::builder().timeout(PATIENCE).no_proxy()
 }
 
 /// Reads a hex quantity.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_ledger::SharedMemory;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
-use althing_rpc::{Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
+use althing_rpc::{AdminToken, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
 use althing_types::config::{NodeConfig, RpcConfig};
 use althing_types::genesis::Cryptography;
@@ -29,6 +29,7 @@ use crate::reload::{Reloaded, Watcher};
 use crate::rpc_tls::RpcListenerTls;
 use crate::sampler::Sampler;
 use crate::starter::Starter;
+use crate::{descriptors, token_file};
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -71,6 +72,7 @@ impl Node {
         let metrics = NodeMetrics::register(&mut registry);
         let clock = Clock::start();
 
+        let connections = descriptors::reserve_for_clients(config.rpc.max_connections as usize);
         let stop = CancellationToken::new();
         // First of all: with a certificate that is not the key's, or while another process is this node, no ledger is touched.
         let network = start_network(&config, tls, settings, &mut registry).await?;
@@ -101,7 +103,10 @@ impl Node {
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
         });
         let tls = rpc_tls(&files, &config)?;
-        let serve = serve_config(&config.rpc, tls.clone());
+        let serve = serve_config(&config.rpc, tls.clone(), connections);
+        if tls.is_none() {
+            token_file::publish(&serve.token, &files.data_folder(&config));
+        }
         let rpc = althing_rpc::serve(serve, Arc::new(backend), &mut registry, stop.clone()).await;
         let rpc = Arc::new(rpc.context("config.ini [rpc]")?);
         let sampler = Sampler {
@@ -208,7 +213,7 @@ fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<
     Ok(config.rpc.tls.as_ref().map(load).transpose()?)
 }
 
-fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>) -> ServeConfig {
+fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: usize) -> ServeConfig {
     let origins = match rpc.cors_origins.as_slice() {
         [] => Origins::default(),
         [any] if any == "*" => Origins::Any,
@@ -219,7 +224,7 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>) -> ServeConfi
         batch_length: rpc.max_batch_requests,
         response_bytes: rpc.max_response_bytes,
         log_range: rpc.max_log_blocks,
-        connections: rpc.max_connections as usize,
+        connections,
         subscriptions_per_connection: rpc.max_subscriptions,
         ..RpcLimits::default()
     };
@@ -227,6 +232,7 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>) -> ServeConfi
     ServeConfig {
         listen,
         tls: tls.map(|tls| tls as Arc<dyn ListenerTls>),
+        token: AdminToken::generate(),
         origins,
         limits,
     }

@@ -14,6 +14,7 @@ pub mod app;
 pub mod backend;
 pub mod clock;
 mod cpu;
+mod descriptors;
 pub mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
@@ -30,4 +31,5 @@ pub mod sampler;
 mod starter;
 pub mod sync;
 pub mod telemetry;
+mod token_file;
 pub mod txpool;

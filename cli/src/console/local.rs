@@ -84,10 +84,11 @@ impl Place for Machine {
     async fn ask(&self, node: &RunningNode, path: &str, question: &Value, access: Access) -> anyhow::Result<Value> {
         let running = self.running()?;
         let found = running.iter().find(|running| running.process.node == node.name);
-        let ports = &found.context("it does not run any more")?.process.ports;
+        let found = found.context("it does not run any more")?;
+        let ports = &found.process.ports;
         let client = match access {
             Access::Anyone => NodeClient::new(ports.rpc, ports.metrics)?,
-            Access::Admin => NodeClient::with_patience(ports.rpc, ports.metrics, ADMINISTERED)?,
+            Access::Admin => NodeClient::with_patience(ports.rpc, ports.metrics, ADMINISTERED)?.administering(found),
         };
         client.post(path, question).await
     }

@@ -49,7 +49,7 @@ impl Scene {
     }
 
     async fn status(&self, node: &Member) -> anyhow::Result<Value> {
-        Ok(node.rpc(1)?.call("althing_status", json!([])).await?)
+        Ok(node.admin(1)?.call("althing_status", json!([])).await?)
     }
 
     fn pace(&self) -> anyhow::Result<Pace> {

@@ -2,7 +2,7 @@
 //!
 //! | listener | who administers |
 //! | --- | --- |
-//! | plain, on loopback | programs of this machine; no web page, which a browser sends there for whoever wrote it |
+//! | plain, on loopback | programs that show the admin token; no web page, with it or without |
 //! | plain, elsewhere | nobody |
 //! | TLS | who shows the *admin* certificate of the node's own agency |
 
@@ -11,6 +11,7 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use althing_types::config::ADMIN_TOKEN_FILE;
 use http::uri::Authority;
 use http::{HeaderMap, HeaderValue, header};
 use parking_lot::Mutex;
@@ -19,6 +20,7 @@ use rustls::pki_types::CertificateDer;
 
 use crate::error::{RpcError, UNAUTHORIZED};
 use crate::gate::Gate;
+use crate::token::AdminToken;
 
 /// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.
 pub trait ListenerTls: Send + Sync + Debug {
@@ -49,6 +51,8 @@ const ADMIN: &str = "admin";
 pub(crate) enum Access {
     /// A plain listener on loopback.
     Loopback,
+    /// The same, with the admin token.
+    Token,
     /// The same, asked by a web page.
     Page,
     /// A plain listener that other machines may reach.
@@ -70,11 +74,12 @@ impl Access {
 
     /// Of one request. Browsers name the page that asks (`Origin`), and where its name leads to this machine by a trick of its DNS, the name
     /// (`Host`).
-    pub(crate) fn of(&self, headers: &HeaderMap) -> Self {
+    pub(crate) fn of(&self, headers: &HeaderMap, token: &AdminToken) -> Self {
         let is_page =
             || headers.contains_key(header::ORIGIN) || headers.get(header::HOST).is_some_and(|it| !is_local(it));
         match self {
             Self::Loopback if is_page() => Self::Page,
+            Self::Loopback if token.is_shown_in(headers) => Self::Token,
             other => other.clone(),
         }
     }
@@ -83,7 +88,14 @@ impl Access {
     pub(crate) fn administer(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";
         let found = match self {
-            Self::Loopback => return Ok(()),
+            Self::Token => return Ok(()),
+            Self::Loopback => {
+                let message = format!(
+                    "{method} administers the node and needs the header `Authorization: Bearer TOKEN`; the node writes a new \
+                     token to {ADMIN_TOKEN_FILE} in its data folder at each start. `althing console` sends it by itself"
+                );
+                return Err(RpcError::new(UNAUTHORIZED, message));
+            }
             Self::Page => {
                 let message = format!(
                     "{method} administers the node and is not served to web pages; ask by a program of this machine"

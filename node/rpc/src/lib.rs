@@ -12,7 +12,7 @@
 //!
 //! - `/group/<id>` is that group as an Ethereum chain, `/` the node's default group. FISCO's methods, which name their
 //!   group in their parameters, are served at every path.
-//! - What administers the node (`althing_status` so far) asks for the admin certificate of the node's own agency.
+//! - Administrative methods need the admin certificate of the node's own agency, or on a plain loopback port the [`AdminToken`].
 //! - Invariant: nothing a client sends panics or grows without a bound; every bound is in [`Limits`].
 //! - Invariant: answers are never cut. What is too much is an error that says how much is accepted.
 
@@ -35,9 +35,11 @@ mod request;
 mod server;
 mod session;
 mod shares;
+mod token;
 mod types;
 mod unread;
 
 pub use client::{Client, ListenerTls};
 pub use limits::Limits;
 pub use server::{Origins, ServeConfig, ServeError, ServerHandle, serve};
+pub use token::AdminToken;

@@ -73,7 +73,7 @@ pub(crate) fn prepare(
         connection: connection.number,
         websocket,
         asker,
-        access: connection.access.of(request.headers()),
+        access: connection.access.of(request.headers(), &connection.shared.token),
         gate: Arc::clone(&connection.gate),
         missed_heads: MissedHeads::default(),
     };

@@ -43,6 +43,7 @@ use crate::metrics::{Metrics, Refusal};
 use crate::request::{error_json, prepare, refusal, unreadable};
 use crate::session::Shared;
 use crate::shares::{Asker, Place, Shares};
+use crate::token::AdminToken;
 use crate::unread::UnreadAnswers;
 
 /// One listener.
@@ -52,6 +53,8 @@ pub struct ServeConfig {
     pub listen: SocketAddr,
     /// TLS 1.2 and 1.3; none is plain HTTP.
     pub tls: Option<Arc<dyn ListenerTls>>,
+    /// The secret of administrators, where the listener is plain and on loopback.
+    pub token: AdminToken,
     /// Which web pages may ask.
     pub origins: Origins,
     /// What is accepted at most.
@@ -162,6 +165,7 @@ pub async fn serve(
         unread: UnreadAnswers::default(),
         numbers: std::hash::RandomState::new(),
         metrics,
+        token: config.token,
         origins: config.origins,
         limits,
     });

@@ -16,6 +16,7 @@ use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::server::Origins;
 use crate::shares::{Asker, Shares};
+use crate::token::AdminToken;
 use crate::types::{Arguments, nesting};
 use crate::unread::UnreadAnswers;
 
@@ -30,6 +31,8 @@ pub(crate) struct Shared {
     pub(crate) limits: Limits,
     /// Which web pages may ask.
     pub(crate) origins: Origins,
+    /// The secret of local administrators.
+    pub(crate) token: AdminToken,
     /// The filters.
     pub(crate) filters: FilterStore,
     /// Requests for receipts that are about to exist.

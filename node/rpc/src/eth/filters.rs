@@ -13,7 +13,8 @@ use crate::backend::{GroupBackend, GroupEvent, LogFilter};
 use crate::error::{RpcError, SERVER};
 use crate::eth::logs::{next_logs, objects, search};
 use crate::limits::Limits;
-use crate::session::{Answer, Call};
+use crate::session::{Answer, Call, Session};
+use crate::shares::{Place, Shares};
 use crate::types::{BlockSelector, LogQuery, RangeQuery};
 
 /// The number of a filter: random, so that nobody can poll or remove another client's.
@@ -53,6 +54,7 @@ enum Watch {
 struct Filter {
     group: GroupId,
     connection: u64,
+    _place: Place,
     asked: Instant,
     watch: Arc<Mutex<Watch>>,
 }
@@ -60,6 +62,7 @@ struct Filter {
 /// The filters of one listener.
 pub(crate) struct FilterStore {
     filters: Mutex<HashMap<FilterId, Filter>>,
+    places: Shares,
     limit: usize,
     limit_per_connection: usize,
     idle: Duration,
@@ -70,13 +73,15 @@ impl FilterStore {
     pub(crate) fn new(limits: &Limits) -> Self {
         Self {
             filters: Mutex::default(),
+            places: Shares::new(limits.filters),
             limit: limits.filters,
             limit_per_connection: limits.filters_per_connection,
             idle: limits.filter_idle,
         }
     }
 
-    fn insert(&self, group: GroupId, connection: u64, watch: Watch) -> Result<FilterId, RpcError> {
+    fn insert(&self, session: &Session, watch: Watch) -> Result<FilterId, RpcError> {
+        let (group, connection) = (session.group_id()?, session.connection);
         let now = Instant::now();
         let mut filters = self.filters.lock();
         filters.retain(|_, filter| now.duration_since(filter.asked) < self.idle);
@@ -97,12 +102,16 @@ impl FilterStore {
                 self.limit
             )));
         }
+        let place = self.places.try_enter(&session.asker);
+        let place =
+            place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))?;
         let id = FilterId(rand::random());
         filters.insert(
             id,
             Filter {
                 group,
                 connection,
+                _place: place,
                 asked: now,
                 watch: Arc::new(Mutex::new(watch)),
             },
@@ -132,10 +141,7 @@ fn not_found() -> RpcError {
 
 fn install(call: &Call<'_>, watch: Watch) -> Answer {
     let session = call.session;
-    let id = session
-        .shared
-        .filters
-        .insert(session.group_id()?, session.connection, watch)?;
+    let id = session.shared.filters.insert(session, watch)?;
     call.answer(&id.to_string())
 }
 

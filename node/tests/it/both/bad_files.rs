@@ -193,6 +193,6 @@ fn a_group_file_that_is_not_accepted_halts_its_group_and_not_the_node() {
         {
             assert!(said.line.contains(word), "no {word:?} in: {}", said.line);
         }
-        assert!(!folder.has_data());
+        assert!(!folder.file("data/group1").exists());
     }
 }

@@ -18,6 +18,8 @@ impl<T: Read + Write> Stream for T {}
 /// One connection.
 pub(crate) struct Client {
     stream: Box<dyn Stream>,
+    /// Further header lines of each question.
+    headers: String,
 }
 
 /// A TLS configuration that trusts this chain and shows a certificate, if any.
@@ -53,6 +55,15 @@ impl Client {
     pub(crate) fn plain(port: u16) -> Self {
         Self {
             stream: Box::new(connect(port)),
+            headers: String::new(),
+        }
+    }
+
+    /// A plain connection that shows an admin token.
+    pub(crate) fn with_token(port: u16, token: &str) -> Self {
+        Self {
+            headers: format!("authorization: Bearer {token}\r\n"),
+            ..Self::plain(port)
         }
     }
 
@@ -62,6 +73,7 @@ impl Client {
         let session = ClientConnection::new(Arc::clone(config), name).unwrap();
         Self {
             stream: Box::new(StreamOwned::new(session, connect(port))),
+            headers: String::new(),
         }
     }
 
@@ -74,7 +86,8 @@ impl Client {
     pub(crate) fn post(&mut self, body: &Value) -> io::Result<Value> {
         let body = body.to_string();
         let request = format!(
-            "POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: {}\r\n\r\n{body}",
+            "POST / HTTP/1.1\r\nhost: localhost\r\n{}content-length: {}\r\n\r\n{body}",
+            self.headers,
             body.len()
         );
         let answer = self.exchange(&request)?;

@@ -50,7 +50,7 @@ fn files_of_a_new_group_start_it_without_a_restart() {
         "{status}"
     );
     // The node writes into its data folder and nowhere else.
-    assert_eq!(names_in(&mount.data()), ["group1", "group2"]);
+    assert_eq!(names_in(&mount.data()), ["admin.token", "group1", "group2"]);
     let written = |name: &String| !before.contains(name) && !name.starts_with("..2026") && !name.starts_with("group.2");
     assert!(
         !names_in(&mount.folder()).iter().any(written),

@@ -3,6 +3,8 @@
 use std::fs;
 use std::io::Read;
 use std::net::TcpStream;
+use std::os::unix::fs::PermissionsExt;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, Bytes, TxKind, hex};
@@ -13,6 +15,7 @@ use prometheus_client::registry::Registry;
 use serde_json::json;
 
 use super::account::Account;
+use super::client::Client;
 use super::edition;
 use super::folder::{Folder, identity};
 use super::running::{PATIENCE, Running};
@@ -150,4 +153,34 @@ fn silent_connections_keep_nobody_from_the_metrics_port() {
     let first = silent.first_mut().unwrap();
     first.set_read_timeout(Some(PATIENCE)).unwrap();
     assert_eq!(first.read(&mut [0]).unwrap_or(0), 0, "the oldest is closed");
+}
+
+#[test]
+fn admin_token_is_private_and_ends_when_the_node_restarts() {
+    let folder = Folder::new();
+    let start = || Running::start(&folder.file("config.ini"), folder.ports);
+    let file = folder.file("data/admin.token");
+    let former = start().token();
+    std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).unwrap();
+    let running = start();
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let refused = Client::with_token(folder.ports.rpc, &former).ask("stopGroup", json!([1]));
+    assert_eq!(refused.unwrap()["error"]["code"], 4100);
+    assert_eq!(running.ask("stopGroup", json!([1]))["result"]["code"], "0x0");
+}
+
+#[test]
+fn ledger_opens_when_clients_ask_for_every_descriptor() {
+    let folder = Folder::new();
+    let mut limited = Command::new("prlimit");
+    limited.args(["--nofile=300:300", env!("CARGO_BIN_EXE_althing-node")]);
+    let running = Running::start_by(limited, &folder.file("config.ini"), folder.ports);
+    let mut admin = Client::with_token(folder.ports.rpc, &running.token());
+    let mut ask = |method: &str| admin.ask(method, json!([1])).unwrap()["result"].take();
+    assert_eq!(ask("stopGroup")["code"], "0x0");
+    running.until("the group to stop", |_| ask("queryGroupStatus")["status"] == "STOPPED");
+    let address = ("127.0.0.1", folder.ports.rpc);
+    let _silent: Vec<TcpStream> = (0..330).map(|_| TcpStream::connect(address).unwrap()).collect();
+    assert_eq!(running.page("/livez"), "live\n");
+    assert_eq!(ask("startGroup")["code"], "0x0");
 }

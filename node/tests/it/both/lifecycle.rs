@@ -360,10 +360,10 @@ fn people_who_start_and_stop_a_group_all_at_once_get_one_answer_each_and_leave_i
     let folder = Folder::new();
     let running = start(&folder);
     seal(&running, 1);
-    let port = folder.ports.rpc;
+    let (port, token) = (folder.ports.rpc, &running.token());
     let person = move |methods: [&'static str; 2]| {
         for method in methods.iter().cycle().take(12) {
-            let answer = Client::plain(port).ask(method, json!([1])).unwrap();
+            let answer = Client::with_token(port, token).ask(method, json!([1])).unwrap();
             let code = answer["result"]["code"]
                 .as_str()
                 .unwrap_or_else(|| panic!("{answer}"))

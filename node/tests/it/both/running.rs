@@ -2,11 +2,12 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use althing_types::config::{ADMIN_TOKEN_FILE, parse_node_config};
 use serde_json::Value;
 
 use super::client::Client;
@@ -26,12 +27,20 @@ pub(crate) struct Running {
     /// How many of them a test has waited for or passed over.
     heard: usize,
     ports: Ports,
+    token_file: PathBuf,
 }
 
 impl Running {
     /// Starts the program with this configuration, and returns once it has started.
     pub(crate) fn start(config: &Path, ports: Ports) -> Self {
-        let mut child = Command::new(env!("CARGO_BIN_EXE_althing-node"))
+        Self::start_by(Command::new(env!("CARGO_BIN_EXE_althing-node")), config, ports)
+    }
+
+    /// The same by a command that ends with the program's name.
+    pub(crate) fn start_by(mut command: Command, config: &Path, ports: Ports) -> Self {
+        let parsed = parse_node_config("config.ini", &fs::read_to_string(config).unwrap()).unwrap();
+        let data = config.parent().unwrap().join(parsed.groups.data_path);
+        let mut child = command
             .arg("-c")
             .arg(config)
             .current_dir("/")
@@ -54,6 +63,7 @@ impl Running {
             said: Vec::new(),
             heard: 0,
             ports,
+            token_file: data.join(ADMIN_TOKEN_FILE),
         };
         running.until_said("node started");
         // Others know the node before it says that it has started: a test may wait for what it said of them.
@@ -85,14 +95,21 @@ impl Running {
         self.said.iter().filter(|line| line.contains(words)).count()
     }
 
-    /// What the plain RPC port answers.
+    /// The admin token of this start.
+    pub(crate) fn token(&self) -> String {
+        fs::read_to_string(&self.token_file).unwrap()
+    }
+
+    /// What the plain RPC port answers to an administrator.
     pub(crate) fn ask(&self, method: &str, params: Value) -> Value {
-        Client::plain(self.ports.rpc).ask(method, params).unwrap()
+        Client::with_token(self.ports.rpc, &self.token())
+            .ask(method, params)
+            .unwrap()
     }
 
     /// What the plain RPC port answers to all of these at once.
     pub(crate) fn ask_together(&self, batch: &Value) -> Value {
-        Client::plain(self.ports.rpc).post(batch).unwrap()
+        Client::with_token(self.ports.rpc, &self.token()).post(batch).unwrap()
     }
 
     /// The body of a page of the metrics port.

@@ -23,6 +23,9 @@ pub use node_parse::parse_node_config;
 pub use node_render::render_node_config;
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
 
+/// The file in a node's data folder with the token that administers it over a plain loopback port.
+pub const ADMIN_TOKEN_FILE: &str = "admin.token";
+
 /// Why a configuration file is not accepted or cannot be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ConfigError {

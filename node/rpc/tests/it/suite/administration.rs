@@ -126,3 +126,23 @@ async fn a_web_page_administers_nothing_on_loopback_and_may_read() {
         );
     }
 }
+
+#[tokio::test]
+async fn loopback_administers_nothing_when_the_token_is_missing() {
+    let server = start(Limits::default()).await;
+    let wrong = format!("Bearer {}", "0".repeat(64));
+    for shown in [None, Some("Bearer"), Some("Bearer "), Some(wrong.as_str())] {
+        let batch = json!([
+            {"jsonrpc": "2.0", "id": 1, "method": "stopGroup", "params": [1]},
+            {"jsonrpc": "2.0", "id": 2, "method": "eth_chainId"},
+        ]);
+        let mut request = reqwest::Client::new().post(server.url("/")).json(&batch);
+        if let Some(shown) = shown {
+            request = request.header("authorization", shown);
+        }
+        let answer: Value = request.send().await.unwrap().json().await.unwrap();
+        let why = answer[0]["error"]["message"].as_str().unwrap_or_default();
+        assert!(why.contains("admin.token"), "{shown:?}: {answer}");
+        assert!(answer[1]["result"].is_string(), "{shown:?}: {answer}");
+    }
+}

@@ -144,3 +144,18 @@ async fn filters_are_bounded_by_connection_and_altogether() {
     assert_eq!(errors[0], Value::Null);
     assert_eq!(errors[1], "the node has 2 filters, at most 2");
 }
+
+#[tokio::test]
+async fn filters_are_left_when_one_client_asks_for_all() {
+    let server = start(Limits {
+        filters: 4,
+        ..Limits::default()
+    })
+    .await;
+    let greedy = reqwest::Client::builder().local_address(std::net::IpAddr::from([127, 0, 0, 2]));
+    let batch = vec![json!({"jsonrpc": "2.0", "id": 1, "method": "eth_newBlockFilter"}); 4];
+    let sent = greedy.build().unwrap().post(server.url("/")).json(&batch).send().await;
+    let answers = sent.unwrap().text().await.unwrap();
+    assert!(answers.contains("its share"), "{answers}");
+    server.result("eth_newBlockFilter", json!([])).await;
+}

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_rpc::{Limits, Origins, ServeConfig, ServeError, ServerHandle, serve};
+use althing_rpc::{AdminToken, Limits, Origins, ServeConfig, ServeError, ServerHandle, serve};
 use althing_types::genesis::StateKind;
 use prometheus_client::registry::Registry;
 use serde_json::{Value, json};
@@ -19,6 +19,7 @@ pub(crate) struct TestServer {
     pub(crate) handle: ServerHandle,
     pub(crate) group: Arc<MemoryGroup>,
     pub(crate) registry: Registry,
+    /// Shows the admin token.
     pub(crate) client: reqwest::Client,
     pub(crate) shutdown: CancellationToken,
     _stop: DropGuard,
@@ -41,6 +42,7 @@ pub(crate) fn config(limits: Limits) -> ServeConfig {
     ServeConfig {
         listen: "127.0.0.1:0".parse().unwrap(),
         tls: None,
+        token: AdminToken::generate(),
         origins: Origins::Any,
         limits,
     }
@@ -58,13 +60,15 @@ pub(crate) async fn start_with(
 ) -> Result<TestServer, ServeError> {
     let mut registry = Registry::default();
     let shutdown = CancellationToken::new();
+    let bearer = format!("Bearer {}", config.token.expose());
+    let headers = [(reqwest::header::AUTHORIZATION, bearer.parse().unwrap())];
     let handle = serve(config, Arc::new(node), &mut registry, shutdown.clone()).await?;
-    let client = reqwest::Client::new();
+    let client = reqwest::Client::builder().default_headers(headers.into_iter().collect());
     Ok(TestServer {
         handle,
         group,
         registry,
-        client,
+        client: client.build().unwrap(),
         _stop: shutdown.clone().drop_guard(),
         shutdown,
     })
