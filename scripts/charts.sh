@@ -35,7 +35,7 @@ plain() {
 generate() {
   local name
   for name in serviceMonitor podMonitor prometheusRule; do
-    "$HELM" template althing charts/althing -s "templates/${name,,}.yaml" --set "monitoring.$name.enabled=true" |
+    "$HELM" template althing charts/althing -s "templates/${name,,}.yaml" --set watch.allNamespaces=true --set "monitoring.$name.enabled=true" |
       plain >"$component/${name,,}.yaml"
   done
 }
@@ -62,7 +62,7 @@ packages() {
 # Values people use, rendered for the checks of schemas.
 rendered() {
   local everything=(
-    --set replicas=2 --set podDisruptionBudget.enabled=true --set networkPolicy.enabled=true
+    --set watch.allNamespaces=true --set replicas=2 --set podDisruptionBudget.enabled=true --set networkPolicy.enabled=true
     --set monitoring.serviceMonitor.enabled=true --set monitoring.podMonitor.enabled=true
     --set monitoring.prometheusRule.enabled=true --set monitoring.dashboards.enabled=true
   )

@@ -25,9 +25,10 @@ nodeImage:
 imagePullSecrets: []
 
 watch:
-  # The namespaces whose manifests the operator turns into ledgers. Empty: all of them, with a ClusterRole. Otherwise one Role for
-  # each, and no object outside namespaces.
+  # The namespaces whose manifests the operator turns into ledgers, with one Role in each. Empty: the namespace of the release.
   namespaces: []
+  # Watch every namespace and the machines instead. The ClusterRole for that may read and write every Secret of the cluster.
+  allNamespaces: false
 
 # The DNS domain of the cluster.
 clusterDomain: cluster.local

@@ -85,18 +85,18 @@ func kustomized(t *testing.T, folder string) []object {
 }
 
 func TestHostedByHelmAndByKustomizeIsTheSame(t *testing.T) {
-	chart := rendered(t, "althing", "charts/althing", "--namespace", "althing-system")
+	chart := rendered(t, "althing", "charts/althing", "--namespace", "althing-system", "--set", "watch.allNamespaces=true")
 	same(t, without(t, chart, helmsOwn), without(t, kustomized(t, "deploy/kustomize/overlays/hosted"), nil))
 }
 
 func TestPerAgencyByHelmAndByKustomizeIsTheSame(t *testing.T) {
-	chart := rendered(t, "althing", "charts/althing", "--namespace", "agency-a", "--set", "watch.namespaces={agency-a}")
+	chart := rendered(t, "althing", "charts/althing", "--namespace", "agency-a")
 	same(t, without(t, chart, helmsOwn), without(t, kustomized(t, "deploy/kustomize/overlays/per-agency"), nil))
 }
 
 func TestMonitoringByHelmAndByKustomizeIsTheSame(t *testing.T) {
 	objects := "monitoring.%s.enabled=true"
-	arguments := []string{"althing", "charts/althing", "--namespace", "althing-system"}
+	arguments := []string{"althing", "charts/althing", "--namespace", "althing-system", "--set", "watch.allNamespaces=true"}
 	for _, name := range []string{"serviceMonitor", "podMonitor", "prometheusRule"} {
 		arguments = append(arguments, "--set", fmt.Sprintf(objects, name))
 	}

@@ -59,7 +59,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 
 {{/* "true" when the operator watches all namespaces. */}}
 {{- define "althing.watchesAll" -}}
-{{- if not .Values.watch.namespaces -}}true{{- end -}}
+{{- if .Values.watch.allNamespaces -}}
+{{- if .Values.watch.namespaces -}}
+{{- fail "watch.allNamespaces and watch.namespaces exclude each other: set one of them" -}}
+{{- end -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* The namespaces in which the operator has a Role, as a JSON list: empty when it watches all. */}}
+{{- define "althing.watched" -}}
+{{- if include "althing.watchesAll" . -}}
+[]
+{{- else -}}
+{{- .Values.watch.namespaces | default (list .Release.Namespace) | toJson -}}
+{{- end -}}
 {{- end -}}
 
 {{/* What the operator may do in a namespace it watches. docs/operations/install.md says what each rule is for. */}}

@@ -64,13 +64,13 @@ spec:
                   apiVersion: v1
                   fieldPath: metadata.name
             - name: ALTHING_WATCH_NAMESPACES
-              {{- if eq (join "," .Values.watch.namespaces) .Release.Namespace }}
+              {{- if eq (join "," (include "althing.watched" $ | fromJsonArray)) .Release.Namespace }}
               valueFrom:
                 fieldRef:
                   apiVersion: v1
                   fieldPath: metadata.namespace
               {{- else }}
-              value: {{ join "," .Values.watch.namespaces | quote }}
+              value: {{ join "," (include "althing.watched" $ | fromJsonArray) | quote }}
               {{- end }}
             - name: ALTHING_WATCH_MACHINES
               value: {{ include "althing.watchesAll" . | default "false" | quote }}

@@ -16,9 +16,9 @@ spec:
       app.kubernetes.io/managed-by: althing
       app.kubernetes.io/name: althing-node
   namespaceSelector:
-    {{- if $.Values.watch.namespaces }}
+    {{- if (include "althing.watched" $ | fromJsonArray) }}
     matchNames:
-      {{- toYaml $.Values.watch.namespaces | nindent 6 }}
+      {{- toYaml (include "althing.watched" $ | fromJsonArray) | nindent 6 }}
     {{- else }}
     any: true
     {{- end }}

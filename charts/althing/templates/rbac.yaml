@@ -27,7 +27,7 @@ subjects:
     name: {{ include "althing.serviceAccountName" . }}
     namespace: {{ .Release.Namespace | quote }}
 {{- end }}
-{{- range .Values.watch.namespaces }}
+{{- range (include "althing.watched" $ | fromJsonArray) }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

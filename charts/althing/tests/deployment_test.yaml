@@ -58,6 +58,7 @@ tests:
           path: spec.template.spec.containers[0].env
           content: {name: ALTHING_NODE_IMAGE, value: "other.example.com/althing/node@sha256:2222222222222222222222222222222222222222222222222222222222222222"}
   - it: watches all namespaces and the machines
+    set: {watch.allNamespaces: true}
     asserts:
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_NAMESPACES, value: ""}}
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_MACHINES, value: "true"}}

@@ -3,6 +3,7 @@ templates: [NOTES.txt]
 release: {name: althing, namespace: althing-system}
 tests:
   - it: names the sample and how to see it
+    set: {watch.allNamespaces: true}
     asserts:
       - matchRegexRaw: {pattern: "kubectl apply -f deploy/samples/four-agencies"}
       - matchRegexRaw: {pattern: "rollout status deployment/althing-operator"}

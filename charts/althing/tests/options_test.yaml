@@ -64,7 +64,7 @@ tests:
       - failedTemplate: {errorPattern: "needs metrics.service.enabled"}
   - it: scrapes nodes everywhere, or where it watches
     template: podmonitor.yaml
-    set: {monitoring.podMonitor.enabled: true}
+    set: {monitoring.podMonitor.enabled: true, watch.allNamespaces: true}
     asserts:
       - equal: {path: spec.namespaceSelector, value: {any: true}}
   - it: scrapes nodes where it watches

@@ -2,7 +2,18 @@ suite: rights of the operator
 templates: [rbac.yaml, serviceaccount.yaml]
 release: {name: althing, namespace: althing-system}
 tests:
+  - it: has no right outside its namespace as it comes
+    template: rbac.yaml
+    asserts:
+      - matchRegex: {path: kind, pattern: "^Role(Binding)?$"}
+      - equal: {path: metadata.namespace, value: althing-system}
+  - it: refuses to watch all namespaces and some
+    template: rbac.yaml
+    set: {watch: {allNamespaces: true, namespaces: [agency-a]}}
+    asserts:
+      - failedTemplate: {errorPattern: "exclude each other"}
   - it: is one ClusterRole, its binding and the Lease's when it watches all namespaces
+    set: {watch.allNamespaces: true}
     template: rbac.yaml
     asserts:
       - hasDocuments: {count: 4}

@@ -3,6 +3,7 @@ templates: [user-roles.yaml]
 release: {name: althing, namespace: althing-system}
 tests:
   - it: gives view to view and edit to edit
+    set: {watch.allNamespaces: true}
     asserts:
       - hasDocuments: {count: 3}
       - equal: {path: "metadata.labels['rbac.authorization.k8s.io/aggregate-to-view']", value: "true"}
@@ -14,6 +15,7 @@ tests:
       - equal: {path: "rules[0].resources", value: [agencies, consortiums, ledgernodes]}
         documentIndex: 1
   - it: gives the vote to nobody by itself
+    set: {watch.allNamespaces: true}
     documentIndex: 2
     asserts:
       - equal: {path: "rules[0].resources", value: [ledgergroups]}
@@ -25,6 +27,6 @@ tests:
     asserts:
       - hasDocuments: {count: 0}
   - it: can be left out
-    set: {rbac.userRoles: false}
+    set: {rbac.userRoles: false, watch.allNamespaces: true}
     asserts:
       - hasDocuments: {count: 0}

@@ -71,10 +71,7 @@ pub(crate) struct GroupHeard {
 /// Asks every own node of the namespace that has a pod. A node without one is silent.
 pub(crate) async fn ask(client: &Client, seen: &Seen) -> Heard {
     // Neither setting reaches the ports.
-    let settings = Settings {
-        node_image: String::new(),
-        cluster_domain: String::new(),
-    };
+    let settings = Settings::default();
     let api: Api<Pod> = Api::namespaced(client.clone(), seen.manifests.namespace.as_str());
     let places = placement(&seen.manifests, &settings, &LiveFacts::default());
     let asked = places.into_iter().map(|(node, endpoint)| {

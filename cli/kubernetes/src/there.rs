@@ -105,10 +105,7 @@ impl There {
 
     async fn find_doors(&self) -> anyhow::Result<BTreeMap<NodeName, Door>> {
         // Neither setting reaches the ports.
-        let settings = placement::Settings {
-            node_image: String::new(),
-            cluster_domain: String::new(),
-        };
+        let settings = placement::Settings::default();
         let mut doors = BTreeMap::new();
         for (node, endpoint) in placement::placement(&self.seen.manifests, &settings, &LiveFacts::default()) {
             if !self.seen.pods.get(&node).is_some_and(|pod| pod.is_running) {

@@ -41,7 +41,7 @@ pub struct RunArguments {
     /// Watch the cluster's machines, so that a drain opens the disruption budgets of the nodes on a cordoned one.
     #[arg(long, env = "ALTHING_WATCH_MACHINES", default_value_t = false, action = clap::ArgAction::Set)]
     pub watch_machines: bool,
-    /// The namespace of the operator, where its Lease is.
+    /// The namespace of the operator: its Lease is there, and the NetworkPolicies of nodes admit it from there.
     #[arg(long, env = "POD_NAMESPACE", default_value = "default")]
     pub pod_namespace: String,
     /// The name of this replica.

@@ -12,12 +12,14 @@ use crate::names;
 const EVERY_ADDRESS: &str = "0.0.0.0";
 
 /// What the operator was started with, as far as children depend on it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// The image of nodes whose manifest names none, when they are made.
     pub node_image: String,
     /// The DNS domain of the cluster, such as `cluster.local`.
     pub cluster_domain: String,
+    /// The namespace in which the operator runs.
+    pub operator_namespace: String,
 }
 
 /// The endpoints of the own nodes of a namespace. Pure: nothing is chosen that could move later.
@@ -94,6 +96,7 @@ mod tests {
         Settings {
             node_image: "node:1".to_owned(),
             cluster_domain: "cluster.local".to_owned(),
+            ..Settings::default()
         }
     }
 

@@ -103,6 +103,7 @@ async fn work(
         settings: Settings {
             node_image: arguments.node_image.clone(),
             cluster_domain: arguments.cluster_domain.clone(),
+            operator_namespace: arguments.pod_namespace.clone(),
         },
         leadership: leadership.clone(),
         backoffs: driver::Backoffs::default(),

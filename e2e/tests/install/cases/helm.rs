@@ -5,7 +5,7 @@ use std::time::Duration;
 use althing_e2e::operator::Watchdog;
 use anyhow::ensure;
 
-use crate::site::{Form, Helm, SAMPLE, Site};
+use crate::site::{Form, Helm, Site};
 use crate::snapshot;
 
 /// How long a group of four may stand still while operators come and go: it should not notice.
@@ -91,10 +91,9 @@ async fn install(site: &Site, helm: Helm) -> anyhow::Result<()> {
         "--create-namespace",
         "--wait",
     ];
-    let watched = format!("watch.namespaces={{{SAMPLE}}}");
     let scope: &[&str] = match site.form() {
-        Form::Hosted => &[],
-        Form::Namespaced => &["--set", &watched],
+        Form::Hosted => &["--set", "watch.allNamespaces=true"],
+        Form::Namespaced => &[],
     };
     site.helm(helm, &[&arguments[..], scope].concat()).await.map(drop)
 }

@@ -10,6 +10,7 @@ use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
 use althing_operator::plan::report::NodeReport;
 use althing_types::GroupId;
+use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
 use rustls::ClientConfig;
 use tokio_util::sync::CancellationToken;
@@ -28,8 +29,6 @@ use crate::world::{Item, Kind, Shelf};
 const BETWEEN: Duration = Duration::from_secs(1);
 /// In the first of so many rounds, all namespaces are asked.
 const ROUNDS: u32 = 5;
-/// Namespaces asked at the same time.
-const NAMESPACES: usize = 8;
 /// How long the nodes of one namespace may take together.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
@@ -37,31 +36,47 @@ const NODES: usize = 32;
 
 /// Asks until `stop`: what waits for its nodes' word every second, the others every five.
 pub async fn ask_in_rounds(context: Arc<Context>, stop: CancellationToken) {
-    let mut ticks = tokio::time::interval(BETWEEN);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for round in (0..ROUNDS).cycle() {
-        tokio::select! {
-            () = stop.cancelled() => return,
-            _ = ticks.tick() => {}
-        }
+    let due = |round: u32| {
         let mut namespaces = context.world.namespaces();
         if round != 0 {
             let awaited = context.reports.awaited();
             namespaces.retain(|namespace| awaited.contains(namespace));
         }
-        let asked = namespaces
-            .into_iter()
-            .map(|namespace| ask_and_push(Arc::clone(&context), namespace));
-        let answers = stream::iter(asked.collect::<Vec<_>>()).buffer_unordered(NAMESPACES);
+        namespaces
+    };
+    let rounds = schedule(due, |namespace| ask_and_push(Arc::clone(&context), namespace));
+    stop.run_until_cancelled(rounds).await;
+}
+
+/// Starts the questions of each namespace that is due, unless its last ones are still open. No namespace waits for another.
+async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask: impl Fn(String) -> F) {
+    let mut ticks = tokio::time::interval(BETWEEN);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let (mut open, mut answers) = (BTreeSet::<String>::new(), FuturesUnordered::new());
+    let mut round = 0;
+    loop {
         tokio::select! {
-            () = stop.cancelled() => return,
-            () = answers.collect::<()>() => {}
+            _ = ticks.tick() => {
+                let mut namespaces = due(round);
+                namespaces.retain(|namespace| open.insert(namespace.clone()));
+                // Spread over the round, so that the connections of all namespaces are not open at once.
+                let step = BETWEEN.div_f64(namespaces.len().max(1) as f64);
+                for (place, namespace) in (0..).zip(namespaces) {
+                    let asked = ask(namespace.clone());
+                    answers.push(async move {
+                        tokio::time::sleep(step * place).await;
+                        asked.await;
+                        namespace
+                    });
+                }
+                round = (round + 1) % ROUNDS;
+            }
+            Some(namespace) = answers.next() => drop(open.remove(&namespace)),
         }
     }
 }
 
 async fn ask_and_push(context: Arc<Context>, namespace: String) {
-    // The next round waits for this one, and with it every other namespace.
     let asked = tokio::time::timeout(PATIENCE, ask_now(&context, &namespace)).await;
     let is_news = asked.unwrap_or_else(|_| {
         debug!(%namespace, "its nodes were not heard out within {PATIENCE:?}");
@@ -244,4 +259,28 @@ async fn side_by_side<K: Ord, V>(asked: impl Iterator<Item = impl Future<Output 
         .filter_map(std::future::ready)
         .collect()
         .await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_namespace_is_asked_again_when_another_never_answers() {
+        let (tell, told) = futures::channel::mpsc::unbounded();
+        let ask = |namespace: String| {
+            let is_silent = namespace == "silent";
+            tell.unbounded_send(namespace).unwrap();
+            async move {
+                if is_silent {
+                    std::future::pending::<()>().await;
+                }
+            }
+        };
+        let rounds = schedule(|_| vec!["well".to_owned(), "silent".to_owned()], ask);
+        tokio::select! {
+            _ = tokio::time::timeout(PATIENCE, rounds) => panic!("the silent namespace holds up the other"),
+            asked = told.take(4).collect::<Vec<_>>() => assert_eq!(asked, ["well", "silent", "well", "well"]),
+        }
+    }
 }

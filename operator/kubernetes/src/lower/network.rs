@@ -3,14 +3,15 @@
 //! Outgoing everything is allowed: peers are wherever other agencies have them, behind whatever ports and proxies. It is said here so that
 //! a namespace which denies everything by default lets the node dial them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::plan::Ports;
 use k8s_openapi::api::networking::v1::{
     NetworkPolicyEgressRule, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
 };
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::Value;
 
 use super::node::{NodeParts, spec};
 use crate::child::{Child, ChildKind, Fate};
@@ -37,7 +38,7 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
             },
             NetworkPolicyIngressRule {
                 ports: ports(|it| vec![it.rpc, it.channel, it.metrics]),
-                from: Some(vec![clients(), operators()]),
+                from: Some(vec![clients(), operators(node)]),
             },
         ]),
         egress: Some(vec![NetworkPolicyEgressRule::default()]),
@@ -58,13 +59,33 @@ fn clients() -> NetworkPolicyPeer {
     }
 }
 
-/// Operators, wherever they run: they ask before they disturb.
-fn operators() -> NetworkPolicyPeer {
+/// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
+///
+/// Namespaces that the live policy admits stay in it: two operators that watch the node would otherwise undo each other's write for ever.
+fn operators(node: &NodeParts<'_>) -> NetworkPolicyPeer {
+    let admitted = node.lowering.live.operators.get(&node.process.node);
+    let mut namespaces = admitted.cloned().unwrap_or_default();
+    namespaces.insert(node.lowering.settings.operator_namespace.clone());
+    let named = LabelSelectorRequirement {
+        key: "kubernetes.io/metadata.name".to_owned(),
+        operator: "In".to_owned(),
+        values: Some(namespaces.into_iter().collect()),
+    };
     NetworkPolicyPeer {
-        namespace_selector: Some(LabelSelector::default()),
+        namespace_selector: Some(LabelSelector {
+            match_labels: None,
+            match_expressions: Some(vec![named]),
+        }),
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),
         ..NetworkPolicyPeer::default()
     }
+}
+
+/// The namespaces of the operators that the NetworkPolicy of a node admits.
+pub fn admitted_operators(policy: &Value) -> BTreeSet<String> {
+    let names = policy.pointer("/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values");
+    let names = names.and_then(Value::as_array).into_iter().flatten();
+    names.filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 fn one(key: &str, value: &str) -> BTreeMap<String, String> {

@@ -39,16 +39,18 @@ pub(super) fn clients(node: &NodeParts<'_>) -> Child {
     child(node, names::node(&node.process.node), &service)
 }
 
-/// The Service through which other clusters dial the node, where its manifest asks for one. Every machine passes the traffic
-/// on (`Cluster`): who dials is known by certificate, not by address, and the pod may be on any machine.
+/// The Service through which other clusters dial the node, where its manifest asks for one.
+///
+/// A load balancer keeps the addresses of peers (`Local`), by which the node shares its handshakes. A node port cannot: it is dialled at a
+/// fixed machine, and the pod may be on any.
 pub(super) fn external(node: &NodeParts<'_>) -> Option<Child> {
-    let kind = match node.spec.p2p.as_ref()?.service? {
+    let (kind, traffic) = match node.spec.p2p.as_ref()?.service? {
         ServiceType::ClusterIP => return None,
-        ServiceType::NodePort => "NodePort",
-        ServiceType::LoadBalancer => "LoadBalancer",
+        ServiceType::NodePort => ("NodePort", "Cluster"),
+        ServiceType::LoadBalancer => ("LoadBalancer", "Local"),
     };
     let service = ServiceSpec {
-        external_traffic_policy: Some("Cluster".to_owned()),
+        external_traffic_policy: Some(traffic.to_owned()),
         publish_not_ready_addresses: Some(true),
         ports: Some(vec![service_port(port::P2P, node.process.ports.p2p)]),
         ..common(node, kind)

@@ -73,6 +73,7 @@ impl Town {
             settings: Settings {
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
                 cluster_domain: "cluster.local".to_owned(),
+                operator_namespace: "althing-system".to_owned(),
             },
             facts: LiveFacts::default(),
             open_budgets: BTreeSet::new(),

@@ -10,7 +10,7 @@ use super::{LiveChild, LiveChildren, Writes, shape, writes};
 use crate::child::{Child, ChildKind};
 use crate::lower::testing::{Town, applied};
 
-use ChildKind::{NetworkPolicy, PersistentVolumeClaim, Service, ServiceAccount, StatefulSet};
+use ChildKind::{PersistentVolumeClaim, Service, ServiceAccount, StatefulSet};
 
 /// Somebody changes an object.
 type Edit = fn(&mut Value);
@@ -146,11 +146,6 @@ fn an_equal_value_written_otherwise_is_no_drift() {
     });
     case.edit(PersistentVolumeClaim, "node-0-data", |body| {
         body["spec"]["resources"]["requests"]["storage"] = json!("10240Mi");
-    });
-    case.edit(NetworkPolicy, "node-0", |body| {
-        let peers = body.pointer_mut("/spec/ingress/1/from/1").unwrap();
-        peers.as_object_mut().unwrap().remove("namespaceSelector");
-        peers["namespaceSelector"] = json!({});
     });
     case.edit(StatefulSet, "node-0", |body| {
         let ports = container(body)["ports"].as_array_mut().unwrap();

@@ -423,9 +423,9 @@ fn a_budget_is_open_for_the_nodes_the_plan_names_and_no_other() {
 #[test]
 fn a_node_for_other_clusters_has_a_service_more() {
     let mut town = Town::four_agencies();
-    for (service, kind) in [
-        (ServiceType::NodePort, "NodePort"),
-        (ServiceType::LoadBalancer, "LoadBalancer"),
+    for (service, kind, traffic) in [
+        (ServiceType::NodePort, "NodePort", "Cluster"),
+        (ServiceType::LoadBalancer, "LoadBalancer", "Local"),
     ] {
         let spec = &mut town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
         spec.p2p = Some(NodeP2p {
@@ -434,6 +434,7 @@ fn a_node_for_other_clusters_has_a_service_more() {
         });
         let external = town.child(ChildKind::Service, "node-0-external");
         assert_eq!(external.body["spec"]["type"], kind);
+        assert_eq!(external.body["spec"]["externalTrafficPolicy"], traffic);
         assert_eq!(external.body["spec"]["publishNotReadyAddresses"], true);
     }
 }
