@@ -11,29 +11,21 @@
 //!
 //! Invariant: nothing outside [`edge`] knows a socket, a disk, a process, a clock or a client.
 
-mod accepted;
 pub mod clients;
 pub mod controller;
-mod cut_off;
 pub mod edge;
 pub mod genesis;
 pub mod governance;
 pub mod manifest;
-mod membership;
 pub mod name;
-mod namespace;
 pub mod node_files;
+mod pipeline;
 pub mod pki;
 pub mod plan;
-mod processes;
 pub mod quantity;
 pub mod recovery;
-mod report;
-mod runs;
-mod signing;
 pub mod status;
 pub mod suite;
 pub mod transaction;
 
-pub use accepted::{InForce, in_force};
-pub use namespace::{plan, plan_namespace};
+pub use pipeline::{InForce, in_force, plan, plan_namespace};

@@ -9,7 +9,7 @@ use crate::controller::agency::AgencyFacts;
 use crate::controller::{Context, Hold, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{AgencyName, NodeName};
-use crate::processes;
+use crate::pipeline::processes;
 use crate::status::{Obstacle, Reason};
 
 type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;

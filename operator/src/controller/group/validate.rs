@@ -9,10 +9,10 @@ use althing_types::{B256, GroupId, Recovery};
 use jiff::Timestamp;
 
 use crate::controller::{Context, Hold, Outcome, consortium_named};
-use crate::membership;
 use crate::name::{ConsortiumName, GroupName, NodeName};
+use crate::node_files;
+use crate::pipeline::{membership, processes};
 use crate::status::Reason;
-use crate::{node_files, processes};
 
 /// A Group that is known to be right in itself.
 #[derive(Clone, Debug, PartialEq)]

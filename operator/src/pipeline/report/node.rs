@@ -8,12 +8,12 @@ use super::Report;
 use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
+use crate::pipeline::processes;
 use crate::plan::report::GroupRole;
 use crate::plan::{
     Disruption, DisruptionReason, GroupReport, NodeReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind,
     Verdict,
 };
-use crate::processes;
 use crate::status::{
     ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
 };
@@ -67,7 +67,7 @@ impl Report<'_> {
 
     /// What others may know of it: of an own node as it is, of somebody else's as it was accepted.
     fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut Facts) {
-        let signed = &self.findings.signed;
+        let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
         match (node, external) {

@@ -7,15 +7,15 @@ use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
 
 use crate::controller::{Context, Hold};
-use crate::membership;
 use crate::name::{GroupName, NodeName};
-use crate::namespace::Findings;
+use crate::pipeline::findings::Findings;
+use crate::pipeline::membership;
+use crate::pipeline::runs::Runs;
 use crate::plan::disruption::{Candidate, DeclaredGroup, Rule, Scene, WantedScene, survey};
 use crate::plan::{
     Disruption, DisruptionReason, FileRef, GroupReport, ObservedProcess, Process, ProcessGroup, ProcessState, Step,
     Verdict,
 };
-use crate::runs::Runs;
 use crate::status::Reason;
 
 /// What there is to do about the processes of a namespace.

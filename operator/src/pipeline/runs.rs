@@ -10,14 +10,14 @@ use crate::controller::agency::AgencyFacts;
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{self, NodeFacts, NodeForm, OwnSettings, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
-use crate::cut_off;
-use crate::membership;
 use crate::name::NodeName;
-use crate::namespace::Findings;
 use crate::node_files::{NodeFiles, node_files};
+use crate::pipeline::cut_off::{self, CutOffs};
+use crate::pipeline::findings::Findings;
+use crate::pipeline::membership;
+use crate::pipeline::processes;
+use crate::pipeline::signing::dialled_at;
 use crate::plan::{NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
-use crate::processes;
-use crate::signing::dialled_at;
 use crate::status::{Obstacle, Reason};
 
 /// How long a node that does not run yet waits for a group that lacks something.
@@ -38,16 +38,23 @@ pub(crate) struct Run {
 
 impl Findings {
     /// Every own node with what it runs with.
-    pub(crate) fn runs(&self, ctx: &Context<'_>) -> Runs {
+    pub(crate) fn runs(&self, ctx: &Context<'_>, cut_offs: &CutOffs) -> Runs {
         let own = self.nodes.iter().filter_map(|(name, facts)| match facts {
             Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
             Err(_) => None,
         });
-        own.map(|(name, facts, own)| (name.clone(), self.run(ctx, name, facts, own)))
+        own.map(|(name, facts, own)| (name.clone(), self.run(ctx, cut_offs, name, facts, own)))
             .collect()
     }
 
-    fn run(&self, ctx: &Context<'_>, name: &NodeName, facts: &NodeFacts, own: &node::OwnNode) -> Outcome<Run> {
+    fn run(
+        &self,
+        ctx: &Context<'_>,
+        cut_offs: &CutOffs,
+        name: &NodeName,
+        facts: &NodeFacts,
+        own: &node::OwnNode,
+    ) -> Outcome<Run> {
         let not_ready = |text: String| Hold::pending(Reason::DependencyNotReady, text);
         let agency = self.agencies.get(&facts.agency).and_then(|agency| agency.as_ref().ok());
         let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", facts.agency)))?;
@@ -71,7 +78,7 @@ impl Findings {
             ended.map(|(_, group)| format!("it runs Group {group}, which has ended here, until its next restart")),
         );
         let peers = self.peers(ctx, name, agency);
-        let cut_off = self.cut_offs.get(&agency.consortium).cloned().unwrap_or_default();
+        let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();
         let own = &self.with_sealers_let_in(ctx, own, &groups, &mut notes);
         let files = node_files(facts, own, (chain, &cut_off.list), &groups, &peers)?;
         let process = Process {

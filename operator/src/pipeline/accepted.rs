@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
-use crate::namespace::Findings;
+use crate::pipeline::findings::Findings;
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
 

@@ -10,8 +10,11 @@ use crate::controller::node::NodeForm;
 use crate::controller::{Context, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{ConsortiumName, GroupName};
-use crate::namespace::Findings;
+use crate::pipeline::findings::Findings;
 use crate::status::ObjectRef;
+
+/// The cut-off of each consortium.
+pub(crate) type CutOffs = BTreeMap<ConsortiumName, CutOff>;
 
 /// What one consortium's nodes keep out.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,7 +39,7 @@ struct Sealer {
 }
 
 /// What each consortium of a namespace keeps out.
-pub(crate) fn cut_offs(ctx: &Context<'_>, findings: &Findings) -> BTreeMap<ConsortiumName, CutOff> {
+pub(crate) fn cut_offs(ctx: &Context<'_>, findings: &Findings) -> CutOffs {
     let chains = findings
         .chains
         .iter()

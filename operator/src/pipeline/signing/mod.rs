@@ -18,7 +18,7 @@ use crate::controller::consortium::{ChainFacts, revocations_message};
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{NodeFacts, OwnNode, OwnSettings};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
-use crate::namespace::Findings;
+use crate::pipeline::findings::Findings;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
@@ -69,7 +69,7 @@ fn given_address(ctx: &Context<'_>, node: &NodeName, settings: &OwnSettings) -> 
 
 impl Findings {
     /// Orders the signatures that are missing, and keeps those that are there.
-    pub(crate) fn sign(&mut self, ctx: &Context<'_>, orders: &mut Orders) {
+    pub(crate) fn sign(&self, ctx: &Context<'_>, orders: &mut Orders) -> Signed {
         let mut signed = Signed::default();
         let own = self.agencies.values().flatten().filter(|agency| agency.is_own);
         for agency in own {
@@ -100,7 +100,7 @@ impl Findings {
                 orders.attestations.extend(signing.order());
             }
         }
-        self.signed = signed;
+        signed
     }
 
     /// An agency speaks about a group in which it has a seat or a node, or is to have one.

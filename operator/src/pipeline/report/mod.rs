@@ -8,18 +8,20 @@ use std::iter;
 
 use jiff::Timestamp;
 
-use crate::accepted::Refused;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RegistrarMode, RevocationList};
 use crate::controller::{Context, Hold, Outcome, progress};
 use crate::governance::Agreement;
 use crate::name::{AgencyName, ConsortiumName, GroupName};
-use crate::namespace::Findings;
+use crate::pipeline::accepted::Refused;
+use crate::pipeline::cut_off::CutOffs;
+use crate::pipeline::findings::Findings;
+use crate::pipeline::runs::Runs;
+use crate::pipeline::signing::Signed;
 use crate::pki::{renewal, request};
 use crate::plan::disruption::Scene;
 use crate::plan::{Disruption, Identity, Step};
-use crate::runs::Runs;
 use crate::status::{
     ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Progress, Reason, Truth, conditions, progress_findings,
 };
@@ -28,6 +30,8 @@ use crate::status::{
 pub(crate) struct Report<'a> {
     pub(crate) ctx: &'a Context<'a>,
     pub(crate) findings: &'a Findings,
+    pub(crate) signed: &'a Signed,
+    pub(crate) cut_offs: &'a CutOffs,
     /// What does not hold although its manifest says so, and why.
     pub(crate) refused: &'a Refused,
     pub(crate) runs: &'a Runs,
@@ -114,7 +118,7 @@ impl Report<'_> {
                 found.push(valid);
                 facts.certificate = Some(chain.issuing.pem.clone());
                 facts.fingerprint = Some(chain.issuing.facts.fingerprint.clone());
-                facts.revocations = self.findings.signed.revocations.get(name).cloned();
+                facts.revocations = self.signed.revocations.get(name).cloned();
                 facts.trusted = chain.trusted.iter().map(|trusted| trusted.pem.clone()).collect();
                 facts.certificate_not_after = end;
             }
@@ -153,7 +157,7 @@ impl Report<'_> {
     /// Whether the nodes follow what is trusted and what is no more.
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<Finding> {
         let chain = self.findings.chains.get(name)?.as_ref().ok()?;
-        let revoked = &self.findings.cut_offs.get(name)?.waiting;
+        let revoked = &self.cut_offs.get(name)?.waiting;
         let (reason, waiting) = match chain.waiting.is_empty() {
             true => (Reason::RevocationWaits, revoked.clone()),
             false => (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat()),
@@ -189,7 +193,7 @@ impl Report<'_> {
                 facts.client_authority = authority.map(|certificate| certificate.pem.clone());
                 facts.certificate_not_after = end;
                 let signed = match agency.is_own {
-                    true => self.findings.signed.agencies.get(name).cloned(),
+                    true => self.signed.agencies.get(name).cloned(),
                     false => agency.attestation.clone().map(|it| (it, None)),
                 };
                 // What is not signed yet leaves the one before, and with it the sequence, in sight.

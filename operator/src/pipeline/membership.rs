@@ -9,9 +9,9 @@ use althing_types::{GroupId, NodeId};
 use crate::controller::Context;
 use crate::governance::ChainView;
 use crate::name::{GroupName, NodeName};
-use crate::namespace::Findings;
+use crate::pipeline::findings::Findings;
+use crate::pipeline::processes;
 use crate::plan::report::GroupRole;
-use crate::processes;
 use crate::status::ObjectRef;
 
 /// The number of a declared group.

@@ -1,0 +1,97 @@
+//! Lists everything that should exist, and the steps that create the missing keys, records and files.
+
+use std::collections::BTreeMap;
+use std::iter;
+
+use super::accepted;
+use super::findings::Findings;
+use super::runs::Runs;
+use crate::controller::agency::Orders;
+use crate::controller::certificate::Certificate;
+use crate::controller::group::GroupFacts;
+use crate::controller::{Context, consortium};
+use crate::name::{ConsortiumName, NodeName};
+use crate::plan::{Desired, File, GenesisRecord, Identity, RpcSecurity, Step};
+
+/// The steps that come before any process is started or restarted.
+pub(super) fn writes(ctx: &Context<'_>, findings: &Findings, desired: &Desired, orders: Orders) -> Vec<Step> {
+    let new = findings.groups.values().flatten().filter(|group| group.is_new);
+    let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.files.get(&file.at));
+    let mut steps = order_steps(orders);
+    steps.extend(new.map(record).map(Step::RecordGenesis));
+    steps.extend(desired.files.iter().filter(is_outdated).cloned().map(Step::WriteFile));
+    steps
+}
+
+/// Keys before requests before certificates before what is signed over them.
+fn order_steps(orders: Orders) -> Vec<Step> {
+    let keys = orders.keys.into_iter().map(Step::MakeKey);
+    let requests = orders.requests.into_iter().map(Step::MakeRequest);
+    let certificates = orders.certificates.into_iter().map(Step::IssueCertificate);
+    let attestations = orders.attestations.into_iter().map(Step::Attest);
+    let made = keys.chain(requests).chain(certificates).chain(orders.kept);
+    made.chain(attestations).collect()
+}
+
+fn record(group: &GroupFacts) -> GenesisRecord {
+    GenesisRecord {
+        group: group.group.name.clone(),
+        id: group.group.id,
+        hash: group.genesis.hash,
+        document: group.genesis.document.clone(),
+    }
+}
+
+impl Findings {
+    pub(super) fn desired(&self, ctx: &Context<'_>, runs: &Runs) -> Desired {
+        let runs = || runs.values().flatten();
+        Desired {
+            identities: self.identities(ctx),
+            genesis: self.groups.values().flatten().map(record).collect(),
+            files: runs().flat_map(|run| run.files.files.clone()).collect(),
+            processes: runs().map(|run| run.process.clone()).collect(),
+            network: runs().map(|run| run.network.clone()).collect(),
+            trust: self.trust(),
+            accepted: accepted::accepted(ctx, self),
+        }
+    }
+
+    fn trust(&self) -> BTreeMap<ConsortiumName, Vec<String>> {
+        let chains = self
+            .chains
+            .iter()
+            .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
+        let pem = |certificate: &Certificate| certificate.pem.clone();
+        chains
+            .map(|(name, chain)| (name.clone(), chain.trusted.iter().map(pem).collect()))
+            .collect()
+    }
+
+    /// Every identity whose key belongs to this namespace.
+    fn identities(&self, ctx: &Context<'_>) -> Vec<Identity> {
+        let chains = ctx.manifests.consortiums.iter();
+        let chains = chains.flat_map(|(name, object)| consortium::chain_keys(name, object.spec.registrar.as_ref()));
+        let agencies = ctx
+            .manifests
+            .agencies
+            .iter()
+            .filter(|(_, object)| object.spec.external.is_none());
+        let agencies = agencies.flat_map(|(name, _)| ctx.manifests.keys_of_agency(name));
+        let nodes = ctx
+            .manifests
+            .nodes
+            .iter()
+            .filter(|(_, object)| object.spec.external.is_none());
+        let speaks_tls = |node: &NodeName| {
+            let endpoint = ctx.placement.get(node);
+            endpoint.is_some_and(|endpoint| endpoint.rpc_security == RpcSecurity::Tls)
+        };
+        let nodes = nodes.flat_map(|(name, _)| {
+            let listener = ctx.manifests.listener(name).filter(|_| speaks_tls(name));
+            iter::once(Identity::Node(name.clone())).chain(listener)
+        });
+        let mut identities: Vec<_> = chains.chain(agencies).chain(nodes).collect();
+        identities.sort();
+        identities
+    }
+}

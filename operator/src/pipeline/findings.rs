@@ -1,0 +1,108 @@
+//! Runs the four controllers, each on the complete results of those before it.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::Node;
+use althing_types::{Address, NodeId};
+
+use crate::controller::agency::{self, AgencyFacts, Orders};
+use crate::controller::consortium::{self, ChainFacts};
+use crate::controller::group::{self, GroupFacts};
+use crate::controller::node::{self, Accepted, NodeFacts, ValidatedNode};
+use crate::controller::{Context, Hold, Outcome};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::status::Reason;
+
+/// The outcome of every object.
+#[derive(Debug)]
+pub(crate) struct Findings {
+    pub(crate) chains: BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
+    pub(crate) agencies: BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    pub(crate) accounts: BTreeMap<AgencyName, Address>,
+    pub(crate) validated_nodes: BTreeMap<NodeName, ValidatedNode>,
+    pub(crate) node_ids: BTreeMap<NodeName, NodeId>,
+    pub(crate) nodes: BTreeMap<NodeName, Outcome<NodeFacts>>,
+    pub(crate) groups: BTreeMap<GroupName, Outcome<GroupFacts>>,
+}
+
+impl Findings {
+    /// Validates and plans every object; missing keys and certificates are added to `orders`.
+    pub(crate) fn gather(ctx: &Context<'_>, orders: &mut Orders) -> Self {
+        let manifests = ctx.manifests;
+        let chains = each(&manifests.consortiums, |name, object| {
+            let valid = consortium::validate(name, object)?;
+            consortium::plan(ctx, valid, &mut orders.keys, &mut orders.certificates)
+        });
+        let mut accounts = BTreeMap::new();
+        let agencies = each(&manifests.agencies, |name, object| {
+            agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
+        });
+        let mut roster = Roster::default();
+        let nodes = each(&manifests.nodes, |name, object| {
+            roster.plan(ctx, name, object, &agencies, orders)
+        });
+        let known = group::Known {
+            chains: &chains,
+            agencies: &agencies,
+            nodes: &roster.ids,
+            accounts: &accounts,
+        };
+        let groups = each(&manifests.groups, |name, object| {
+            group::plan(ctx, group::validate(ctx, name, object)?, &known)
+        });
+        Self {
+            chains,
+            agencies,
+            accounts,
+            validated_nodes: roster.validated,
+            node_ids: roster.ids,
+            nodes,
+            groups,
+        }
+    }
+}
+
+fn each<N: Clone + Ord, O, F>(
+    objects: &BTreeMap<N, O>,
+    mut plan: impl FnMut(&N, &O) -> Outcome<F>,
+) -> BTreeMap<N, Outcome<F>> {
+    objects
+        .iter()
+        .map(|(name, object)| (name.clone(), plan(name, object)))
+        .collect()
+}
+
+/// The facts of nodes that other objects use even while the node itself is held.
+#[derive(Default)]
+struct Roster {
+    validated: BTreeMap<NodeName, ValidatedNode>,
+    ids: BTreeMap<NodeName, NodeId>,
+}
+
+impl Roster {
+    fn plan(
+        &mut self,
+        ctx: &Context<'_>,
+        name: &NodeName,
+        object: &Node,
+        agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+        orders: &mut Orders,
+    ) -> Outcome<NodeFacts> {
+        let (valid, refused) = match node::accept(ctx, node::validate(name, object)?, agencies) {
+            Accepted::AsWritten(valid) => (valid, None),
+            Accepted::AsKnown(valid, hold) => (valid, Some(hold)),
+            Accepted::No(hold) => return Err(hold),
+        };
+        self.validated.insert(name.clone(), valid.clone());
+        let id = node::identity(ctx, &valid, orders)?;
+        if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {
+            let text = format!("its nodeID is that of Node {other}: an identity runs at most once");
+            return Err(Hold::wrong(Reason::KeyMismatch, text));
+        }
+        self.ids.insert(name.clone(), id);
+        match refused {
+            Some(hold) => Err(hold),
+            None => node::plan(ctx, &valid, id, agencies, orders),
+        }
+    }
+}
