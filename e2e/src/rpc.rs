@@ -1,12 +1,14 @@
 //! JSON-RPC of one group on one node.
 
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tokio::task::JoinSet;
 
 /// Longest wait for one answer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -57,6 +59,8 @@ pub struct Receipt {
 pub struct Rpc {
     url: String,
     http: reqwest::Client,
+    /// Tasks that end with the last clone.
+    _tunnel: Arc<JoinSet<()>>,
 }
 
 impl Rpc {
@@ -65,14 +69,15 @@ impl Rpc {
         Ok(Self {
             url: url.into(),
             http: builder().build()?,
+            _tunnel: Arc::default(),
         })
     }
 
     /// The same client at another address of this machine.
     pub(crate) fn from(&self, address: IpAddr) -> anyhow::Result<Self> {
         Ok(Self {
-            url: self.url.clone(),
             http: builder().local_address(address).build()?,
+            ..self.clone()
         })
     }
 
@@ -81,6 +86,14 @@ impl Rpc {
         let headers = [(reqwest::header::AUTHORIZATION, format!("Bearer {token}").parse()?)];
         let http = builder().default_headers(headers.into_iter().collect()).build()?;
         Ok(Self { http, ..self })
+    }
+
+    /// The same client, which keeps a tunnel open for as long as it is used.
+    pub(crate) fn keeping(self, tunnel: JoinSet<()>) -> Self {
+        Self {
+            _tunnel: Arc::new(tunnel),
+            ..self
+        }
     }
 
     /// The endpoint.

@@ -104,6 +104,8 @@ pub enum Reason {
     NotObserved,
     /// The group has faults to spare.
     FaultsTolerable,
+    /// The group has faults to spare, and one machine has more of its sealers than that.
+    SealersShareMachine,
     /// The group tolerates no fault at present.
     NoFaultTolerable,
     /// Fewer sealers are live than must agree: the group makes no block.
@@ -164,6 +166,7 @@ impl Reason {
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",
             Self::FaultsTolerable => "FaultsTolerable",
+            Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerable => "NoFaultTolerable",
             Self::NoQuorum => "NoQuorum",
             Self::GroupUndeclared => "GroupUndeclared",

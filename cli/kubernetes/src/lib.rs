@@ -25,6 +25,7 @@ mod testing;
 mod there;
 mod tree;
 mod vote;
+mod warnings;
 mod why;
 
 pub use program::main;

@@ -21,13 +21,12 @@ pub type Refusals = BTreeMap<String, String>;
 
 /// The first law: a change that was taken back leaves everything as it was, and no pod is another one that needed no restart.
 pub fn taken_back(before: &Look, under: &Look, after: &Look) -> Vec<String> {
-    // A vote of an earlier change may be carried out meanwhile.
-    if members(before) != members(after) {
-        return vec![];
-    }
     let mut broken = vec![];
     let essence = |look: &Look| look.inventory.without(is_kept).essence();
-    if let Err(difference) = essence(after).same_as(&essence(before)) {
+    // A vote of an earlier change may be carried out meanwhile.
+    if members(before) == members(after)
+        && let Err(difference) = essence(after).same_as(&essence(before))
+    {
         broken.push(format!("taken back, it is not as it was: {difference:#}"));
     }
     let keys = after.inventory.keys();

@@ -44,7 +44,7 @@ lasting:
   Consortium: [revocations, registrar.managed.keys]
   Agency: [external.governanceAccount]
   Group: [agreed, genesis.hash]
-  Node: [storage, external.nodeId]
+  Node: [storage.size, external.nodeId]
 
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers]

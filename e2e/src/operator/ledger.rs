@@ -14,6 +14,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
 use tokio_rustls::TlsConnector;
 
 use crate::cluster::Case;
@@ -64,8 +65,8 @@ impl Ledger {
             .with_context(|| format!("{node} has no address yet"))?;
         let address: IpAddr = address.parse()?;
         let host = format!("{node}.{}.svc", self.namespace);
-        let tunnel = tunnel(self.trust(node).await?, host, SocketAddr::new(address, PORT)).await?;
-        Rpc::new(format!("http://{tunnel}/group/{}", self.group))
+        let (local, open) = tunnel(self.trust(node).await?, host, SocketAddr::new(address, PORT)).await?;
+        Ok(Rpc::new(format!("http://{local}/group/{}", self.group))?.keeping(open))
     }
 
     /// The Secret of a node's listener, in the edition in which that has a certificate of its own.
@@ -201,13 +202,14 @@ impl Ledger {
 }
 
 /// A port of this machine behind which the node is reached under TLS, for clients that need not speak it. It lives as long as
-/// the runtime; a case is short.
-async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Result<SocketAddr> {
+/// its task.
+async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Result<(SocketAddr, JoinSet<()>)> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let local = listener.local_addr()?;
     let connector = TlsConnector::from(Arc::new(tls));
     let name = ServerName::try_from(host)?;
-    tokio::spawn(async move {
+    let mut open = JoinSet::new();
+    open.spawn(async move {
         while let Ok((mut client, _)) = listener.accept().await {
             let (connector, name) = (connector.clone(), name.clone());
             tokio::spawn(async move {
@@ -219,5 +221,5 @@ async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Re
             });
         }
     });
-    Ok(local)
+    Ok((local, open))
 }

@@ -36,8 +36,8 @@ pub mod label {
     pub const NODE: &str = "althing.dev/node";
     /// On pods of nodes: the agency.
     pub const AGENCY: &str = "althing.dev/agency";
-    /// On pods of nodes, with a group's name behind it: the node is among the group's founding sealers.
-    pub const FOUNDS: &str = "founds.althing.dev/";
+    /// On pods of nodes, with a group's name behind it: manifests make the node a sealer of the group.
+    pub const SEALS: &str = "seals.althing.dev/";
     /// On pods of applications: `true` lets them reach RPC, channel and metrics of the nodes of their namespace.
     pub const CLIENT: &str = "althing.dev/client";
     /// `true` on what cannot be made again: the API server asks before it is deleted.

@@ -93,6 +93,8 @@ pub enum TroubleKind {
     ImageCannotBePulled,
     /// The volume finds no place.
     VolumeCannotBind,
+    /// The volume is bound to a machine that takes no pod.
+    VolumeOutOfReach,
     /// The pod was not admitted.
     PodRefused,
     /// Its machine cannot start the pod.
@@ -101,10 +103,6 @@ pub enum TroubleKind {
     ContainerCrashes,
     /// No machine takes the pod.
     Unschedulable,
-    /// An object of that name is somebody else's.
-    NameTaken,
-    /// The object was not accepted.
-    ApplyRefused,
 }
 
 /// What was found of one identity.

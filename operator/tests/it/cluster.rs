@@ -5,7 +5,8 @@ use althing_operator::name::GroupName;
 use althing_operator::pki::inspect;
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{
-    DisruptionReason, FileContent, Identity, NamespacePlan, ProcessState, Step, Trouble, TroubleKind, Verdict,
+    DisruptionReason, FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, ProcessState, Step, Trouble,
+    TroubleKind, Verdict,
 };
 use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason, Truth};
 
@@ -117,17 +118,16 @@ fn a_broken_image_stops_after_one_pod_names_the_reason_and_heals_when_it_is_reve
 }
 
 #[test]
-fn what_needs_a_person_stalls_a_node_and_what_passes_does_not() {
+fn a_trouble_is_named_and_stalls_no_node() {
     let (all, mut edge) = running_in_cluster();
-    for (kind, reason, stalls) in [
-        (TroubleKind::ImageCannotBePulled, Reason::ImageCannotBePulled, false),
-        (TroubleKind::VolumeCannotBind, Reason::VolumeCannotBind, false),
-        (TroubleKind::PodRefused, Reason::PodRefused, false),
-        (TroubleKind::PodCannotStart, Reason::PodCannotStart, false),
-        (TroubleKind::ContainerCrashes, Reason::ContainerCrashes, false),
-        (TroubleKind::Unschedulable, Reason::Unschedulable, false),
-        (TroubleKind::NameTaken, Reason::NameTaken, true),
-        (TroubleKind::ApplyRefused, Reason::ApplyRefused, true),
+    for (kind, reason) in [
+        (TroubleKind::VolumeOutOfReach, Reason::VolumeCannotBind),
+        (TroubleKind::ImageCannotBePulled, Reason::ImageCannotBePulled),
+        (TroubleKind::VolumeCannotBind, Reason::VolumeCannotBind),
+        (TroubleKind::PodRefused, Reason::PodRefused),
+        (TroubleKind::PodCannotStart, Reason::PodCannotStart),
+        (TroubleKind::ContainerCrashes, Reason::ContainerCrashes),
+        (TroubleKind::Unschedulable, Reason::Unschedulable),
     ] {
         let message = "as it was found".to_owned();
         edge.observed.troubles.insert(node("node-0"), Trouble { kind, message });
@@ -138,7 +138,7 @@ fn what_needs_a_person_stalls_a_node_and_what_passes_does_not() {
         assert!(ready.message.contains("as it was found; "), "{}", ready.message);
         assert_eq!(
             (status.is(ConditionType::Stalled), status.is(ConditionType::Reconciling)),
-            (stalls, !stalls)
+            (false, true)
         );
     }
 }
@@ -286,6 +286,7 @@ fn a_machine_that_a_group_cannot_lose_is_named() {
         "{}",
         found.message
     );
+    assert_eq!(found.reason, Reason::SealersShareMachine);
     edge.observed.machines.insert(node("node-2"), "m2".to_owned());
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(!found.message.contains("machine"), "{}", found.message);
@@ -421,4 +422,51 @@ fn a_node_is_dialled_at_the_port_that_it_listens_on() {
     let found = edge.observed.processes.get_mut(&node("node-1")).unwrap();
     found.process.ports.p2p = 31000;
     assert!(is_dialled(&mut edge));
+}
+
+#[test]
+fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
+    let (all, mut edge) = running_in_cluster();
+    let (kind, message) = (ObstructionKind::VolumeDeleted, "its claim is being deleted".to_owned());
+    edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
+    edge.observed
+        .obstructed
+        .insert(node("node-1"), Obstruction { kind, message });
+    edge.observed
+        .wishes
+        .insert(node("node-1"), DisruptionReason::MachineDrained);
+    let disruptions = edge.plan(&all, "trade", now()).disruptions;
+    let drain = disruptions
+        .iter()
+        .find(|it| it.reason == DisruptionReason::MachineDrained);
+    assert_ne!(drain.unwrap().verdict, Verdict::Allowed);
+}
+
+#[test]
+fn group_names_the_absent_sealers_when_the_quorum_is_lost() {
+    let (all, mut edge) = running_in_cluster();
+    edge.observed.asks = true;
+    let living = ["node-0", "node-1"];
+    let live = living.map(|name| edge.observed.processes[&node(name)].process.node_id);
+    for name in living {
+        let word = edge.word(name, 1);
+        (word.live, word.not_ready) = (live.into(), Some("reaches 1 peer".to_owned()));
+    }
+    for name in ["node-2", "node-3"] {
+        edge.observed.reports.remove(&node(name));
+        edge.observed.silent.insert(node(name));
+    }
+    let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::InSync);
+    assert_eq!(found.message, "not in sync: node-2, node-3");
+}
+
+#[test]
+fn group_names_a_sealer_by_its_id_when_no_manifest_has_it() {
+    let (all, mut edge) = running_in_cluster();
+    let lost = althing_types::NodeId::new([9; 64]);
+    for name in ["node-0", "node-1", "node-2", "node-3"] {
+        edge.word(name, 1).sealers.extend([lost]);
+    }
+    let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
+    assert!(found.message.contains(&lost.to_string()), "{}", found.message);
 }

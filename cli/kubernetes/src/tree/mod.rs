@@ -11,6 +11,7 @@ use futures::future::join_all;
 use crate::heard;
 use crate::seen;
 use crate::target::Target;
+use crate::warnings;
 
 pub(crate) use build::at_risk;
 use model::Tree;
@@ -38,5 +39,6 @@ pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool>
             output::text(&texts.join("\n"))?;
         }
     }
-    Ok(trees.iter().all(Tree::is_well))
+    let is_current = warnings::print(&client, &seen).await;
+    Ok(is_current && trees.iter().all(Tree::is_well))
 }

@@ -178,7 +178,7 @@ fn of(reason: Reason) -> Advice {
             AfterPerson,
         ),
         Reason::Halted => (
-            "remove the cause that is named, such as a full disk, then delete the pod: it starts again with its data. Where the \
+            "remove the cause that is named, such as a full disk, then kubectl rollout restart its StatefulSet: it starts again with its data. Where the \
              data are damaged, read docs/operations/lost.md before the volume is deleted",
             AfterPerson,
         ),
@@ -191,9 +191,12 @@ fn of(reason: Reason) -> Advice {
         Reason::NameTaken => ("remove the other object, or give this one another name", Again),
         Reason::ApplyRefused => ("correct the field that is named, or the policy that refused it", Again),
         Reason::NotObserved => ("see whether an operator watches this namespace", Alone),
-        Reason::Done | Reason::NotStalled | Reason::CertificatesCurrent | Reason::InSync | Reason::FaultsTolerable => {
-            ("nothing", Nobody)
-        }
+        Reason::Done
+        | Reason::NotStalled
+        | Reason::CertificatesCurrent
+        | Reason::InSync
+        | Reason::FaultsTolerable
+        | Reason::SealersShareMachine => ("nothing", Nobody),
     };
     Advice {
         unblock,

@@ -24,6 +24,7 @@ use self::subject::{Subject, find, subjects};
 use crate::heard::{self, Heard};
 use crate::seen::{self, Seen};
 use crate::target::Target;
+use crate::warnings;
 
 /// What is asked about.
 #[derive(Debug, Args)]
@@ -59,7 +60,8 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
         }
         Format::Table => output::text(&render::text(&found, Paint::for_stdout()))?,
     }
-    Ok(found.iter().all(|one| one.verdict == Verdict::Fine))
+    let is_current = warnings::print(&client, &seen).await;
+    Ok(is_current && found.iter().all(|one| one.verdict == Verdict::Fine))
 }
 
 /// Looks around whatever is not as it should be.

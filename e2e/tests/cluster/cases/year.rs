@@ -1,4 +1,4 @@
-//! A year of a consortium in minutes: mistakes, drains, power cuts, cut wires, operators that die and a store that is put back, drawn from
+//! A year of a consortium in minutes: mistakes, drains, power cuts, cut wires, refused writes, operators that die and a store that is put back, drawn from
 //! a seed. Every acknowledged transaction is on every node in the end.
 //!
 //! `make year MINUTES=60` runs a whole one, `ALTHING_YEAR_SEED` chooses another.
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use althing_e2e::Dice;
 use althing_e2e::cluster::{Case, Cluster, Machine};
 use althing_e2e::mistakes::{Catalogue, laws};
-use althing_e2e::operator::{Ledger, Options, Watchdog, pods};
+use althing_e2e::operator::{Ledger, Object, Options, Watchdog, condition_of, pods, uid};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::EvictParams;
@@ -29,6 +29,20 @@ const TRY: Duration = Duration::from_secs(2);
 /// The longest pause of a group: with the store, every pod is put back.
 const PAUSE: Duration = Duration::from_secs(110);
 
+/// A policy that admits no change of a StatefulSet.
+const FREEZE: &str = "apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: freeze}
+spec:
+  matchConstraints: {resourceRules: [{apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets]}]}
+  validations: [{expression: 'false', message: changes are frozen}]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: freeze}
+spec: {policyName: freeze, validationActions: [Deny]}
+";
+
 /// The events of a year; mistakes are as frequent as all others together.
 #[derive(Clone, Copy, Debug)]
 enum Event {
@@ -37,10 +51,12 @@ enum Event {
     WiresCut,
     Drain,
     OperatorKilled,
+    WritesRefused,
     StorePutBack,
 }
 
-const EVENTS: [Event; 10] = [
+const EVENTS: [Event; 12] = [
+    Event::Mistake,
     Event::Mistake,
     Event::Mistake,
     Event::Mistake,
@@ -50,6 +66,7 @@ const EVENTS: [Event; 10] = [
     Event::WiresCut,
     Event::Drain,
     Event::OperatorKilled,
+    Event::WritesRefused,
     Event::StorePutBack,
 ];
 
@@ -131,6 +148,7 @@ impl Year {
             }
             Event::Drain => self.drain(machine.name()).await?,
             Event::OperatorKilled => self.world.kill_operator().await?,
+            Event::WritesRefused => self.refuse_writes(day, length).await?,
             Event::StorePutBack => self.put_store_back().await?,
         }
         self.world.is_well().await.map(drop)
@@ -147,6 +165,37 @@ impl Year {
             self.world.turn_into(&before).await?;
         }
         Ok(())
+    }
+
+    /// An admission policy refuses every write of a StatefulSet while a restart is due: the pod stays until the policy is gone.
+    async fn refuse_writes(&mut self, day: u64, length: Duration) -> anyhow::Result<()> {
+        let case = self.world.case.clone();
+        let node = format!("node-{}", self.dice.index(4));
+        let set = format!("statefulset/{node}");
+        case.apply(FREEZE).await?;
+        case.eventually("the policy to be in force", CONVERGENCE, || async {
+            let probe = case.kubectl(&["annotate", &set, "probe=1", "--dry-run=server"]).await;
+            probe.err().context("a write is admitted")
+        })
+        .await?;
+        let before = pods(&case).await?.get(&node).map(uid);
+        let mut wanted = self.world.manifests.clone();
+        let spec = wanted
+            .get_mut(&("Node".to_owned(), node.clone()))
+            .context("its manifest")?;
+        spec["resources"]["limits"]["memory"] = json!(format!("{}Mi", 1025 + day));
+        self.world.turn_into(&wanted).await?;
+        Object::node(&case, &node)
+            .says("Reconciling", "ApplyRefused", CONVERGENCE)
+            .await?;
+        tokio::time::sleep(length).await;
+        ensure!(
+            pods(&case).await?.get(&node).map(uid) == before,
+            "{node} was taken away"
+        );
+        case.kubectl(&["delete", "validatingadmissionpolicybinding/freeze"])
+            .await
+            .map(drop)
     }
 
     /// Closes a machine and evicts the nodes on it, as `kubectl drain` does.
@@ -169,9 +218,13 @@ impl Year {
             if !matches!(evicted, Ok(Ok(_))) {
                 left.insert(0, node.clone());
                 if Instant::now() > deadline {
-                    // A group that tolerates no further fault says so; a person then opens the machine again.
-                    let told = self.world.told().await?;
-                    ensure!(told.contains("QuorumAtRisk"), "{node} is not evicted: {evicted:?}");
+                    // A node whose group cannot spare it says so; a person then opens the machine again.
+                    let found = Object::node(case, &node).get().await?;
+                    let told = condition_of(&found, "Ready")?["message"].to_string();
+                    ensure!(
+                        told.contains("the drain of its machine waits"),
+                        "{node} is not evicted, and says {told}: {evicted:?}"
+                    );
                     break;
                 }
             }

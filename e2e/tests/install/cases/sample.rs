@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use crate::site::Site;
 use crate::snapshot;
@@ -39,5 +39,30 @@ pub(crate) async fn every_object_is_ready_and_every_ledger_goes_on_in_three_minu
 }
 
 pub(crate) async fn an_operator_of_one_namespace_does_the_same(site: &Site) -> anyhow::Result<()> {
-    every_object_is_ready_and_every_ledger_goes_on_in_three_minutes(site).await
+    every_object_is_ready_and_every_ledger_goes_on_in_three_minutes(site).await?;
+    deletion_of_the_folder_keeps_keys_and_ledgers(site).await
+}
+
+/// The opposite of the README's third line is refused for all that cannot be made again.
+async fn deletion_of_the_folder_keeps_keys_and_ledgers(site: &Site) -> anyhow::Result<()> {
+    let kept = [
+        "get",
+        "secrets,persistentvolumeclaims,configmaps",
+        "--selector=althing.dev/keep=true",
+        "--output=jsonpath={.items[*].metadata.uid}",
+    ];
+    let before = site.case().kubectl(&kept).await?;
+    ensure!(!before.is_empty(), "nothing is kept");
+    let deleted = site
+        .kubectl(&["delete", "--wait=false", "-f", "deploy/samples/four-agencies"])
+        .await;
+    let refusal = format!("{:#}", deleted.err().context("everything was deleted")?);
+    ensure!(refusal.contains("kept-namespaces"), "{refusal}");
+    site.apply_sample().await?;
+    site.is_whole().await?;
+    ensure!(
+        site.case().kubectl(&kept).await? == before,
+        "a key or a ledger is another one"
+    );
+    Ok(())
 }

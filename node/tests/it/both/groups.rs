@@ -69,6 +69,9 @@ fn a_group_that_failed_because_of_its_files_starts_once_they_are_repaired() {
     let line = running.until_said("group 2 does not start");
     assert!(line.contains("paxos"), "{line}");
     assert!(running.page("/readyz").contains("paxos"));
+    running.until("group 1 to be served", |running| {
+        running.page("/readyz?group=any") == "ready\n"
+    });
     let status = running.ask("althing_status", json!([]));
     let failed = &status["result"]["groups"]["2"];
     assert!(failed["halted"].as_str().unwrap().contains("paxos"), "{status}");

@@ -48,11 +48,6 @@ impl Backoff {
         self.0.insert(object.to_owned(), failures);
     }
 
-    /// It succeeded, or is not wanted any more.
-    pub fn succeeded(&mut self, object: &str) {
-        self.0.remove(object);
-    }
-
     /// What people are told of everything that failed, by object.
     pub fn told(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
         self.0.values().filter_map(|failures| failures.told.as_ref())
@@ -97,7 +92,7 @@ mod tests {
             backoff.is_open("x", "corrected", now),
             "another content is tried at once"
         );
-        backoff.succeeded("x");
+        backoff.retain(|_| false);
         assert!(backoff.is_open("x", "", now) && backoff.next(now).is_none());
     }
 

@@ -77,12 +77,7 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask:
 }
 
 async fn ask_and_push(context: Arc<Context>, namespace: String) {
-    let asked = tokio::time::timeout(PATIENCE, ask_now(&context, &namespace)).await;
-    let is_news = asked.unwrap_or_else(|_| {
-        debug!(%namespace, "its nodes were not heard out within {PATIENCE:?}");
-        !context.reports.were_asked(&namespace) && context.reports.set(&namespace, Heard::default())
-    });
-    if is_news {
+    if ask_now(&context, &namespace).await {
         context.queue.push(&namespace);
     }
 }
@@ -95,34 +90,44 @@ pub(super) async fn ask_now(context: &Context, namespace: &str) -> bool {
     let shelf = context.world.shelf(namespace);
     let manifests = gather(name, &shelf).manifests;
     let doors = doors(&manifests, &shelf);
-    let unasked = unasked(&manifests, &shelf);
-    if doors.is_empty() {
-        let heard = Heard {
-            unanswered: unasked,
+    let answers = tokio::time::timeout(PATIENCE, answers(context, &manifests, &shelf, &doors)).await;
+    // A round that fails leaves no older answer standing.
+    let mut heard = answers.ok().flatten().unwrap_or_else(|| {
+        debug!(%namespace, "its nodes could not be asked within {PATIENCE:?}");
+        Heard {
+            unanswered: doors.keys().cloned().collect(),
             ..Heard::default()
-        };
-        return context.reports.set(namespace, heard);
+        }
+    });
+    heard.unanswered.extend(unasked(&manifests, &shelf));
+    context.reports.set(namespace, heard)
+}
+
+/// The answers behind these doors; none when the Secrets with the credentials cannot be read.
+async fn answers(context: &Context, manifests: &NamespaceManifests, shelf: &Shelf, doors: &Doors) -> Option<Heard> {
+    if doors.is_empty() {
+        return Some(Heard::default());
     }
-    let places = key_places(&manifests);
-    let Ok(contents) = context.secrets.read(&context.writer, namespace, &shelf, &places).await else {
-        return false;
-    };
+    let (namespace, places) = (manifests.namespace.as_str(), key_places(manifests));
+    let contents = context
+        .secrets
+        .read(&context.writer, namespace, shelf, &places)
+        .await
+        .ok()?;
     let asking = Asking {
         context,
         namespace,
         contents: &contents,
-        doors: &doors,
+        doors,
     };
-    let (reports, mut unanswered) = asking.reports().await;
-    unanswered.extend(unasked);
-    let chains = asking.chains(&manifests, &reports).await;
-    let heard = Heard {
+    let (reports, unanswered) = asking.reports().await;
+    let chains = asking.chains(manifests, &reports).await;
+    Some(Heard {
         reports,
         chains,
         unanswered,
         ..Heard::default()
-    };
-    context.reports.set(namespace, heard)
+    })
 }
 
 /// Where an own node that runs is reached.

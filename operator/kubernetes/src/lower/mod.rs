@@ -10,7 +10,7 @@
 //! Invariants:
 //! - Only nodes with a process in the plan are lowered: a node that is held keeps what it has. Its budget is closed, for it would not come back
 //!   as it should.
-//! - A pod template depends on what a node reads at its start, and on which groups the node founds, by which pods are placed. Joining a
+//! - A pod template depends on what a node reads at its start, and on which groups the node seals in, by which pods are placed. Observing a
 //!   group, a renewed certificate or a changed peer leave it as it is, byte for byte.
 //! - Private keys are never read here; pods mount their Secret by name.
 

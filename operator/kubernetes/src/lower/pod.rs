@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use althing_crds::v1alpha1::MemberRole;
 use k8s_openapi::api::core::v1::{
     Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, HTTPGetAction, KeyToPath,
     PersistentVolumeClaimVolumeSource, PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, Probe,
@@ -81,7 +82,7 @@ pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
             .family
             .consortium
             .as_ref()
-            .map(|consortium| spread(consortium.as_str(), &founded(node))),
+            .map(|consortium| spread(consortium.as_str(), &sealed(node))),
         containers: vec![container(node, image)],
         volumes: Some(volumes(node)),
         ..PodSpec::default()
@@ -96,20 +97,26 @@ fn has_low_port(node: &NodeParts<'_>) -> bool {
         .any(|port| *port < 1024)
 }
 
-/// Labels for the groups that the node founds. They count when a pod is placed; a change of them restarts no pod.
-pub(super) fn founded(node: &NodeParts<'_>) -> BTreeMap<String, String> {
+/// Labels for the groups in which manifests make the node a sealer. They count when a pod is placed; a change of them restarts no pod.
+pub(super) fn sealed(node: &NodeParts<'_>) -> BTreeMap<String, String> {
     let name = node.process.node.as_str();
     let groups = node.lowering.manifests.groups.iter();
-    let founded = groups.filter(|(_, group)| group.spec.genesis.sealers.iter().any(|sealer| sealer == name));
-    founded
+    let sealed = groups.filter(|(_, group)| {
+        let mut members = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
+        match members.find(|member| member.node == name) {
+            Some(member) => member.role == MemberRole::Sealer,
+            None => group.spec.genesis.sealers.iter().any(|sealer| sealer == name),
+        }
+    });
+    sealed
         .take(SPREAD_GROUPS_MAX)
-        .map(|(group, _)| (format!("{}{group}", label::FOUNDS), "true".to_owned()))
+        .map(|(group, _)| (format!("{}{group}", label::SEALS), "true".to_owned()))
         .collect()
 }
 
 /// Sealers of one group prefer different machines and, less, different zones: one machine lost should be one sealer lost. The other nodes
 /// of the consortium matter where that leaves a choice.
-fn spread(consortium: &str, founded: &BTreeMap<String, String>) -> Affinity {
+fn spread(consortium: &str, sealed: &BTreeMap<String, String>) -> Affinity {
     let apart = |weight, topology: &str, group: Option<(&String, &String)>| {
         let mut labels = BTreeMap::from([
             (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
@@ -128,7 +135,7 @@ fn spread(consortium: &str, founded: &BTreeMap<String, String>) -> Affinity {
             },
         }
     };
-    let groups = founded
+    let groups = sealed
         .iter()
         .flat_map(|group| [apart(100, HOSTNAME, Some(group)), apart(50, ZONE, Some(group))]);
     let terms = groups.chain([apart(10, HOSTNAME, None), apart(5, ZONE, None)]);

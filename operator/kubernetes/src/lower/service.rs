@@ -25,7 +25,7 @@ pub(super) fn p2p(node: &NodeParts<'_>) -> Child {
     child(node, names::p2p_service(&node.process.node), &service)
 }
 
-/// The Service of clients: only a node in sync answers through it.
+/// The Service of clients: it leads to the node while that serves at least one group.
 pub(super) fn clients(node: &NodeParts<'_>) -> Child {
     let ports = node.process.ports;
     let service = ServiceSpec {

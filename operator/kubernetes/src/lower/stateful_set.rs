@@ -21,7 +21,7 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
     let image = container.and_then(|container| container.image.as_ref());
     let image = image.unwrap_or(&node.lowering.settings.node_image);
     let mut labels = names::pod_labels(name, &node.process.agency, node.family.consortium.as_ref());
-    labels.extend(pod::founded(node));
+    labels.extend(pod::sealed(node));
     let template = PodTemplateSpec {
         metadata: Some(ObjectMeta {
             labels: Some(labels),

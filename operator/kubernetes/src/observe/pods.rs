@@ -251,20 +251,17 @@ impl Pods<'_> {
                 message: why.to_owned(),
             });
         }
-        let claim = self.unbound(node).map(|warning| warning.message.as_str());
-        Some(Trouble {
-            kind: TroubleKind::VolumeCannotBind,
-            message: claim.or(why)?.to_owned(),
-        })
-    }
-
-    /// The warning about a node's claim, as long as it is not bound.
-    fn unbound(&self, node: &NodeName) -> Option<&WarningFacts> {
         let name = names::data(node);
-        let claim = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name)?;
-        let phase = claim.pointer("/status/phase").and_then(Value::as_str);
-        self.warning_of_child(WarningKind::VolumeNotMade, ChildKind::PersistentVolumeClaim, &name)
-            .filter(|_| phase != Some("Bound"))
+        let claim = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name);
+        let is_bound = claim.is_some_and(|claim| claim.pointer("/status/phase").is_some_and(|phase| phase == "Bound"));
+        let warning = self.warning_of_child(WarningKind::VolumeNotMade, ChildKind::PersistentVolumeClaim, &name);
+        let warning = warning.filter(|_| !is_bound).map(|warning| warning.message.as_str());
+        let message = warning.or(why)?.to_owned();
+        let kind = match is_bound && message.contains("node affinity") {
+            true => TroubleKind::VolumeOutOfReach,
+            false => TroubleKind::VolumeCannotBind,
+        };
+        Some(Trouble { kind, message })
     }
 
     /// The warning about a child that is there.

@@ -288,6 +288,49 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
 }
 
 #[test]
+fn volume_is_out_of_reach_when_its_machine_is_closed() {
+    let mut scene = Scene::new();
+    scene.claim("Bound");
+    let why = "0/4 nodes are available: 1 node(s) were unschedulable, 3 node(s) didn't match PersistentVolume's node affinity";
+    scene.pod(BEFORE, Some(why));
+    let observed = scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
+    assert_eq!(observed.troubles[&node("node-0")].kind, TroubleKind::VolumeOutOfReach);
+}
+
+#[test]
+fn image_is_proven_when_it_runs_first_or_is_ready_for_long() {
+    let set = Town::four_agencies().child(ChildKind::StatefulSet, "node-0");
+    let is_proven = |state: Value, kept: Option<&str>, now: &str| {
+        let mut scene = Scene::new();
+        let mut metadata = scene.metadata("node-0-0", "pod-1");
+        let template = &set.body["spec"]["template"];
+        metadata["annotations"] = template["metadata"]["annotations"].clone();
+        let status = json!({
+            "phase": "Running",
+            "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": BEFORE}],
+            "containerStatuses": [{"name": template["spec"]["containers"][0]["name"], "ready": true, "state": state}],
+        });
+        let pod =
+            serde_json::from_value(json!({"metadata": metadata, "spec": template["spec"], "status": status})).unwrap();
+        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
+        scene.put(Some(Entry::of(&pod.metadata, item)));
+        let kept = kept
+            .map(|image| (node("node-0"), image.to_owned()))
+            .into_iter()
+            .collect();
+        !super::proven_images(&scene.world.shelf("trade"), &kept, now.parse().unwrap()).is_empty()
+    };
+    assert!(!is_proven(json!({"waiting": {"reason": "ErrImagePull"}}), None, AFTER));
+    assert!(is_proven(json!({"running": {}}), None, AFTER));
+    assert!(!is_proven(json!({"running": {}}), Some("node:0"), AFTER));
+    assert!(is_proven(
+        json!({"running": {}}),
+        Some("node:0"),
+        "2026-06-01T12:06:00Z"
+    ));
+}
+
+#[test]
 fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
     let mut scene = Scene::new();
     scene.run(BEFORE);

@@ -85,6 +85,11 @@ mod tests {
         }
         let preferred = machine(&json!({"key": "a", "effect": "PreferNoSchedule"}));
         assert_eq!(preferred, MachineFacts::default());
-        assert!(machine(&json!({"key": "karpenter.sh/disrupted", "effect": "NoSchedule"})).is_drained);
+        for key in ["karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"] {
+            assert!(
+                machine(&json!({"key": key, "effect": "NoSchedule"})).is_drained,
+                "{key}"
+            );
+        }
     }
 }

@@ -277,26 +277,26 @@ impl Starter {
         let mut lists = Lists::new(cluster_api::<Machine>(&self.client), self.all());
         let (world, queue) = (Arc::clone(&self.world), Arc::clone(&self.queue));
         self.watching.tasks.spawn(async move {
-            loop {
-                let (machine, gone) = match lists.next().await {
-                    Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => (machine, false),
-                    Ok(watcher::Event::Delete(machine)) => (machine, true),
-                    Ok(_) => continue,
-                    Err(error) => {
-                        warn!("the watch over machines was interrupted and goes on: {error}");
-                        continue;
-                    }
-                };
-                let name = machine.name_any();
-                let facts = match gone {
-                    true => MachineFacts::default(),
-                    false => MachineFacts::of(&machine),
-                };
-                if world.set_machine(&name, facts) {
+            let set = |name: &str, facts: MachineFacts| {
+                if world.set_machine(name, facts) {
                     world
-                        .namespaces_on(&name)
+                        .namespaces_on(name)
                         .iter()
                         .for_each(|namespace| queue.push(namespace));
+                }
+            };
+            // A machine that a complete list lacks was deleted while nobody watched.
+            let mut unlisted = world.machines();
+            loop {
+                match lists.next().await {
+                    Ok(watcher::Event::Init) => unlisted = world.machines(),
+                    Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => {
+                        unlisted.remove(&machine.name_any());
+                        set(&machine.name_any(), MachineFacts::of(&machine));
+                    }
+                    Ok(watcher::Event::InitDone) => unlisted.keys().for_each(|name| set(name, MachineFacts::default())),
+                    Ok(watcher::Event::Delete(machine)) => set(&machine.name_any(), MachineFacts::default()),
+                    Err(error) => warn!("the watch over machines was interrupted and goes on: {error}"),
                 }
             }
         });

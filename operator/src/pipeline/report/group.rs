@@ -64,7 +64,9 @@ impl Report<'_> {
             let text = format!("it has not been seen at work yet: {up} of {count} sealers are live");
             return Finding::new(ConditionType::QuorumAtRisk, Truth::Unknown, Reason::NotObserved, text);
         }
+        let crowded = self.crowded(scene, tolerable);
         let (truth, reason) = match up > scene.quorum() {
+            true if crowded.is_some() => (Truth::False, Reason::SealersShareMachine),
             true => (Truth::False, Reason::FaultsTolerable),
             false => (Truth::True, Reason::NoFaultTolerable),
         };
@@ -73,7 +75,7 @@ impl Report<'_> {
             count - up,
             scene.quorum()
         );
-        if let Some((machine, nodes)) = self.crowded(scene, tolerable) {
+        if let Some((machine, nodes)) = crowded {
             text.push_str(&format!(
                 "; machine {machine} has {}: one machine lost stops the group",
                 nodes.join(", ")
@@ -207,10 +209,14 @@ fn group_in_sync(group: &GroupFacts, scene: &GroupScene, agreement: Option<&Agre
         return in_sync(Truth::False, difference.reason, difference.message.clone());
     }
     let own = scene.sealers.iter().filter(|sealer| sealer.is_own && !sealer.is_live);
-    let down: Vec<_> = own
+    // Without a quorum no sealer is in sync: the absent ones are named then, not those that wait for them.
+    let is_short = up(scene) < scene.quorum() && own.clone().any(|sealer| !is_up(scene, sealer));
+    let own = own.filter(|sealer| !is_short || !is_up(scene, sealer));
+    let mut down: Vec<_> = own
         .filter_map(|sealer| sealer.node.as_ref())
         .map(NodeName::as_str)
         .collect();
+    down.sort_unstable();
     if !down.is_empty() {
         let text = format!("not in sync: {}", down.join(", "));
         return in_sync(Truth::False, Reason::NotInSync, text);

@@ -214,18 +214,23 @@ fn waiting(disruption: &Disruption) -> Option<String> {
     }
 }
 
-/// A name that is taken, or an object that is refused, needs a person; everything else goes on by itself when its cause does.
+/// A trouble ends by itself when its cause does.
 fn troubled(trouble: &Trouble) -> Progress {
     let (reason, what, next) = match trouble.kind {
         TroubleKind::ImageCannotBePulled => (
             Reason::ImageCannotBePulled,
             "its image cannot be pulled",
-            "correct spec.image, or push the image and let the cluster read it",
+            "correct spec.image (where that is unset, the operator's node image), or push the image and let the cluster read it",
         ),
         TroubleKind::VolumeCannotBind => (
             Reason::VolumeCannotBind,
             "its volume finds no place",
             "look at the claim's events; make the storage class of spec.storage provide it",
+        ),
+        TroubleKind::VolumeOutOfReach => (
+            Reason::VolumeCannotBind,
+            "its volume is on a machine that takes no pod",
+            "uncordon that machine or bring it back, and read docs/operations/lost.md before the claim is deleted",
         ),
         TroubleKind::PodRefused => (
             Reason::PodRefused,
@@ -247,20 +252,6 @@ fn troubled(trouble: &Trouble) -> Progress {
             "no machine takes its pod",
             "make room, or lower spec.resources",
         ),
-        TroubleKind::NameTaken => (
-            Reason::NameTaken,
-            "an object of its name is somebody else's",
-            "remove that object, or give the Node another name",
-        ),
-        TroubleKind::ApplyRefused => (
-            Reason::ApplyRefused,
-            "an object of it was not accepted",
-            "correct the field that is named, or the policy that refused it",
-        ),
     };
-    let obstacle = Obstacle::new(reason, format!("{what}: {}; {next}", trouble.message));
-    match trouble.kind {
-        TroubleKind::NameTaken | TroubleKind::ApplyRefused => Progress::Stalled(obstacle),
-        _ => Progress::Reconciling(obstacle),
-    }
+    Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", trouble.message)))
 }

@@ -50,14 +50,16 @@ impl Turn {
         let Candidate { node, reason } = candidate;
         let is_drain = *reason == DisruptionReason::MachineDrained;
         let found = scene.nodes.get(node);
-        // A node proven stopped disturbs nobody by being replaced or moved.
-        if found.is_none_or(|found| found.state == ProcessState::Stopped) {
-            return Verdict::Allowed;
-        }
+        let is_stopped = found.is_none_or(|found| found.state == ProcessState::Stopped);
         let blocked = |rule, why| Verdict::Blocked { rule, why };
         let obstruction = found.and_then(|found| found.obstruction.as_ref());
-        if let Some(obstruction) = obstruction.filter(|it| stands_against(it, *reason)) {
+        // The pod of a stopped node still holds a claim that is being deleted: its eviction would destroy the ledger.
+        if let Some(obstruction) = obstruction.filter(|it| stands_against(it, *reason) && (is_drain || !is_stopped)) {
             return blocked(Rule::SuccessorFirst, obstruction.message.clone());
+        }
+        // A node proven stopped disturbs nobody by being replaced or moved.
+        if is_stopped {
+            return Verdict::Allowed;
         }
         match self {
             Self::Granted(granted) if granted == node => return Verdict::Allowed,

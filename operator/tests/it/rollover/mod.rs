@@ -247,6 +247,19 @@ fn a_renewal_of_the_chain_certificate_keeps_its_key_and_waits_for_nobody() {
 }
 
 #[test]
+fn renewal_is_needed_when_a_bought_certificate_nears_its_end() {
+    let mut scene = Scene::new();
+    scene.spec(|spec| {
+        let registrar = spec.registrar.as_mut().unwrap();
+        (registrar.managed, registrar.secret_name) = (None, Some("bought".to_owned()));
+    });
+    assert!(!consortium(&scene.converge()).is(ConditionType::RenewalNeeded));
+    let later = now() + SignedDuration::from_hours(9 * 365 * 24);
+    let plan = scene.edge.plan(&scene.all, "trade", later);
+    assert!(consortium(&plan).is(ConditionType::RenewalNeeded));
+}
+
+#[test]
 fn a_bought_chain_key_is_replaced_once_everybody_trusts_the_new_certificate() {
     let mut scene = Scene::new();
     // The registrar of this test bought its keys: what the operator made stands in for a pair from a certificate authority.

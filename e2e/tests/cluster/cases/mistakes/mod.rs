@@ -22,8 +22,9 @@ const SEED: &str = "ALTHING_MISTAKES_SEED";
 const WORLDS: &str = "ALTHING_MISTAKES_WORLDS";
 /// How long it may take until an agency has signed what its nodes say.
 const SIGNED: Duration = Duration::from_secs(20);
-/// So many changes that are well and have an effect are compared with a consortium that was made so.
-const FRESH: u32 = 1;
+/// So many changes are made on one consortium: votes, volumes and groups that last would pile up. The first that is well and has an effect
+/// is compared with a consortium that was made so.
+const EACH: usize = 100;
 
 pub(crate) async fn a_wrong_manifest_is_reported_and_can_be_taken_back(case: Case) -> anyhow::Result<()> {
     let (count, seed, worlds) = (number(COUNT, USUAL)?, number(SEED, 1)?, number(WORLDS, 1)?);
@@ -58,6 +59,8 @@ struct Tester {
     past: Vec<Change>,
     /// How many changes were compared with a consortium that was made so.
     compared: u32,
+    /// Whether this one has not been compared yet, and nothing that lasts was done to it.
+    is_pristine: bool,
     faults: Vec<String>,
 }
 
@@ -72,10 +75,14 @@ impl Tester {
             worlds: 0,
             past: vec![],
             compared: 0,
+            is_pristine: true,
             faults: vec![],
         };
         let mut dice = Dice::of(seed);
         for number in 0..count {
+            if tester.past.len() >= EACH {
+                tester.anew().await?;
+            }
             let change = tester.draw(&mut dice, number)?;
             let begun = Instant::now();
             let broken = tester.broken_by(number, &change).await?;
@@ -87,7 +94,7 @@ impl Tester {
         }
         tester.world.end().await?;
         ensure!(
-            count < USUAL || tester.compared == FRESH,
+            count < USUAL || tester.compared > 0,
             "only {} changes were compared",
             tester.compared
         );
@@ -110,6 +117,7 @@ impl Tester {
         let name = format!("w{}-{}", self.seed, self.worlds);
         let world = World::start(&self.case, &name, None).await?;
         self.past.clear();
+        self.is_pristine = true;
         std::mem::replace(&mut self.world, world).end().await
     }
 
@@ -140,10 +148,12 @@ impl Tester {
         let is_of_strangers = change.0.iter().any(|edit| STRANGERS.contains(&edit.name.as_str()));
         let is_named = changed.values().any(|spec| spec.to_string().contains("\"$"));
         let is_comparable = !is_unseen && !is_kept && !is_of_strangers && !is_named;
-        if is_well && is_comparable && self.compared < FRESH {
+        if is_well && is_comparable && self.is_pristine {
+            self.is_pristine = false;
             self.compared += 1;
             broken.extend(self.is_as_if_made_so(number, &changed, &under).await?);
         }
+        self.is_pristine &= !is_kept || !refusals.is_empty();
         if !(is_well && is_kept) {
             let refused = self.world.turn_into(&usual).await?;
             ensure!(refused.is_empty() || is_kept, "it cannot be taken back: {refused:?}");

@@ -144,7 +144,7 @@ fn rendering_again_or_by_another_version_of_the_operator_gives_the_same() {
 }
 
 #[test]
-fn joining_a_group_leaves_the_stateful_set_as_it_is() {
+fn joining_a_group_changes_only_where_the_next_pod_is_placed() {
     let mut town = Town::four_agencies();
     let before = town.child(ChildKind::StatefulSet, "node-5");
     let group = town
@@ -162,7 +162,11 @@ fn joining_a_group_leaves_the_stateful_set_as_it_is() {
     town.converge();
     let config = town.child(ChildKind::ConfigMap, "node-5-config");
     assert!(config.body["data"].get("group.2.genesis").is_some(), "it has joined");
-    assert_eq!(town.child(ChildKind::StatefulSet, "node-5"), before);
+    let mut after = town.child(ChildKind::StatefulSet, "node-5");
+    for placement in ["/spec/template/metadata/labels", "/spec/template/spec/affinity"] {
+        *after.body.pointer_mut(placement).unwrap() = before.body.pointer(placement).unwrap().clone();
+    }
+    assert_eq!(after, before);
 }
 
 #[test]

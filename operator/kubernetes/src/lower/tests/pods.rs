@@ -197,3 +197,19 @@ fn every_pod_passes_pod_security_restricted() {
         );
     }
 }
+
+#[test]
+fn pods_are_spread_by_group_when_their_role_was_voted_on() {
+    let mut town = Town::four_agencies();
+    let agreed = serde_json::json!({"members": [
+        {"node": "node-5", "role": "Sealer", "change": 1}, {"node": "node-0", "role": "Observer", "change": 1},
+    ]});
+    town.manifests.groups.get_mut("group-1").unwrap().spec.agreed = serde_json::from_value(agreed).unwrap();
+    let is_spread = ["node-0", "node-1", "node-5"].map(|name| {
+        let set = town.child(ChildKind::StatefulSet, name);
+        set.body["spec"]["template"]["spec"]["affinity"]
+            .to_string()
+            .contains("seals.althing.dev/group-1")
+    });
+    assert_eq!(is_spread, [false, true, true]);
+}

@@ -1,0 +1,117 @@
+//! Findings that `status` and `why` print after their answer: statuses that no operator keeps true, and notes of objects that are Ready.
+
+use std::collections::BTreeSet;
+
+use althing_cli::output;
+use althing_kubernetes::leader::LEASE;
+use althing_kubernetes::lower::admitted_operators;
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::status::Reason;
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::coordination::v1::Lease;
+use k8s_openapi::api::networking::v1::NetworkPolicy;
+use kube::api::ListParams;
+use kube::{Api, Client};
+
+use crate::seen::Seen;
+use crate::state::blocked;
+
+/// A Lease lasts 15 s; the rest allows for the clock of this machine.
+const ABANDONED: SignedDuration = SignedDuration::from_secs(45);
+
+/// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
+pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
+    let mut is_current = true;
+    for Seen { manifests, .. } in all {
+        let namespace = manifests.namespace.as_str();
+        let absence = absence(&leases(client, namespace).await.unwrap_or_default(), Timestamp::now());
+        is_current &= absence.is_none();
+        for warning in notes(manifests).into_iter().chain(absence) {
+            output::line_to_stderr(&format!("warning: {namespace}: {warning}"));
+        }
+    }
+    is_current
+}
+
+/// The Leases of the operators that the nodes of a namespace admit; none when one of them may not be read.
+async fn leases(client: &Client, namespace: &str) -> Option<Vec<Lease>> {
+    let policies: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
+    let policies = policies.list(&ListParams::default()).await.ok()?;
+    let policies = policies.iter().filter_map(|policy| serde_json::to_value(policy).ok());
+    let homes: BTreeSet<String> = policies.flat_map(|policy| admitted_operators(&policy)).collect();
+    let mut leases = vec![];
+    for home in homes {
+        leases.extend(
+            Api::<Lease>::namespaced(client.clone(), &home)
+                .get_opt(LEASE)
+                .await
+                .ok()?,
+        );
+    }
+    Some(leases)
+}
+
+/// Says since when no operator has renewed any of these Leases. An operator without leader election has none, and is not missed.
+fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
+    let renewed = |lease: &Lease| Some(lease.spec.as_ref()?.renew_time.as_ref()?.0);
+    let since = match leases.iter().map(renewed).max()? {
+        Some(last) if now.duration_since(last) < ABANDONED => return None,
+        Some(last) => format!("{last:.0}"),
+        None => "the last one was stopped".to_owned(),
+    };
+    Some(format!(
+        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired; \
+         see kubectl get pods -A -l app.kubernetes.io/name=althing-operator"
+    ))
+}
+
+/// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
+fn notes(manifests: &NamespaceManifests) -> Vec<String> {
+    let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
+        let mut conditions = node.status.as_ref()?.conditions.iter();
+        let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
+        let (_, note) = ready.message.split_once("; ")?;
+        // A drain that waits is part of the answer itself.
+        blocked(note).is_none().then(|| format!("Node/{name}: {note}"))
+    });
+    let groups = manifests.groups.iter().filter_map(|(name, group)| {
+        let mut conditions = group.status.as_ref()?.conditions.iter();
+        let shared = conditions.find(|found| found.reason == Reason::SealersShareMachine.as_str())?;
+        Some(format!("Group/{name}: {}", shared.message))
+    });
+    nodes.chain(groups).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::testing::{condition, whole};
+
+    #[test]
+    fn operator_is_missed_when_no_lease_was_renewed_lately() {
+        let lease = |at: Option<&str>| serde_json::from_value::<Lease>(json!({"spec": {"renewTime": at}})).unwrap();
+        let now = "2026-06-01T12:10:00Z".parse().unwrap();
+        let [old, fresh] = ["2026-06-01T12:00:00.000000Z", "2026-06-01T12:09:55.000000Z"].map(Some);
+        let missed = absence(&[lease(old)], now).unwrap();
+        assert!(missed.contains("since 2026-06-01T12:00:00Z"), "{missed}");
+        assert!(absence(&[lease(None)], now).is_some());
+        assert_eq!(absence(&[lease(old), lease(fresh)], now), None);
+        assert_eq!(absence(&[], now), None);
+    }
+
+    #[test]
+    fn notes_are_shown_when_their_objects_are_ready() {
+        let mut manifests = whole().0.manifests;
+        assert!(notes(&manifests).is_empty());
+        let node = manifests.nodes.get_mut("node-0").unwrap().status.as_mut().unwrap();
+        node.conditions = vec![condition("Ready", "True", "Done", "done; a volume does not shrink")];
+        let group = manifests.groups.get_mut("group-1").unwrap().status.as_mut().unwrap();
+        group.conditions = vec![condition("QuorumAtRisk", "False", "SealersShareMachine", "m4 has two")];
+        assert_eq!(
+            notes(&manifests),
+            ["Node/node-0: a volume does not shrink", "Group/group-1: m4 has two"]
+        );
+    }
+}
