@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use althing_e2e::hostile::{Attack, Attacker, Peer};
+use althing_e2e::hostile::{Attack, Attacker, MEMORY_MAX, Peer};
 use althing_e2e::{Edition, Member};
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 
 use crate::Options;
@@ -14,6 +14,8 @@ use crate::report::{self, milliseconds, quantile};
 
 /// Honest transfers a second.
 const RATE: u64 = 200;
+/// The p99 from sending to the receipt that honest clients are promised.
+const P99_MAX: Duration = Duration::from_secs(1);
 /// How often memory is read.
 const GLANCE: Duration = Duration::from_millis(250);
 
@@ -37,6 +39,7 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         "attacks     {:<21}{:>9}{:>9}{:>7}{:>9}  {}",
         "", "p50", "p99", "lost", "memory", "nodes"
     ))?;
+    let mut missed = vec![];
     for attack in std::iter::once(None).chain(attacks.iter().copied().map(Some)) {
         let name = attack.and_then(|attack| attack.to_possible_value());
         let name = name.map_or_else(|| "none".to_owned(), |value| value.get_name().to_owned());
@@ -47,8 +50,14 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
             "attacks     {name:<21}{p50:>9}{p99:>9}{lost:>7}{memory:>6} MiB  {}",
             seen.health
         ))?;
+        let is_prompt = quantile(&seen.load.times, 0.99).is_some_and(|p99| p99 < P99_MAX);
+        if !is_prompt || lost > 0 || seen.memory >= MEMORY_MAX || seen.health != "ready" {
+            missed.push(name);
+        }
     }
-    report::command("attacks", &format!("--seconds {}", options.seconds))
+    report::command("attacks", &format!("--seconds {}", options.seconds))?;
+    ensure!(missed.is_empty(), "the target is missed under: {}", missed.join(", "));
+    Ok(())
 }
 
 struct Seen {

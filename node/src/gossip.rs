@@ -21,12 +21,16 @@ use crate::txpool::{Origin, TxPool};
 const FRAME_BYTES: usize = 256 * 1024;
 /// Bytes a frame of transactions may have: the last one may go over [`FRAME_BYTES`].
 const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
+/// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
+const WRAPPING_BYTES: usize = 24;
 /// How often what still waits is looked at.
 const AGAIN_EVERY: Duration = Duration::from_secs(2);
 /// How often the thread looks whether the group stops.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How old a waiting transaction is when it is sent again, milliseconds.
 const AGAIN_AFTER_MS: u64 = 4_000;
+/// The same for one that came from a peer, which may have died before it reached everybody.
+const RELAY_AFTER_MS: u64 = 12_000;
 /// Bytes of transactions sent again at once.
 const AGAIN_BYTES: usize = 1 << 20;
 /// Bytes of transactions that a new peer is told of.
@@ -113,7 +117,7 @@ pub(crate) fn run(
         }
         if Instant::now() >= again {
             again = Instant::now() + AGAIN_EVERY;
-            for chunk in frames(pool.stale(AGAIN_AFTER_MS, AGAIN_BYTES)) {
+            for chunk in frames(pool.stale(AGAIN_AFTER_MS, RELAY_AFTER_MS, AGAIN_BYTES)) {
                 outlet.transactions_to_all(encode(&chunk));
             }
         }
@@ -131,13 +135,13 @@ fn send(outlet: &Outlet, first: Vec<(Origin, Recovered)>, entered: &Receiver<Vec
     }
 }
 
-/// Splits by bytes.
+/// Splits by encoded bytes: peers cut off the sender of a frame that is too long.
 pub(crate) fn frames(transactions: Vec<(Origin, Recovered)>) -> Vec<Vec<(Origin, Recovered)>> {
     let mut frames = Vec::new();
     let mut frame = Vec::new();
     let mut bytes = 0;
     for (origin, recovered) in transactions {
-        bytes += recovered.transaction.raw().len();
+        bytes += recovered.transaction.raw().len() + WRAPPING_BYTES;
         frame.push((origin, recovered));
         if bytes >= FRAME_BYTES {
             frames.push(std::mem::take(&mut frame));

@@ -31,5 +31,6 @@ pub mod sampler;
 mod starter;
 pub mod sync;
 pub mod telemetry;
+mod throttle;
 mod token_file;
 pub mod txpool;

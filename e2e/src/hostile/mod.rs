@@ -20,25 +20,22 @@ use crate::Member;
 /// What one attacker may send, bytes a second.
 const BYTES_PER_SECOND: usize = 10 << 20;
 
-/// An attack.
+/// Resident bytes that a node stays below under any attack (docs/security.md).
+pub const MEMORY_MAX: u64 = 512 << 20;
+
+/// An attack. Those that get their peer cut off, or leave transactions in the pool, come after the others of their kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Attack {
     /// Votes of a hundred sealers that nobody has heard of, their signatures good.
     InventedSealers,
-    /// Blocks of 4 MiB, proposed by somebody who does not seal.
-    LargeProposals,
     /// Requests for blocks, more than anybody reads.
     BlockRequests,
+    /// Blocks of 4 MiB, proposed by somebody who does not seal.
+    LargeProposals,
     /// Transactions of accounts without number, each with a nonce to come.
     NonceGaps,
-    /// Transactions that compute for as long as they may.
-    SlowTransactions,
-    /// Transactions that write as many events as they may.
-    Events,
     /// Calls without end.
     SlowCalls,
-    /// Searches for large events.
-    LogSearches,
     /// WebSockets that ask for much and read nothing.
     UnreadSockets,
     /// Requests whose last byte never comes.
@@ -47,6 +44,12 @@ pub enum Attack {
     SilentConnections,
     /// Filters that nobody asks for again.
     Filters,
+    /// Transactions that write as many events as they may.
+    Events,
+    /// Searches for large events.
+    LogSearches,
+    /// Transactions that compute for as long as they may.
+    SlowTransactions,
 }
 
 impl Attack {

@@ -9,6 +9,7 @@ mod console;
 mod documents;
 mod faults;
 mod genesis;
+mod hostile;
 mod identity;
 mod isolation;
 mod lifecycle;

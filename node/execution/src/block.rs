@@ -8,6 +8,7 @@ use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, Recovered, Stat
 use revm::context::JournalTr;
 
 use crate::evm::{Machine, Purpose, TransactError, machine, transact};
+use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, receipt};
 use crate::state::{Ancestors, StateCache};
@@ -78,6 +79,7 @@ struct Execution<'a> {
 enum Refused {
     Invalid(InvalidReason),
     Gas { used: u64 },
+    Code { bytes: u64 },
     Cancelled,
 }
 
@@ -140,6 +142,7 @@ impl<'a> Execution<'a> {
                 ))))
             }
             Err(TransactError::BlockGas { used }) => Ok(Err(Refused::Gas { used })),
+            Err(TransactError::BlockCode { bytes }) => Ok(Err(Refused::Code { bytes })),
             Err(TransactError::Cancelled) => Ok(Err(Refused::Cancelled)),
             Err(TransactError::State(error)) => Err(error.into()),
             Err(TransactError::Internal(why)) => Err(ExecutionError::Internal(why)),
@@ -204,6 +207,7 @@ pub fn execute_block(
                     limits.gas_together(),
                 );
             }
+            Err(Refused::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
             Err(Refused::Cancelled) => return Err(ExecutionError::Cancelled),
         }
     }
@@ -288,6 +292,7 @@ impl<'a> BlockBuilder<'a> {
             }
             Err(Refused::Invalid(reason)) => PushOutcome::Skipped(reason),
             Err(Refused::Gas { .. }) => PushOutcome::Full(Limit::Gas),
+            Err(Refused::Code { .. }) => PushOutcome::Full(Limit::Code),
             Err(Refused::Cancelled) => PushOutcome::Full(Limit::Time),
         })
     }

@@ -61,6 +61,9 @@ pub enum Limit {
     /// By gas used.
     #[error("gas used")]
     Gas,
+    /// By bytes of the contracts that were loaded.
+    #[error("bytes of loaded code")]
+    Code,
     /// By the time its making may take: the caller's flag was raised.
     #[error("time")]
     Time,

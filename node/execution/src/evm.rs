@@ -29,6 +29,7 @@ use revm::interpreter::{CreateInputs, CreateScheme, InitialAndFloorGas};
 
 use crate::evm_hash::{code_hash, created, created2};
 use crate::instructions::instructions;
+use crate::prices::CODE_BYTES_MAX;
 use crate::receipt::status;
 use crate::rights::{Chain, Denied};
 use crate::state::{ReadError, StateCache};
@@ -70,6 +71,11 @@ pub(crate) enum TransactError {
     BlockGas {
         /// The gas it used.
         used: u64,
+    },
+    /// It loaded more code than the block has room for.
+    BlockCode {
+        /// The bytes that the block asked for with it.
+        bytes: u64,
     },
     /// The state could not be read.
     State(StateError),
@@ -154,7 +160,11 @@ pub(crate) fn transact(
         gas_left,
         machine: std::marker::PhantomData,
     }
-    .run(machine)?;
+    .run(machine);
+    let result = result.map_err(|error| match machine.ctx.journaled_state.database.code_bytes {
+        bytes if bytes > CODE_BYTES_MAX => TransactError::BlockCode { bytes },
+        _ => error,
+    })?;
     let denied = machine.ctx.chain.denied;
     Ok(Ended {
         result,

@@ -21,6 +21,8 @@ const EVENT_BYTE_GAS: u64 = 24;
 pub(crate) const CODE_BYTE_GAS: u64 = 40;
 /// Words that a transaction may write, into its storage or for its own time. Each is remembered until it ends.
 pub(crate) const WRITES_MAX: u32 = 1 << 18;
+/// Bytes of distinct contracts that a block or a call may load. Gas does not bound them: 256 KiB are loaded for 2,600.
+pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
 
 /// What a hash of so many bytes costs beside Ethereum's price.
 pub(crate) const fn of_long_hash(bytes: usize) -> u64 {

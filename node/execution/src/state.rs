@@ -8,6 +8,8 @@ use revm::bytecode::Bytecode;
 use revm::database_interface::DBErrorMarker;
 use revm::state::{AccountInfo, EvmState};
 
+use crate::prices::CODE_BYTES_MAX;
+
 /// A [`StateError`] in the EVM's clothes.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(transparent)]
@@ -31,6 +33,9 @@ pub(crate) struct StateCache<'a> {
     ancestors: Ancestors,
     accounts: AddressMap<Option<Account>>,
     slots: HashMap<(Address, U256), U256>,
+    code: HashMap<B256, Bytecode>,
+    /// Bytes of all code that was asked for; above the limit no more is loaded.
+    pub(crate) code_bytes: u64,
 }
 
 impl<'a> StateCache<'a> {
@@ -40,6 +45,8 @@ impl<'a> StateCache<'a> {
             ancestors,
             accounts: AddressMap::default(),
             slots: HashMap::default(),
+            code: HashMap::default(),
+            code_bytes: 0,
         }
     }
 
@@ -132,7 +139,18 @@ impl Database for StateCache<'_> {
     }
 
     fn code_by_hash(&mut self, code_hash: B256) -> Result<Bytecode, ReadError> {
-        Ok(Bytecode::new_legacy(self.reader.code(&code_hash)?))
+        if let Some(known) = self.code.get(&code_hash) {
+            return Ok(known.clone());
+        }
+        let bytes = self.reader.code(&code_hash)?;
+        self.code_bytes += bytes.len() as u64;
+        if self.code_bytes > CODE_BYTES_MAX {
+            // The only way to stop the EVM from here; `transact` tells it from a fault of the disk by `code_bytes`.
+            return Err(ReadError(StateError("too much code was loaded".to_owned())));
+        }
+        let code = Bytecode::new_legacy(bytes);
+        self.code.insert(code_hash, code.clone());
+        Ok(code)
     }
 
     fn storage(&mut self, address: Address, index: U256) -> Result<U256, ReadError> {

@@ -24,7 +24,7 @@ struct Key {
 const KEYS: [Key; 3] = [
     Key {
         name: TX_COUNT_LIMIT,
-        values: 1..=100_000,
+        values: 1..=althing_types::codec::BLOCK_TRANSACTIONS_MAX as u64,
         accepted: "1 to 100000 transactions",
     },
     Key {

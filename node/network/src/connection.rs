@@ -1,4 +1,4 @@
-//! One live connection: a reader that never waits for anybody but its peer, and a writer that sends what waits in one go.
+//! One live connection: a reader that waits for nobody but its peer and that peer's agency, and a writer that sends what waits in one go.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -16,6 +16,7 @@ use crate::api::Lane;
 use crate::budget::Budget;
 use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
 use crate::hello::decode_groups;
+use crate::long_frames::LONG_BYTES;
 use crate::queue::OutQueue;
 use crate::refusal::{Refusal, RefusalReason};
 use crate::routes::Delivery;
@@ -167,6 +168,7 @@ impl Connection {
     async fn read<S: Stream>(&self, shared: &Shared, mut from_peer: ReadHalf<S>, mut buffer: BytesMut) -> End {
         let limits = &shared.config.limits;
         let mut budget = Budget::new(limits.bytes_per_second, limits.frames_per_second, shared.now());
+        let mut place = None;
         loop {
             let taken = match self.take_frames(shared, &mut buffer) {
                 Ok(taken) => taken,
@@ -175,6 +177,14 @@ impl Connection {
             if let Some(pause) = budget.charge(taken.bytes, taken.frames + taken.surcharge, shared.now()) {
                 shared.metrics.throttled.inc();
                 tokio::time::sleep(pause).await;
+            }
+            if buffer.len() < LONG_BYTES {
+                if place.take().is_some() {
+                    // The rest would keep the allocation of the long frame.
+                    buffer = BytesMut::from(&buffer[..]);
+                }
+            } else if place.is_none() && !shared.table.is_member(&self.node_id) {
+                place = shared.long_frames.enter(&self.peer.load_full().identity.agency).await;
             }
             buffer.reserve(READ_BYTES);
             match from_peer.read_buf(&mut buffer).await {

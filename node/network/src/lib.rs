@@ -34,6 +34,7 @@ mod handshake;
 mod hello;
 mod inbox;
 mod listener;
+mod long_frames;
 mod metrics;
 mod queue;
 mod routes;

@@ -18,6 +18,7 @@ use crate::config::Config;
 use crate::connection::{Connection, Origin};
 use crate::frame::control;
 use crate::hello::{Hello, encode_groups};
+use crate::long_frames::LongFrames;
 use crate::metrics::Metrics;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
@@ -44,6 +45,7 @@ pub(crate) struct Shared {
     pub(crate) groups: ArcSwap<Vec<ServedGroup>>,
     pub(crate) table: PeerTable,
     pub(crate) routes: Routes,
+    pub(crate) long_frames: LongFrames,
     pub(crate) metrics: Metrics,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
@@ -65,6 +67,7 @@ impl Shared {
             groups: ArcSwap::default(),
             table: PeerTable::new(own, config.limits.peers, metrics.clone()),
             routes: Routes::new(config.limits.inbound_bytes),
+            long_frames: LongFrames::default(),
             credentials: ArcSwap::from_pointee(credentials),
             config,
             metrics,

@@ -152,6 +152,11 @@ impl PeerTable {
         self.changed.subscribe()
     }
 
+    /// Whether a node is a member of one of this node's groups.
+    pub(crate) fn is_member(&self, node: &NodeId) -> bool {
+        self.members.read().values().any(|members| members.contains(node))
+    }
+
     /// Says who the members of a group are from now on; none when this node leaves it.
     pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
         if self.members.read().get(&group) != Some(members) {
@@ -168,13 +173,11 @@ impl PeerTable {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
         if !peers.contains_key(&node_id) && peers.len() >= self.max_peers {
-            let members = self.members.read();
-            let is_member = |id: &NodeId| members.values().any(|members| members.contains(id));
             let newcomer = Newcomer {
                 agency: connection.peer().identity.issuer,
-                is_member: is_member(&node_id),
+                is_member: self.is_member(&node_id),
             };
-            let others = peers.iter().filter(|(id, _)| !is_member(id)).map(|(_, peer)| peer);
+            let others = peers.iter().filter(|(id, _)| !self.is_member(id)).map(|(_, peer)| peer);
             let Some(crowd) = crowded(others, &newcomer) else {
                 return Admission::TooManyPeers;
             };

@@ -11,6 +11,10 @@ use tokio::time::Instant;
 use crate::dispatch::{SUBMIT, answer, no_session, observe, raw_transaction, response, session_of, submit};
 use crate::eth::{RECEIPT, wait_for_receipts};
 use crate::session::{Answer, Session};
+use crate::shares::Place;
+
+/// Bytes of answers up to which a batch needs no place among the long ones.
+const SHORT_BYTES: usize = 128 << 10;
 
 type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
 
@@ -60,14 +64,14 @@ where
                 answers.put(place, malformed(error));
             }
         }
-        if answers.is_full() {
+        if !answers.may_grow(&session).await {
             return finish(answers);
         }
     }
     for (place, request) in receipts {
         let response = answer(&*inner, &session, request, deadline).await;
         answers.put(place, response);
-        if answers.is_full() {
+        if !answers.may_grow(&session).await {
             break;
         }
     }
@@ -132,6 +136,8 @@ struct Answers {
     bytes: usize,
     limit: usize,
     notified: bool,
+    /// Held from the moment at which they are long.
+    room: Option<Place>,
 }
 
 impl Answers {
@@ -141,6 +147,7 @@ impl Answers {
             bytes: 0,
             limit,
             notified: false,
+            room: None,
         }
     }
 
@@ -157,9 +164,12 @@ impl Answers {
         }
     }
 
-    /// Whether the whole answer is already too long.
-    fn is_full(&self) -> bool {
-        self.bytes > self.limit
+    /// Waits for room where the answers have become long; false when they are too long already.
+    async fn may_grow(&mut self, session: &Session) -> bool {
+        if self.bytes > SHORT_BYTES && self.room.is_none() {
+            self.room = session.shared.long_batches.enter(&session.asker).await;
+        }
+        self.bytes <= self.limit
     }
 
     fn finish(self) -> MethodResponse {

@@ -167,7 +167,10 @@ where
     }
     let params = request.params.as_deref().map(RawValue::get);
     let result = match work {
-        Work::Now(handler) => Call::new(session, params, Cancel::default()).and_then(|call| handler(&call)),
+        Work::Now(handler) => match tokio::time::timeout_at(deadline, session.gate.unread.room()).await {
+            Ok(()) => Call::new(session, params, Cancel::default()).and_then(|call| handler(&call)),
+            Err(_) => Err(timed_out(session)),
+        },
         Work::Read(handler) => run(session, &session.shared.reads, handler, params, deadline).await,
         Work::Compute(handler) => run(session, &session.shared.computations, handler, params, deadline).await,
         Work::Submit => {
@@ -219,11 +222,7 @@ async fn run(
 ) -> Answer {
     let cancel = Cancel::default();
     let guard = CancelOnDrop(cancel.clone());
-    let entered = async {
-        session.gate.unread.room().await;
-        places.enter(&session.asker).await
-    };
-    let place = tokio::time::timeout_at(deadline, entered).await;
+    let place = tokio::time::timeout_at(deadline, session.enter(places)).await;
     let Ok(Some(place)) = place else {
         return Err(timed_out(session));
     };

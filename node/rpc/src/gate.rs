@@ -26,6 +26,7 @@ pub(crate) struct Gate {
     /// Nothing goes through any more.
     shut: AtomicBool,
     reader: AtomicWaker,
+    writer: AtomicWaker,
     /// Its answers that the client has not taken yet.
     pub(crate) unread: Unread,
 }
@@ -41,6 +42,7 @@ impl Gate {
             stalled: AtomicBool::new(false),
             shut: AtomicBool::new(false),
             reader: AtomicWaker::new(),
+            writer: AtomicWaker::new(),
             unread: Unread::default(),
         }
     }
@@ -55,6 +57,13 @@ impl Gate {
     pub(crate) fn shut(&self) {
         self.shut.store(true, Ordering::Release);
         self.reader.wake();
+        self.writer.wake();
+    }
+
+    /// As `check`, for a writer that may wait for the client afterwards.
+    fn check_writer(&self, cx: &Context<'_>) -> io::Result<()> {
+        self.writer.register(cx.waker());
+        self.check()
     }
 
     fn check(&self) -> io::Result<()> {
@@ -137,7 +146,7 @@ impl<S: AsyncWrite + Unpin> Gated<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Gated<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.gate.check()?;
+        self.gate.check_writer(cx)?;
         let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
         self.count(written)
     }
@@ -147,7 +156,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gated<S> {
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.gate.check()?;
+        self.gate.check_writer(cx)?;
         let written = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
         self.count(written)
     }
@@ -157,11 +166,13 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gated<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.gate.check_writer(cx)?;
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
         self.watch(flushed)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.gate.check_writer(cx)?;
         Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }
@@ -204,6 +215,18 @@ mod tests {
         assert!(!is_readable(&mut stream).await);
         drop(request);
         assert!(is_readable(&mut stream).await);
+    }
+
+    #[tokio::test]
+    async fn a_shut_gate_ends_a_write_that_waits() {
+        let (_client, server) = tokio::io::duplex(4);
+        let gate = Arc::new(Gate::new(9, 1000));
+        let mut stream = Gated::new(server, Arc::clone(&gate));
+        let waiting = tokio::spawn(async move { stream.write_all(b"12345678").await.map_err(|e| e.kind()) });
+        tokio::task::yield_now().await;
+        gate.shut();
+        let ended = tokio::time::timeout(std::time::Duration::from_secs(20), waiting).await;
+        assert_eq!(ended.unwrap().unwrap(), Err(io::ErrorKind::ConnectionAborted));
     }
 
     #[tokio::test]

@@ -15,7 +15,7 @@ pub struct Limits {
     pub json_depth: usize,
     /// Blocks that one `eth_getLogs` may span. Default 100,000.
     pub log_range: u64,
-    /// Events that one answer may hold. Default 10,000.
+    /// Events that one answer may hold; one counts once more for each full KiB of its data. Default 10,000.
     pub log_results: usize,
     /// Addresses and topics that one filter may name. Default 1000.
     pub log_values: usize,

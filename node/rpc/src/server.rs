@@ -161,6 +161,7 @@ pub async fn serve(
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: Shares::new(limits.computations),
         reads: Shares::new(limits.reads),
+        long_batches: Shares::new(LONG_BATCHES),
         bodies: Shares::new(ROOMS),
         unread: UnreadAnswers::default(),
         numbers: std::hash::RandomState::new(),
@@ -373,6 +374,9 @@ const SHORT_BODY_BYTES: usize = 64 << 10;
 const ROOM_BYTES: usize = 256 << 10;
 const ROOMS: usize = 256;
 
+/// Batches whose answers may grow to their limit at once.
+const LONG_BATCHES: usize = 4;
+
 /// How many clients at once are told that they are not served; the others only see the connection close.
 const TURNED_AWAY_AT_ONCE: usize = 64;
 
@@ -548,7 +552,15 @@ impl Connection {
             }
             bytes.extend_from_slice(&data);
             while room.len() * ROOM_BYTES < bytes.len().saturating_sub(SHORT_BODY_BYTES) {
-                room.extend(self.shared.bodies.enter(&asker).await);
+                // A body that holds room does not wait for more: several of them would wait for each other.
+                let piece = match room.is_empty() {
+                    true => self.shared.bodies.enter(&asker).await,
+                    false => self.shared.bodies.try_enter(&asker),
+                };
+                room.push(piece.ok_or_else(|| {
+                    let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
+                    Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error))
+                })?);
             }
         }
         let body = HttpBody::new(Full::new(bytes.freeze()));

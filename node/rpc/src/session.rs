@@ -15,7 +15,7 @@ use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::server::Origins;
-use crate::shares::{Asker, Shares};
+use crate::shares::{Asker, Place, Shares};
 use crate::token::AdminToken;
 use crate::types::{Arguments, nesting};
 use crate::unread::UnreadAnswers;
@@ -43,6 +43,8 @@ pub(crate) struct Shared {
     pub(crate) computations: Shares,
     /// Places for block and receipt reads.
     pub(crate) reads: Shares,
+    /// Places for batches whose answers are long.
+    pub(crate) long_batches: Shares,
     /// Room for long bodies of requests.
     pub(crate) bodies: Shares,
     /// Answers that clients have not taken yet.
@@ -90,6 +92,18 @@ impl Session {
     /// The number of the client, which stays the same while the listener lives.
     pub(crate) fn client_number(&self) -> u64 {
         self.shared.numbers.hash_one(&self.asker)
+    }
+
+    /// Waits for one of these places, at a moment when the client has room for an answer. None when the listener is closed.
+    pub(crate) async fn enter(&self, places: &Shares) -> Option<Place> {
+        loop {
+            self.gate.unread.room().await;
+            let place = places.enter(&self.asker).await?;
+            // The requests before it may have filled the room while it waited.
+            if self.gate.unread.has_room() {
+                return Some(place);
+            }
+        }
     }
 
     /// The bounds.

@@ -68,6 +68,12 @@ impl Unread {
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
+    /// As `add`, for notifications that may never be sent.
+    pub(crate) fn reserve(&self, bytes: usize) -> Unsent<'_> {
+        self.add(bytes);
+        Unsent { unread: self, bytes }
+    }
+
     /// The client took so many bytes, with whatever the transport put around the answers.
     pub(crate) fn taken(&self, bytes: usize) {
         let less = |held: usize| Some(held.saturating_sub(bytes));
@@ -78,7 +84,8 @@ impl Unread {
         self.client().taken.notify_waiters();
     }
 
-    fn has_room(&self) -> bool {
+    /// Whether the client may be given another answer now.
+    pub(crate) fn has_room(&self) -> bool {
         self.bytes.load(Ordering::Acquire) <= OF_CONNECTION && self.client().bytes.load(Ordering::Acquire) <= OF_CLIENT
     }
 
@@ -94,6 +101,25 @@ impl Unread {
             }
             taken.await;
         }
+    }
+}
+
+/// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
+pub(crate) struct Unsent<'a> {
+    unread: &'a Unread,
+    bytes: usize,
+}
+
+impl Unsent<'_> {
+    /// The transport has so many bytes of them now.
+    pub(crate) const fn hand_over(&mut self, bytes: usize) {
+        self.bytes = self.bytes.saturating_sub(bytes);
+    }
+}
+
+impl Drop for Unsent<'_> {
+    fn drop(&mut self) {
+        self.unread.taken(self.bytes);
     }
 }
 

@@ -184,7 +184,7 @@ impl GroupBackend for GroupRpc {
     fn pool_content(&self, sender: Option<&Address>, limit: usize) -> PoolContent {
         let wanted = |recovered: &&Recovered| sender.is_none_or(|sender| recovered.sender == *sender);
         self.group.pool().with(|pool| PoolContent {
-            pending: pool.executable().filter(wanted).take(limit).cloned().collect(),
+            pending: pool.pending().filter(wanted).take(limit).cloned().collect(),
             queued: pool.queued().filter(wanted).take(limit).cloned().collect(),
         })
     }

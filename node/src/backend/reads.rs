@@ -91,13 +91,12 @@ pub(super) fn logs(
         topics: filter.topics.clone(),
     };
     let mut found = Vec::new();
-    let mut start = from;
+    let (mut start, mut left) = (from, limit);
     while start <= to {
         if cancel.is_cancelled() {
             return Err(BackendError::Cancelled);
         }
         let end = to.min(start.saturating_add(LOGS_STRIDE - 1));
-        let left = limit - found.len();
         let query = LogQuery {
             from: start,
             to: end,
@@ -105,7 +104,10 @@ pub(super) fn logs(
             limit: left,
         };
         match ledger.logs(&query) {
-            Ok(entries) => found.extend(entries.into_iter().map(log_entry)),
+            Ok(entries) => {
+                left -= entries.iter().map(althing_ledger::LogEntry::weight).sum::<usize>();
+                found.extend(entries.into_iter().map(log_entry));
+            }
             Err(LogsError::TooMany { .. }) => return Err(BackendError::TooManyResults { limit }),
             Err(LogsError::Ledger(failed)) => return Err(error(failed)),
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::RecvTimeoutError;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
 use althing_execution::{
@@ -107,7 +107,7 @@ pub struct StageTimes {
 pub struct Leftovers {
     /// Transactions that can never be included: the pool drops them.
     pub unusable: Vec<B256>,
-    /// The transaction for which there was no more time.
+    /// The transaction for which there was no more time, or no more room for code.
     pub interrupted: Option<Interrupted>,
 }
 
@@ -225,14 +225,20 @@ impl Assembler {
         let unix_ms = wall_ms.max(parent.unix_ms + 1);
         let config = self.in_force.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
-        // A block's execution may take a quarter of the round.
+        // No transaction begins after a quarter of the round; the one under way may take as long again.
         let budget = Duration::from_millis(config.timeout_ms / 4);
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let (transactions, executed, leftovers) = within(budget, |is_over| {
+        let (transactions, executed, leftovers) = within(2 * budget, |is_over| {
             let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
-            fill(builder, &state, first, offered)
+            let began = Instant::now();
+            fill(
+                builder,
+                &state,
+                first,
+                offered.iter().take_while(|_| began.elapsed() < budget),
+            )
         })?;
         drop(used);
         let execute = cpu.seconds();
@@ -405,11 +411,11 @@ fn within<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
 }
 
 /// Puts transactions into a block until it is full: what is in it, what that did, and what the pool need not offer again.
-fn fill(
+fn fill<'o>(
     mut builder: BlockBuilder<'_>,
     state: &dyn StateReader,
     first: Option<Recovered>,
-    offered: &[Recovered],
+    offered: impl Iterator<Item = &'o Recovered>,
 ) -> Result<(Vec<Recovered>, Executed, Leftovers), AssembleError> {
     let mut leftovers = Leftovers::default();
     if let Some(first) = first {
@@ -432,7 +438,7 @@ fn fill(
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
                 if is_next(state, &recovered.sender, transaction)? => {}
             PushOutcome::Skipped(_) => leftovers.unusable.push(hash),
-            PushOutcome::Full(Limit::Time) => {
+            PushOutcome::Full(Limit::Time | Limit::Code) => {
                 leftovers.interrupted = Some(Interrupted {
                     hash,
                     sender: recovered.sender,

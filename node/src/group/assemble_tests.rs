@@ -500,7 +500,7 @@ fn a_body_under_another_block_s_header_is_no_block() {
 fn a_transaction_that_takes_too_long_is_left_out() {
     let mut genesis = genesis();
     // A machine that is far too slow for the group.
-    genesis.consensus.timeout_ms = 200;
+    genesis.consensus.timeout_ms = 100;
     let scene = Scene::of(&genesis);
     let chain_id = scene.ledger.genesis().evm_chain_id;
     // Hashes 32 KiB again and again, for all the gas that one transaction may use.

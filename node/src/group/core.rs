@@ -36,6 +36,7 @@ use crate::clock::Clock;
 use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
 use crate::sync::SyncEvent;
+use crate::throttle::Throttle;
 use crate::txpool::TxPool;
 
 /// How long the thread waits for an event when no timer runs.
@@ -46,6 +47,8 @@ const ABSTENTION: u64 = u64::MAX;
 const WAITING_NAMED: usize = 4;
 /// The shortest pause between two blocks of a member that does not seal, milliseconds.
 const BLOCK_OF_OTHERS_MS: u64 = 1_000;
+/// The shortest pause between two log lines about one sealer that signs twice, milliseconds.
+const ACCUSE_AGAIN_MS: u64 = 60_000;
 /// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
 const STRANGERS_MAX: usize = 4;
 
@@ -91,8 +94,10 @@ pub(super) struct Core {
     abstain_next: Option<u64>,
     /// No vote of this node is above this height, as far as it knows.
     voted_through: u64,
-    /// When members that do not seal sent a block last.
-    blocks_of_others: BTreeMap<NodeId, u64>,
+    /// Blocks of members that do not seal.
+    blocks_of_others: Throttle<NodeId>,
+    /// Log lines about sealers that sign twice.
+    accusations: Throttle<NodeId>,
 }
 
 impl Core {
@@ -121,7 +126,8 @@ impl Core {
             decided: 0,
             abstain_next: None,
             voted_through,
-            blocks_of_others: BTreeMap::new(),
+            blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
+            accusations: Throttle::new(ACCUSE_AGAIN_MS),
         }
     }
 
@@ -137,10 +143,9 @@ impl Core {
                 Ok(Some(CoreEvent::Stop)) | Err(()) => return,
                 Ok(event) => event,
             };
-            let mut handled = match event {
-                Some(event) => self.handle(event),
-                None => self.wake(),
-            };
+            let mut handled = event
+                .map_or(Ok(()), |event| self.handle(event))
+                .and_then(|()| self.wake());
             // One message between two events of this node: no flood stands before a timer or an executed block.
             if handled.is_ok() {
                 inbox.serve(|inbound| handled = self.message(&inbound.peer, &inbound.payload.into()));
@@ -226,7 +231,6 @@ impl Core {
                     self.peers.insert(id, true);
                 } else {
                     self.peers.remove(&id);
-                    self.blocks_of_others.remove(&id);
                 }
                 self.step(Input::Peer { id, up })
             }
@@ -336,13 +340,10 @@ impl Core {
         if message.strangers(&sealers) > STRANGERS_MAX {
             return Err(Unheard::Strangers);
         }
-        if message.has_block() && !sealers.contains(peer) {
-            // It may seal from the block on that this node lacks.
-            let now_ms = parts.clock.monotonic_ms();
-            let before = self.blocks_of_others.insert(*peer, now_ms);
-            if before.is_some_and(|before| now_ms.saturating_sub(before) < BLOCK_OF_OTHERS_MS) {
-                return Err(Unheard::Blocks);
-            }
+        // It may seal from the block on that this node lacks.
+        let is_others_block = message.has_block() && !sealers.contains(peer);
+        if is_others_block && !self.blocks_of_others.admits(*peer, parts.clock.monotonic_ms()) {
+            return Err(Unheard::Blocks);
         }
         let message = message.describe(parts.blocks.as_ref())?;
         if self.domains.recovery_of(message.slot().height) != recovery {
@@ -478,7 +479,12 @@ impl Core {
             }
             Output::Evidence(evidence) => {
                 self.parts.metrics.evidence();
-                error!(alarm = "equivocation", offender = %evidence.offender, "a sealer signed two things at once: {evidence:?}");
+                if self
+                    .accusations
+                    .admits(evidence.offender, self.parts.clock.monotonic_ms())
+                {
+                    error!(alarm = "equivocation", offender = %evidence.offender, "a sealer signed two things at once: {evidence:?}");
+                }
             }
             Output::Refused { sender, reason } => {
                 self.parts.metrics.message_refused(reason.name());

@@ -31,6 +31,8 @@ use crate::txpool::{TxPool, taken_by};
 
 /// Candidates kept at once; consensus discards what it no longer needs.
 const CANDIDATES_MAX: usize = 16;
+/// The flag for certified blocks: an execution of one that was called off would halt the group.
+static NEVER: AtomicBool = AtomicBool::new(false);
 
 /// What the executor is asked to do.
 #[derive(Debug)]
@@ -231,13 +233,16 @@ impl Executor {
             None if parent != self.head().hash => Err(AssembleError::Invalid(
                 "its parent is not the head of this node".to_owned(),
             )),
-            None => self.verify(candidate).and_then(|sealed| {
-                self.carries(&sealed)?;
-                let next_sealers = sealed.next_sealers.clone();
-                self.insert(sealed);
-                Ok(next_sealers)
-            }),
+            None => self
+                .verify(candidate, &self.parts.under_way.begin(hash))
+                .and_then(|sealed| {
+                    self.carries(&sealed)?;
+                    let next_sealers = sealed.next_sealers.clone();
+                    self.insert(sealed);
+                    Ok(next_sealers)
+                }),
         };
+        self.parts.under_way.end();
         let outcome = match outcome {
             Ok(next_sealers) => Outcome::Valid { next_sealers },
             Err(AssembleError::Fatal(why)) => return self.fatal("execute a block", why),
@@ -251,24 +256,21 @@ impl Executor {
         self.tell(CoreEvent::Executed { hash, outcome });
     }
 
-    fn verify(&self, candidate: &Candidate) -> Result<Sealed, AssembleError> {
+    fn verify(&self, candidate: &Candidate, cancel: &AtomicBool) -> Result<Sealed, AssembleError> {
         let parts = &self.parts;
         let block = parts
             .blocks
             .get(&candidate.hash, &candidate.bytes)
             .map_err(|e| AssembleError::Invalid(e.to_string()))?;
-        self.verify_block(candidate.hash, &block)
+        self.verify_block(&block, cancel)
     }
 
-    fn verify_block(&self, hash: B256, block: &Block) -> Result<Sealed, AssembleError> {
+    fn verify_block(&self, block: &Block, cancel: &AtomicBool) -> Result<Sealed, AssembleError> {
         let parts = &self.parts;
         let recovered = self.senders(block)?;
-        let cancel = parts.under_way.begin(hash);
-        let verified = parts
+        let (sealed, times) = parts
             .assembler
-            .verify(&parts.ledger, &self.head(), block, recovered, &cancel);
-        parts.under_way.end();
-        let (sealed, times) = verified?;
+            .verify(&parts.ledger, &self.head(), block, recovered, cancel)?;
         self.record(times);
         Ok(sealed)
     }
@@ -311,7 +313,7 @@ impl Executor {
         }
         let sealed = match self.candidates.remove(&candidate.hash) {
             Some(sealed) => Ok(sealed),
-            None => self.verify(candidate),
+            None => self.verify(candidate, &NEVER),
         };
         match sealed {
             Ok(sealed) => {
@@ -443,11 +445,11 @@ impl Executor {
         before: Option<&CoreEvent>,
     ) -> Result<Option<CoreEvent>, ImportError> {
         let suite = Arc::clone(&self.parts.suite);
-        let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
         let head = self.head();
-        if block.height() <= head.height {
+        if synced.certificate.height <= head.height {
             return Ok(None);
         }
+        let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
         let hash = block.hash(suite.hash_fn());
         let certificate = &synced.certificate;
         if block.height() != head.height + 1 || block.header.parent_hash != head.hash {
@@ -476,7 +478,7 @@ impl Executor {
             .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
         let sealed = match self.candidates.remove(&hash) {
             Some(sealed) => sealed,
-            None => self.verify_block(hash, &block).map_err(|error| match error {
+            None => self.verify_block(&block, &NEVER).map_err(|error| match error {
                 // A quorum certified something else than this node computes: the group halts here (LEDGER.md 3).
                 AssembleError::Invalid(why) => {
                     ImportError::Fatal(format!("block {} {hash} is certified, and {why}", block.height()))

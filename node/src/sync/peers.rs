@@ -27,6 +27,8 @@ pub struct SyncPeers {
     /// How far each peer's clock is ahead of this node's, milliseconds.
     offsets: BTreeMap<NodeId, i64>,
     pending: Option<Pending>,
+    /// Requests made so far.
+    requests: usize,
     /// Peers that did not answer or answered wrongly, until when they are not asked.
     resting: BTreeMap<NodeId, u64>,
 }
@@ -92,9 +94,9 @@ impl SyncPeers {
         }
         self.resting.retain(|_, until| *until > now_ms);
         let candidates = self.ahead(own_height, sealers, now_ms);
-        // Spread by height, so that not everybody asks the same peer for everything.
-        let position = usize::try_from(own_height / BLOCKS_PER_REQUEST).unwrap_or(0) % candidates.len().max(1);
-        let (peer, status) = candidates.get(position)?;
+        // In turn, so that a peer which answers little or late is not asked for the rest as well.
+        let (peer, status) = candidates.get(self.requests % candidates.len().max(1))?;
+        self.requests = self.requests.wrapping_add(1);
         let count = (status.height - own_height).min(BLOCKS_PER_REQUEST);
         let request = Request {
             from: own_height + 1,
@@ -114,9 +116,17 @@ impl SyncPeers {
         self.pending.is_some_and(|pending| pending.peer == *peer)
     }
 
-    /// Whether blocks from this peer are the answer to a request; it is then no longer under way.
-    pub fn answered(&mut self, peer: &NodeId) -> bool {
-        self.pending.take_if(|pending| pending.peer == *peer).is_some()
+    /// Ends the request to this peer; whether blocks of these heights answer it. A peer that sends others, or none, rests.
+    pub fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
+        let Some(Pending { request, .. }) = self.pending.take_if(|pending| pending.peer == *peer) else {
+            return false;
+        };
+        let asked = (request.from..request.from + request.count).take(heights.len());
+        let fits = !heights.is_empty() && asked.eq(heights.iter().copied());
+        if !fits {
+            self.failed(peer, now_ms);
+        }
+        fits
     }
 
     /// A peer answered with what it should not have, or not at all: it rests.
@@ -291,6 +301,18 @@ mod tests {
         assert_eq!(peers.next_request(0, &four(), 10), None, "one request at a time");
         let (second, _) = peers.next_request(0, &four(), REQUEST_TIMEOUT_MS).unwrap();
         assert_ne!(first, second);
+    }
+
+    #[test]
+    fn another_peer_is_asked_when_an_answer_is_old_or_short() {
+        for (heights, fits) in [(&[3][..], false), (&[], false), (&[6, 8], false), (&[6], true)] {
+            let mut peers = SyncPeers::default();
+            peers.announced(node(2), status(100, true), 0);
+            peers.announced(node(3), status(100, true), 0);
+            let (first, _) = peers.next_request(5, &four(), 0).unwrap();
+            assert_eq!(peers.answered(&first, heights, 0), fits, "{heights:?}");
+            assert_ne!(peers.next_request(5, &four(), 0).unwrap().0, first, "{heights:?}");
+        }
     }
 
     #[test]

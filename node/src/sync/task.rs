@@ -21,6 +21,7 @@ use crate::clock::Clock;
 use crate::gossip;
 use crate::group::{CoreEvent, Job, Liveness, Outlet};
 use crate::metrics::Metrics;
+use crate::throttle::Throttle;
 use crate::txpool::TxPool;
 
 /// How often this node says where it is, and looks whether it is behind.
@@ -110,8 +111,8 @@ pub(crate) struct SyncTask {
     starting_height: u64,
     clock_off: bool,
     heard_ms: BTreeMap<NodeId, u64>,
-    /// When a message of each kind was taken last from each peer that is no member.
-    strangers_ms: BTreeMap<(NodeId, Option<u8>), u64>,
+    /// Messages of each kind from each peer that is no member.
+    strangers: Throttle<(NodeId, Option<u8>)>,
 }
 
 impl SyncTask {
@@ -125,7 +126,7 @@ impl SyncTask {
             starting_height: 0,
             clock_off: false,
             heard_ms: BTreeMap::new(),
-            strangers_ms: BTreeMap::new(),
+            strangers: Throttle::new(STRANGER_MS),
         }
     }
 
@@ -212,7 +213,6 @@ impl SyncTask {
             SyncEvent::Peer { id, up: true } => self.welcome(&id),
             SyncEvent::Peer { id, up: false } => {
                 self.heard_ms.remove(&id);
-                self.strangers_ms.retain(|(peer, _), _| *peer != id);
                 self.peers.lost(&id);
             }
             SyncEvent::Committed => self.announce(),
@@ -244,7 +244,11 @@ impl SyncTask {
         if !audience.hears(peer) {
             return;
         }
-        for frame in gossip::frames(self.parts.pool.with(|pool| pool.next_of_all(gossip::WELCOME_BYTES))) {
+        for frame in gossip::frames(
+            self.parts
+                .pool
+                .with(|pool| pool.to_gossip(gossip::WELCOME_BYTES, |_, _| true)),
+        ) {
             self.parts.outlet.transactions_to(peer, gossip::encode(&frame));
         }
     }
@@ -284,12 +288,7 @@ impl SyncTask {
         let now_ms = self.parts.clock.monotonic_ms();
         // It says where it is and asks for blocks in one breath.
         let of_this_kind = (*peer, payload.first().copied());
-        let before = self.strangers_ms.get(&of_this_kind);
-        let is_due = before.is_none_or(|before| now_ms.saturating_sub(*before) >= STRANGER_MS);
-        if is_due {
-            self.strangers_ms.insert(of_this_kind, now_ms);
-        }
-        is_due
+        self.strangers.admits(of_this_kind, now_ms)
     }
 
     fn message(&mut self, peer: NodeId, payload: &[u8]) {
@@ -326,11 +325,9 @@ impl SyncTask {
     }
 
     fn blocks(&mut self, peer: NodeId, blocks: Vec<SyncedBlock>) {
-        if !self.peers.answered(&peer) {
-            return debug!(peer = %peer.short(), "blocks nobody asked for");
-        }
-        if blocks.is_empty() {
-            return self.peers.failed(&peer, self.parts.clock.monotonic_ms());
+        let heights: Vec<u64> = blocks.iter().map(|synced| synced.certificate.height).collect();
+        if !self.peers.answered(&peer, &heights, self.parts.clock.monotonic_ms()) {
+            return debug!(peer = %peer.short(), "its answer lacks the blocks that were asked for");
         }
         self.importing = true;
         let _ = self.parts.jobs.send(Job::Import { peer, blocks });
@@ -427,7 +424,8 @@ impl SyncTask {
         let height = self.parts.ledger.head().height;
         let believed = self.peers.highest(&self.sealers());
         let highest = believed.map_or(0, |status| status.height);
-        let syncing = highest > height + 1 || self.importing;
+        // Any peer can make this node look at blocks: that counts only while the sealers do not contradict it.
+        let syncing = highest > height + 1 || (self.importing && believed.is_none_or(|status| status.height > height));
         if !syncing {
             self.starting_height = 0;
         }

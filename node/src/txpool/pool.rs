@@ -195,7 +195,7 @@ impl Pool {
         let is_full =
             |pool: &Self| pool.by_hash.len() >= pool.limits.transactions || pool.bytes + size > pool.limits.bytes;
         while is_full(self) {
-            if !is_executable {
+            if !is_executable && self.queued.len() < QUEUED_MIN {
                 return Err(PoolError::Full);
             }
             if !self.drop_oldest_queued() {
@@ -272,7 +272,8 @@ impl Pool {
                     if let Some(new) = queue.waiting.get_mut(&nonce) {
                         new.sequence = old.sequence;
                     }
-                    if old.sequence.is_some() {
+                    if let Some(sequence) = old.sequence {
+                        self.turns.insert(origin, sequence, sender, slot, size);
                         self.queued.remove(&arrival);
                     }
                 }
@@ -290,7 +291,13 @@ impl Pool {
         }
     }
 
-    /// The executable transactions in order.
+    /// The executable transactions, also of clients that rest.
+    pub fn pending(&self) -> impl Iterator<Item = &Recovered> {
+        let places = self.turns.all();
+        places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
+    }
+
+    /// The transactions for the next block, in order.
     pub fn executable(&self) -> impl Iterator<Item = &Recovered> {
         let places = self.turns.in_order();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
@@ -445,30 +452,15 @@ impl Pool {
         }
     }
 
-    /// Executable transactions of this node's clients that have waited since before `since_ms`, in their order, up to so many bytes.
-    pub fn own_since(&self, since_ms: u64, bytes: usize) -> Vec<(Origin, Recovered)> {
-        self.waiting_in_order(bytes, |origin, waiting| {
-            origin.is_ours() && waiting.since_ms <= since_ms
-        })
-    }
-
-    /// The next executable transactions up to so many bytes, with where they came from.
-    pub fn next_of_all(&self, bytes: usize) -> Vec<(Origin, Recovered)> {
-        self.waiting_in_order(bytes, |_, _| true)
-    }
-
-    fn waiting_in_order(
-        &self,
-        bytes: usize,
-        is_wanted: impl Fn(&Origin, &Waiting) -> bool,
-    ) -> Vec<(Origin, Recovered)> {
-        let places = self.turns.in_order().filter_map(|(sender, slot)| {
+    /// Executable transactions up to so many bytes, also of clients that rest; `is_wanted` chooses by origin and time of arrival.
+    pub fn to_gossip(&self, bytes: usize, is_wanted: impl Fn(&Origin, u64) -> bool) -> Vec<(Origin, Recovered)> {
+        let places = self.turns.all().filter_map(|(sender, slot)| {
             let queue = self.senders.get(&sender)?;
             Some((queue.origin, queue.get(&slot)?))
         });
         let mut left = bytes;
         places
-            .filter(|(origin, waiting)| is_wanted(origin, waiting))
+            .filter(|(origin, waiting)| is_wanted(origin, waiting.since_ms))
             .map_while(|(origin, waiting)| {
                 left = left.checked_sub(waiting.recovered.transaction.raw().len())?;
                 Some((origin, waiting.recovered.clone()))

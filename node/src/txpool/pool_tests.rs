@@ -337,3 +337,25 @@ fn what_has_a_block_to_itself_three_times_and_does_not_end_is_taken_no_more() {
     assert!(!pool.contains(&hash));
     assert_eq!(pool.insert(slow, Origin::OWN, 0, 0), Err(PoolError::TooLong));
 }
+
+#[test]
+fn gossip_frames_decode_when_the_largest_follows_many_small() {
+    let mut largest = fisco(1, 0, 9, 0);
+    let mut request = largest.transaction.fisco().unwrap().request.clone();
+    request.input = vec![1; althing_types::codec::TRANSACTION_BYTES_MAX - 100].into();
+    let raw = request
+        .signed(FiscoSignature::recoverable(U256::from(1), U256::from(1), false))
+        .encode();
+    largest.transaction = Arc::new(Transaction::decode(raw, |bytes| keccak256(bytes)).unwrap());
+    let small = transaction(2, 0, 0);
+    // As many as fill a frame of 256 KiB, by their raw length and by their length with the wrapping.
+    for each in [0, 24].map(|wrapping| small.transaction.raw().len() + wrapping) {
+        let clients = (0..((256 << 10) - 1) / each as u64).map(|number| Origin::client(u64::MAX - number));
+        let all = clients
+            .map(|client| (client, small.clone()))
+            .chain([(Origin::OWN, largest.clone())]);
+        for frame in crate::gossip::frames(all.collect()) {
+            assert!(crate::gossip::decode(&crate::gossip::encode(&frame)).is_ok());
+        }
+    }
+}

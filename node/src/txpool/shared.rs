@@ -169,9 +169,11 @@ impl TxPool {
         self.lock().expire(now_ms)
     }
 
-    /// Executable transactions of this node's clients that have waited for this long, to be gossiped again.
-    pub fn stale(&self, age_ms: u64, bytes: usize) -> Vec<(Origin, Recovered)> {
-        let since = self.clock.monotonic_ms().saturating_sub(age_ms);
-        self.lock().own_since(since, bytes)
+    /// Executable transactions to be gossiped again: those of this node's clients after `own_ms`, the others after `relayed_ms`.
+    pub fn stale(&self, own_ms: u64, relayed_ms: u64, bytes: usize) -> Vec<(Origin, Recovered)> {
+        let now_ms = self.clock.monotonic_ms();
+        self.lock().to_gossip(bytes, |origin, since_ms| {
+            now_ms.saturating_sub(since_ms) >= if origin.is_ours() { own_ms } else { relayed_ms }
+        })
     }
 }

@@ -5,8 +5,7 @@
 //! a round of turns among: this node's clients, each peer ──▶ within each: its clients ──▶ within each: by arrival
 //! ```
 //!
-//! While others work, a client has a quarter of the time. What it took more makes it rest, and a long transaction counts as more than its time,
-//! because everybody waits until it has ended.
+//! While others work, a client has a quarter of the time. What it took more makes it rest.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -23,10 +22,10 @@ const USUAL: u64 = 500;
 const PARTS: u64 = 4;
 /// What a client may take at once, microseconds.
 const BURST: u64 = 100_000;
-/// From here on a transaction is long, microseconds: one that takes so many times as long counts so many times.
-const LONG: u64 = 50_000;
-/// The longest rest, milliseconds. Nodes measure about the same, so that it ends for all before one of them has waited for a whole round.
-const REST_MS_MAX: u64 = 5_000;
+/// The longest rest, milliseconds. Each node measures for itself: a leader must not let a client rest while the others' round runs out.
+const REST_MS_MAX: u64 = 1_500;
+/// Clients of one peer that are told apart: the peer chooses their numbers.
+const CLIENTS_OF_PEER: u64 = 256;
 /// How long ago others worked, if they still count, milliseconds.
 const LATELY_MS: u64 = 2_000;
 /// Clients without transactions that are remembered.
@@ -55,7 +54,7 @@ impl Origin {
     pub const fn of_peer(peer: NodeId, number: u64) -> Self {
         Self {
             peer: Some(peer),
-            client: number,
+            client: number % CLIENTS_OF_PEER,
         }
     }
 
@@ -74,6 +73,8 @@ impl Origin {
 #[derive(Debug, Default)]
 pub(super) struct Turns {
     lines: BTreeMap<Origin, Line>,
+    /// The time that all clients of a node took together, so that a peer gains nothing by inventing clients.
+    taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
     idle: usize,
     /// The most that any client has taken, counted as below.
@@ -135,7 +136,10 @@ impl Turns {
         line.taken = line.taken.max(oldest);
         line.bytes += bytes;
         self.len += 1;
-        line.places.insert(sequence, Place { sender, slot, bytes });
+        if let Some(replaced) = line.places.insert(sequence, Place { sender, slot, bytes }) {
+            line.bytes -= replaced.bytes;
+            self.len -= 1;
+        }
     }
 
     pub(super) fn remove(&mut self, origin: Origin, sequence: u64) {
@@ -165,15 +169,28 @@ impl Turns {
         let Some(line) = self.lines.get_mut(&origin) else {
             return;
         };
-        let counted = micros.saturating_mul(micros.max(LONG)) / LONG;
-        let over = line
-            .over_at(now_ms)
-            .saturating_add(if has_others { counted } else { 0 });
+        let over = line.over_at(now_ms).saturating_add(if has_others { micros } else { 0 });
         line.over = over.min(BURST + REST_MS_MAX * 1000 / PARTS);
         line.taken_ms = Some(now_ms);
         line.taken = line.taken.saturating_add(micros);
         line.usual = micros.max((line.usual.saturating_mul(7).saturating_add(micros)) / 8);
         self.most_taken = self.most_taken.max(line.taken);
+        let of_node = self.taken_by_node(origin.peer).saturating_add(micros);
+        self.taken_by_nodes.insert(origin.peer, of_node);
+    }
+
+    fn taken_by_node(&self, node: Option<NodeId>) -> u64 {
+        let most = self.taken_by_nodes.values().copied().max().unwrap_or_default();
+        let taken = self.taken_by_nodes.get(&node).copied().unwrap_or_default();
+        taken.max(most.saturating_sub(AHEAD_MAX))
+    }
+
+    /// All of them, clients with few bytes first.
+    pub(super) fn all(&self) -> impl Iterator<Item = (Address, Slot)> {
+        let mut lines: Vec<&Line> = self.lines.values().collect();
+        lines.sort_by_key(|line| line.bytes);
+        let places = lines.into_iter().flat_map(|line| line.places.values());
+        places.map(|place| (place.sender, place.slot))
     }
 
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client.
@@ -188,7 +205,6 @@ impl Turns {
         let awake = self.lines.iter().filter(|(_, line)| !line.rests(self.now_ms));
         for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
             let round = rounds.entry(origin.peer).or_default();
-            round.taken = round.taken.saturating_add(line.taken);
             round
                 .next
                 .push(Reverse((line.taken.saturating_add(line.usual), round.lines.len())));
@@ -201,14 +217,12 @@ impl Turns {
                 },
             });
         }
-        let mut rounds: Vec<Round<'_>> = rounds.into_values().collect();
-        let taken = rounds
-            .iter()
-            .map(|round| round.taken / (round.lines.len() as u64).max(1));
+        let taken = rounds.keys().map(|node| self.taken_by_node(*node));
         let mut next: BinaryHeap<_> = taken
             .enumerate()
             .map(|(round, taken)| Reverse((taken, round)))
             .collect();
+        let mut rounds: Vec<Round<'_>> = rounds.into_values().collect();
         std::iter::from_fn(move || {
             while let Some(Reverse((taken, number))) = next.pop() {
                 if let Some((place, usual)) = rounds.get_mut(number)?.take() {
@@ -220,15 +234,21 @@ impl Turns {
         })
     }
 
-    /// The last of the client with the most bytes here, where it has more than another one would have with so many more.
+    /// The transaction that makes room for so many more bytes of a client: the last of the longest line of the node with the most bytes.
+    /// None where that node, or within the client's own node that line, would not have more than the client's.
     pub(super) fn last_of_longest(&self, than: Origin, more: usize) -> Option<(Address, Slot)> {
-        let (origin, longest) = self.lines.iter().max_by_key(|(_, line)| line.bytes)?;
-        let other = self.lines.get(&than).map_or(0, |line| line.bytes);
-        let last = longest
-            .places
-            .last_key_value()
-            .map(|(_, place)| (place.sender, place.slot));
-        last.filter(|_| *origin != than && longest.bytes > other + more)
+        let mut nodes = BTreeMap::from([(than.peer, more)]);
+        for (origin, line) in &self.lines {
+            *nodes.entry(origin.peer).or_default() += line.bytes;
+        }
+        let (fullest, _) = nodes
+            .into_iter()
+            .max_by_key(|(node, bytes)| (*bytes, *node == than.peer))?;
+        let lines = self.lines.iter().filter(|(origin, _)| origin.peer == fullest);
+        let (_, longest) = lines.max_by_key(|(_, line)| line.bytes)?;
+        let own = self.lines.get(&than).map_or(0, |line| line.bytes);
+        let (_, last) = longest.places.last_key_value()?;
+        (fullest != than.peer || longest.bytes > own + more).then_some((last.sender, last.slot))
     }
 }
 
@@ -243,7 +263,6 @@ struct Turn<'a> {
 /// The turns among the clients of one node.
 #[derive(Default)]
 struct Round<'a> {
-    taken: u64,
     lines: Vec<Turn<'a>>,
     next: BinaryHeap<Reverse<(u64, usize)>>,
 }
@@ -315,6 +334,7 @@ mod tests {
         turns.charge(Origin::client(2), 30);
         (0..20).for_each(|_| turns.charge(Origin::client(1), 100_000));
         assert_eq!(order(&turns), [2, 2]);
+        assert_eq!(turns.all().count(), 4, "peers are told of all");
         turns.now_ms += REST_MS_MAX;
         assert_eq!(order(&turns), [2, 2, 1]);
     }
@@ -346,6 +366,32 @@ mod tests {
             insert(&mut turns, Origin::of_peer(quiet, 0), number, 2);
         }
         assert_eq!(order(&turns)[..10], [1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
+    }
+
+    #[test]
+    fn a_peer_goes_last_and_makes_room_when_it_invents_clients() {
+        let mut turns = turns(&[(2, 3)]);
+        turns.charge(Origin::client(2), 50_000);
+        for number in 10..30 {
+            let invented = Origin::of_peer(NodeId::new([1; 64]), number);
+            insert(&mut turns, invented, number, 1);
+            turns.charge(invented, 20_000);
+        }
+        assert_eq!(order(&turns)[..2], [2, 2]);
+        let (dropped, _) = turns.last_of_longest(Origin::client(2), 500).unwrap();
+        assert_eq!(dropped, Address::with_last_byte(1));
+    }
+
+    #[test]
+    fn a_line_grows_when_a_transaction_is_replaced_by_a_larger_one() {
+        let mut turns = turns(&[(1, 1), (2, 3)]);
+        let sender = Address::with_last_byte(1);
+        turns.insert(Origin::client(1), 0, sender, Slot::Nonce(0), 9_000);
+        assert_eq!(turns.len(), 4);
+        assert_eq!(
+            turns.last_of_longest(Origin::client(3), 1),
+            Some((sender, Slot::Nonce(0)))
+        );
     }
 
     #[test]

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable, RlpEncodableWrapper};
 
-use crate::codec::{BLOCK_BYTES_MAX, bounded};
+use crate::codec::{BLOCK_BYTES_MAX, BLOCK_TRANSACTIONS_MAX, bounded};
 use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, Transaction};
 
 /// What a block says beyond Ethereum's header; its hash is the header's `extraData`.
@@ -50,7 +50,25 @@ pub struct Block {
 struct Wire {
     header: Header,
     section: Section,
-    transactions: Vec<Bytes>,
+    transactions: Body,
+}
+
+/// The raw transactions of a block. Their number is bounded while they are read: an item of one byte takes 32 in memory.
+#[derive(RlpEncodableWrapper)]
+struct Body(Vec<Bytes>);
+
+impl Decodable for Body {
+    fn decode(bytes: &mut &[u8]) -> alloy_rlp::Result<Self> {
+        let mut items = alloy_rlp::Header::decode_bytes(bytes, true)?;
+        let mut body = Vec::new();
+        while !items.is_empty() {
+            if body.len() == BLOCK_TRANSACTIONS_MAX as usize {
+                return Err(alloy_rlp::Error::Custom("more transactions than any block has"));
+            }
+            body.push(Bytes::decode(&mut items)?);
+        }
+        Ok(Self(body))
+    }
 }
 
 impl Block {
@@ -69,7 +87,7 @@ impl Block {
         let wire = Wire {
             header: self.header.clone(),
             section: self.section.clone(),
-            transactions: self.transactions.iter().map(|t| t.raw().clone()).collect(),
+            transactions: Body(self.transactions.iter().map(|t| t.raw().clone()).collect()),
         };
         let mut out = Vec::with_capacity(wire.length());
         wire.encode(&mut out);
@@ -96,6 +114,7 @@ impl Block {
         }
         let transactions = wire
             .transactions
+            .0
             .into_iter()
             .map(|raw| Transaction::decode(raw, hash).map(Arc::new))
             .collect::<Result<_, _>>()?;
@@ -110,4 +129,15 @@ impl Block {
 /// The hash of a header: the edition's hash of its RLP.
 pub fn header_hash(header: &Header, hash: HashFn) -> B256 {
     hash(&alloy_rlp::encode(header))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn body_is_refused_when_it_has_more_items_than_any_block() {
+        let decodes = |count: u32| Body::decode(&mut &alloy_rlp::encode(vec![1_u16; count as usize])[..]).is_ok();
+        assert!(decodes(BLOCK_TRANSACTIONS_MAX) && !decodes(BLOCK_TRANSACTIONS_MAX + 1));
+    }
 }

@@ -2,6 +2,8 @@
 
 /// Bytes a block may have on the wire, whatever its genesis says.
 pub const BLOCK_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Transactions a block may have, whatever its genesis or a vote says.
+pub const BLOCK_TRANSACTIONS_MAX: u32 = 100_000;
 /// Bytes a transaction may have: the 128 KiB of Ethereum's pools, doubled twice for the code size limit of this ledger.
 pub const TRANSACTION_BYTES_MAX: usize = 512 * 1024;
 /// Sealers a group may have.

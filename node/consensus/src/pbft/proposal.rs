@@ -4,6 +4,7 @@ use alloy_primitives::B256;
 
 use super::Pbft;
 use super::candidates::State;
+use super::round::Build;
 use crate::{
     Evidence, Fresh, Message, Outcome, Output, Phase, Proposal, Reason, Record, Refusal, SignedTag, Slot, Timer,
 };
@@ -13,11 +14,21 @@ impl Pbft {
         self.reasons.set(reason, on);
         // A block that could not be built before may be possible now.
         if on && self.round.slot.view == 0 && self.round.fresh.is_none() {
-            self.round.asked = None;
+            self.round.build = match self.round.build {
+                Build::Running | Build::Outdated => Build::Outdated,
+                Build::Open | Build::Ended => Build::Open,
+            };
         }
     }
 
     pub(super) fn on_built(&mut self, slot: Slot, fresh: Option<Fresh>) {
+        let was_asked = slot == self.round.slot && self.round.build != Build::Open;
+        if was_asked {
+            self.round.build = match self.round.build {
+                Build::Outdated => Build::Open,
+                _ => Build::Ended,
+            };
+        }
         let Some(Fresh {
             candidate,
             next_sealers,
@@ -26,7 +37,7 @@ impl Pbft {
             return;
         };
         let extends = candidate.height == slot.height && candidate.parent == self.head.hash;
-        let wanted = slot == self.round.slot && self.round.asked == Some(slot) && self.round.fresh.is_none();
+        let wanted = was_asked && self.round.fresh.is_none();
         if !extends || !wanted {
             if self.round.candidates.get(&candidate.hash).is_none() {
                 self.out.push(Output::Discard(candidate.hash));
@@ -83,10 +94,10 @@ impl Pbft {
 
     fn ask_for_block(&mut self) -> bool {
         let slot = self.round.slot;
-        if self.round.asked == Some(slot) {
+        if self.round.build != Build::Open {
             return false;
         }
-        self.round.asked = Some(slot);
+        self.round.build = Build::Running;
         self.out.push(Output::Build {
             slot,
             parent: self.head,

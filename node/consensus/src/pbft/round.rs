@@ -50,8 +50,8 @@ pub(super) struct Round {
     /// The newest message of each phase that this node signed.
     pub(super) own: BTreeMap<Phase, Own>,
     pub(super) own_change: Option<OwnChange>,
-    /// The slot a block was asked for.
-    pub(super) asked: Option<Slot>,
+    /// The building of this view's block.
+    pub(super) build: Build,
     /// The block built for the current slot.
     pub(super) fresh: Option<B256>,
     /// Candidates whose block stands in the vote log already.
@@ -100,4 +100,18 @@ pub(super) mod tests {
             bytes: Bytes::new(),
         }
     }
+}
+
+/// The leader's request for a block. One runs at a time: further ones would queue before the commit of the first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Build {
+    /// A block may be asked for.
+    #[default]
+    Open,
+    /// A block is being built.
+    Running,
+    /// The same, and work has come that it may not have seen.
+    Outdated,
+    /// It has ended; only new work opens it again.
+    Ended,
 }

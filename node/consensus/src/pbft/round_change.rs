@@ -2,6 +2,7 @@
 
 use super::Pbft;
 use super::core::Unsaved;
+use super::round::Build;
 use super::round::OwnChange;
 use super::round_changes::Added;
 use crate::{
@@ -81,7 +82,7 @@ impl Pbft {
         round.slot.view = view;
         round.accepted = None;
         round.proposed = None;
-        round.asked = None;
+        round.build = Build::Open;
         round.fresh = None;
         self.timers.end_round(&mut self.out);
     }

@@ -19,6 +19,7 @@ use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 
 use crate::evm::{Ended, Purpose, TransactError, machine, transact};
+use crate::prices::CODE_BYTES_MAX;
 use crate::receipt::halt_status;
 use crate::state::{Ancestors, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
@@ -117,6 +118,9 @@ pub enum CallError {
         /// The gas it was given.
         allowance: u64,
     },
+    /// It loads more code than a block may.
+    #[error("the call loads more than {CODE_BYTES_MAX} bytes of contracts; divide it")]
+    TooMuchCode,
     /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
@@ -223,6 +227,7 @@ fn refused(error: TransactError, context: &CallContext<'_>, transaction: &TxEnv)
             context.block.ids.evm,
         )),
         TransactError::State(error) => error.into(),
+        TransactError::BlockCode { .. } => CallError::TooMuchCode,
         TransactError::Cancelled => CallError::Cancelled,
         TransactError::BlockGas { used } => CallError::Internal(format!("gas used {used} is over no limit")),
         TransactError::Internal(why) => CallError::Internal(why),

@@ -28,7 +28,7 @@ pub struct LogQuery {
     pub to: u64,
     /// Which logs.
     pub filter: LogFilter,
-    /// How many entries are answered at most.
+    /// How many entries are answered at most, each counted by its [`LogEntry::weight`].
     pub limit: usize,
 }
 
@@ -49,6 +49,13 @@ pub struct LogEntry {
     pub transaction_index: u32,
     /// The log's index in the block.
     pub log_index: u64,
+}
+
+impl LogEntry {
+    /// As how many entries it counts: one, and one more for each full KiB of data, so that a limit bounds bytes as well.
+    pub fn weight(&self) -> usize {
+        1 + self.log.data.data.len() / 1024
+    }
 }
 
 impl LogFilter {
@@ -94,7 +101,7 @@ impl FilterBlooms {
 impl Ledger {
     /// The wanted logs in the order of the chain. Only blocks and receipts whose bloom may match are decoded.
     pub fn logs(&self, query: &LogQuery) -> Result<Vec<LogEntry>, LogsError> {
-        let mut found = Vec::new();
+        let (mut found, mut left) = (Vec::new(), query.limit);
         let blooms = query.filter.blooms();
         let last = query.to.min(self.head().height);
         let headers = self.inner.storage.iterate(Column::Headers, &keys::height(query.from));
@@ -105,7 +112,7 @@ impl Ledger {
             }
             let header = StoredHeader::read(height, &value)?;
             if header.transactions > 0 && blooms.may_match(&header.header.logs_bloom) {
-                self.inner.block_logs(&header, query, &blooms, &mut found)?;
+                self.inner.block_logs(&header, query, &blooms, &mut found, &mut left)?;
             }
         }
         Ok(found)
@@ -119,6 +126,7 @@ impl Inner {
         query: &LogQuery,
         blooms: &FilterBlooms,
         found: &mut Vec<LogEntry>,
+        left: &mut usize,
     ) -> Result<(), LogsError> {
         let height = header.header.number;
         for (index, stored) in (0u32..).zip(self.read_receipts(height, header.transactions)?) {
@@ -132,10 +140,7 @@ impl Inner {
             }
             let numbered = (first_log_index..).zip(receipt.logs);
             for (log_index, log) in numbered.filter(|(_, log)| query.filter.matches(log)) {
-                if found.len() >= query.limit {
-                    return Err(LogsError::TooMany { limit: query.limit });
-                }
-                found.push(LogEntry {
+                let entry = LogEntry {
                     log,
                     height,
                     block_hash: header.hash,
@@ -143,7 +148,11 @@ impl Inner {
                     transaction_hash,
                     transaction_index: index,
                     log_index,
-                });
+                };
+                *left = left
+                    .checked_sub(entry.weight())
+                    .ok_or(LogsError::TooMany { limit: query.limit })?;
+                found.push(entry);
             }
         }
         Ok(())

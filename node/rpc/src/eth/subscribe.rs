@@ -139,8 +139,14 @@ async fn catch_up(
 ) -> Result<(), &'static str> {
     while *next <= group.head().height {
         let (messages, reached) = messages(session, group, topic, *next).await?;
+        let mut unsent = session
+            .gate
+            .unread
+            .reserve(messages.iter().map(|message| message.get().len()).sum());
         for message in messages {
+            let bytes = message.get().len();
             send(sink, message).await?;
+            unsent.hand_over(bytes);
         }
         *next = reached + 1;
     }
@@ -156,7 +162,7 @@ async fn messages(
     topic: &Arc<Topic>,
     next: u64,
 ) -> Result<(Vec<Box<RawValue>>, u64), &'static str> {
-    let place = session.shared.reads.enter(&session.asker).await;
+    let place = session.enter(&session.shared.reads).await;
     let place = place.ok_or("the listener is closed")?;
     let (session, group, topic) = (Arc::clone(session), Arc::clone(group), Arc::clone(topic));
     let read = tokio::task::spawn_blocking(move || {

@@ -34,6 +34,13 @@ struct Status {
     unix_ms: u64,
 }
 
+/// The transactions of one client, as gossip carries them.
+#[derive(RlpEncodable)]
+struct OfClient {
+    client: u64,
+    transactions: Vec<Bytes>,
+}
+
 /// An agency's node that is no member of group 1, and says there what it likes.
 struct Outsider {
     runtime: tokio::runtime::Runtime,
@@ -115,7 +122,13 @@ fn an_outsider_is_not_heard_in_a_group() {
     outsider.say(SYNC, ahead);
     let transaction = Account::new(&running, 1).sign(TxKind::Call(Address::ZERO), vec![], 21_000);
     let transaction = Bytes::from(hex::decode(transaction).unwrap());
-    outsider.say(TRANSACTIONS, alloy_rlp::encode(vec![transaction]));
+    outsider.say(
+        TRANSACTIONS,
+        alloy_rlp::encode(vec![OfClient {
+            client: 1,
+            transactions: vec![transaction],
+        }]),
+    );
     outsider.say(CONSENSUS, vec![1; 1000]);
 
     let refused = |running: &Running| {

@@ -17,7 +17,7 @@ pub(super) const EVM_CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER;
 /// Milliseconds since 1970.
 pub(super) const TIMESTAMPS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
 /// Transactions of a block.
-pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=100_000;
+pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRANSACTIONS_MAX;
 /// Timeout of view 0, milliseconds; LEDGER.md 3 lets no round last longer than a minute.
 pub(super) const TIMEOUTS: RangeInclusive<u64> = 100..=60_000;
 /// Milliseconds between empty blocks.

@@ -26,6 +26,18 @@ fn view_0_never_proposes_an_empty_block() {
     assert!(builds(&house.step(POOL)), "until new work comes");
 }
 
+#[test]
+fn leader_asks_for_no_second_block_while_one_is_built() {
+    let mut house = House::led_in(4, 0);
+    assert!(builds(&house.step(POOL)));
+    assert!(!builds(&house.step(POOL)));
+    let slot = Slot { height: 1, view: 0 };
+    assert!(
+        builds(&house.step(Input::Built { slot, fresh: None })),
+        "work came meanwhile"
+    );
+}
+
 /// One sealer that has just committed block 1.
 fn just_committed() -> (House, Vec<Output>) {
     let mut house = House::new(1, 0);

@@ -1,7 +1,7 @@
 //! What costs more here than at Ethereum, because nobody pays for gas.
 
 use alloy_primitives::hex;
-use althing_execution::{intrinsic_gas, status};
+use althing_execution::{ExecutionError, Limit, intrinsic_gas, status};
 use althing_types::{Address, Receipt};
 
 use super::support::*;
@@ -55,4 +55,29 @@ fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
         let (receipt, _) = called(&write(&times), place(1), &[], 55_000_000);
         assert_eq!(receipt.status, expected);
     }
+}
+
+#[test]
+fn block_is_over_its_limit_when_it_loads_too_much_code() {
+    let codes: Vec<Vec<u8>> = (0..128).map(|number| vec![number; 256 << 10]).collect();
+    let mut contracts: Vec<(Address, &[u8])> = (10..).map(place).zip(codes.iter().map(Vec::as_slice)).collect();
+    // PUSH20 each address, EXTCODESIZE, POP.
+    let sizes = contracts
+        .iter()
+        .map(|(address, _)| [&[0x73], address.as_slice(), &[0x3b, 0x50]].concat());
+    let sizes: Vec<Vec<u8>> = sizes.collect();
+    let (most, all) = (sizes[1..].concat(), sizes.concat());
+    contracts.extend([(place(1), most.as_slice()), (place(2), all.as_slice())]);
+    let state = state_with(&contracts);
+    let load = |by| {
+        execute(
+            &state,
+            &[Tx::call(sender(1), 0, place(by), vec![]).gas(1_000_000).make()],
+        )
+    };
+    assert_eq!(load(1).unwrap().receipts[0].status, status::OK);
+    assert!(matches!(
+        load(2),
+        Err(ExecutionError::OverLimit { limit: Limit::Code, .. })
+    ));
 }

@@ -184,3 +184,19 @@ fn a_search_reads_no_body_and_no_receipt_of_blocks_that_cannot_match() {
         "a missing receipt is no empty one"
     );
 }
+
+#[test]
+fn one_log_is_too_many_when_its_data_are_long() {
+    let folder = tempfile::tempdir().unwrap();
+    let ledger = open(folder.path(), StateKind::Storage);
+    let long = Log::new_unchecked(Address::ZERO, vec![], vec![0; 100 << 10].into());
+    let transactions = vec![(transaction(1), receipt(vec![long]))];
+    drop(commit(
+        &ledger,
+        Content {
+            transactions,
+            ..Content::default()
+        },
+    ));
+    assert_eq!(ledger.logs(&query(&[], &[])), Err(LogsError::TooMany { limit: 100 }));
+}
