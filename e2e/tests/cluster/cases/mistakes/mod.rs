@@ -61,6 +61,8 @@ struct Tester {
     compared: u32,
     /// Whether this one has not been compared yet, and nothing that lasts was done to it.
     is_pristine: bool,
+    /// The look that ended the last change, where that left nothing behind.
+    at_rest: Option<laws::Look>,
     faults: Vec<String>,
 }
 
@@ -76,6 +78,7 @@ impl Tester {
             past: vec![],
             compared: 0,
             is_pristine: true,
+            at_rest: None,
             faults: vec![],
         };
         let mut dice = Dice::of(seed);
@@ -117,6 +120,7 @@ impl Tester {
         let name = format!("w{}-{}", self.seed, self.worlds);
         let world = World::start(&self.case, &name, None).await?;
         self.past.clear();
+        self.at_rest = None;
         self.is_pristine = true;
         std::mem::replace(&mut self.world, world).end().await
     }
@@ -136,7 +140,10 @@ impl Tester {
     async fn make(&mut self, number: u64, change: &Change) -> anyhow::Result<Vec<String>> {
         let usual = self.world.manifests.clone();
         let changed = change.of(&usual)?;
-        let before = self.world.is_well().await?;
+        let before = match self.at_rest.take() {
+            Some(look) => look,
+            None => self.world.is_well().await?,
+        };
         let refusals = self.world.turn_into(&changed).await?;
         let under = self.world.settles().await.context("changed")?;
         let mut broken = laws::neighbours_are_left_alone(change, &before, &under);
@@ -164,12 +171,13 @@ impl Tester {
     }
 
     /// What is left of a change that was taken back. Agencies sign what changed at their next look.
-    async fn is_as_before(&self, before: &laws::Look, under: &laws::Look) -> anyhow::Result<Vec<String>> {
+    async fn is_as_before(&mut self, before: &laws::Look, under: &laws::Look) -> anyhow::Result<Vec<String>> {
         let begun = Instant::now();
         loop {
             let after = self.world.is_well().await?;
             let broken = laws::taken_back(before, under, &after);
             if broken.is_empty() || begun.elapsed() > SIGNED {
+                self.at_rest = broken.is_empty().then_some(after);
                 return Ok(broken);
             }
         }

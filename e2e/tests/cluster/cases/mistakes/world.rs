@@ -25,8 +25,8 @@ const UNDER_WAY: Duration = Duration::from_secs(30);
 const RESTLESS: Duration = Duration::from_secs(120);
 /// The agency and the node of somebody else's.
 pub(super) const STRANGERS: [&str; 2] = ["agency-b", "node-b"];
-/// How long to wait before looking again.
-const GLANCE: Duration = Duration::from_millis(250);
+/// The longest wait before looking again. Versions show every write between two looks, and a look lists thirteen kinds.
+const GLANCE: Duration = Duration::from_secs(1);
 
 pub(crate) struct World {
     pub(crate) case: Case,
@@ -163,7 +163,7 @@ impl World {
                 troubles(&look),
                 self.operator.log_tail()
             );
-            tokio::time::sleep(GLANCE).await;
+            tokio::time::sleep(patience.min(GLANCE)).await;
         }
     }
 
