@@ -1,8 +1,10 @@
 //! Which cluster cases run on.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use tokio::sync::Mutex;
 
 use super::down::down;
 use super::layout::Layout;
@@ -24,6 +26,9 @@ pub struct Target {
     own: bool,
 }
 
+/// The names of the clusters that this process has started.
+static STARTED: Mutex<BTreeSet<String>> = Mutex::const_new(BTreeSet::new());
+
 impl Target {
     /// The cluster that [`VARIABLE`] names; else a new one of this name, with the images of the project that have been built.
     pub async fn choose(name: &str, say: Say<'_>) -> anyhow::Result<Self> {
@@ -36,6 +41,7 @@ impl Target {
     /// A new cluster of this name with so many further machines, and the images of the project that have been built.
     pub(super) async fn start(name: &str, machines: usize, say: Say<'_>) -> anyhow::Result<Self> {
         let layout = Layout::new(name, None)?;
+        STARTED.lock().await.insert(name.to_owned());
         // What an earlier run left behind, killed before it could stop it, is no place for these cases.
         down(&layout).await?;
         let cluster = up(&layout, None, machines, say).await?;
@@ -88,13 +94,10 @@ impl Target {
         self.cluster.as_ref()
     }
 
-    /// Stops the cluster of this name that cases started for themselves, also when it is just being started. One they were
-    /// given stays. Those that a case started beside it go too.
-    pub async fn release(name: &str) -> anyhow::Result<()> {
-        for name in [SECOND, MACHINES] {
-            down(&Layout::new(name, None)?).await?;
-        }
-        if std::env::var_os(VARIABLE).is_none() {
+    /// Stops the clusters that this process started, also one that is just being started. Those of another run stay.
+    pub async fn release() -> anyhow::Result<()> {
+        let started = STARTED.lock().await;
+        for name in started.iter().rev() {
             down(&Layout::new(name, None)?).await?;
         }
         Ok(())

@@ -5,7 +5,6 @@ use std::any::Any;
 use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
@@ -52,8 +51,6 @@ pub struct Plan {
 /// What the cases share.
 struct Shared {
     plan: Plan,
-    /// Whether a cluster was asked for.
-    started: AtomicBool,
     /// The one cluster of all; a start that failed is not tried again for each of them.
     target: OnceCell<Result<Arc<Target>, String>>,
     /// Held for reading by the cases that run, for writing by one that runs alone.
@@ -77,11 +74,10 @@ pub fn main(plan: Plan, cases: &[Named]) -> ExitCode {
     };
     let shared = Arc::new(Shared {
         plan,
-        started: AtomicBool::new(false),
         target: OnceCell::new(),
         turn: RwLock::new(()),
     });
-    runtime.spawn(stop_when_told(plan.cluster));
+    runtime.spawn(stop_when_told());
     let trials = cases
         .iter()
         .map(|&case| {
@@ -95,9 +91,7 @@ pub fn main(plan: Plan, cases: &[Named]) -> ExitCode {
         })
         .collect();
     let conclusion = libtest_mimic::run(&arguments, trials);
-    if shared.started.load(Ordering::Relaxed)
-        && let Err(error) = runtime.block_on(Target::release(plan.cluster))
-    {
+    if let Err(error) = runtime.block_on(Target::release()) {
         eprintln!("stop the cluster: {error:#}");
         return ExitCode::FAILURE;
     }
@@ -112,7 +106,6 @@ fn cannot_run() -> bool {
 /// The cluster of a case.
 async fn target(shared: &Shared) -> anyhow::Result<Arc<Target>> {
     let say = |line: &str| eprintln!("    {line}");
-    shared.started.store(true, Ordering::Relaxed);
     if shared.plan.anew {
         return Target::choose(shared.plan.cluster, &say).await.map(Arc::new);
     }
@@ -172,7 +165,7 @@ async fn run(case: Named, shared: &Shared) -> anyhow::Result<()> {
 }
 
 /// Cases that are interrupted leave no cluster behind.
-async fn stop_when_told(cluster: &str) {
+async fn stop_when_told() {
     let (Ok(mut interrupted), Ok(mut terminated)) = (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
     else {
         eprintln!("no signal can be listened for: an interrupted run may leave its cluster behind");
@@ -183,7 +176,7 @@ async fn stop_when_told(cluster: &str) {
         _ = terminated.recv() => {}
     }
     eprintln!("interrupted: stopping the cluster");
-    if let Err(error) = Target::release(cluster).await {
+    if let Err(error) = Target::release().await {
         eprintln!("stop the cluster: {error:#}");
     }
     std::process::exit(INTERRUPTED);
