@@ -470,3 +470,12 @@ fn group_names_a_sealer_by_its_id_when_no_manifest_has_it() {
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(found.message.contains(&lost.to_string()), "{}", found.message);
 }
+
+#[test]
+fn node_is_in_sync_when_only_an_ended_group_lacks_its_quorum() {
+    let (all, mut edge) = running_in_cluster();
+    let without = changed(&all, "trade", |namespace| drop(namespace.groups.remove("group-2")));
+    edge.observed.ended.insert(GroupName::new("group-2").unwrap());
+    edge.word("node-3", 2).not_ready = Some("reaches 0 peers".to_owned());
+    assert!(status(&edge.plan(&without, "trade", now()), "node-3").is(ConditionType::InSync));
+}

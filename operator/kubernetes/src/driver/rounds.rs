@@ -93,7 +93,7 @@ pub(super) async fn ask_now(context: &Context, namespace: &str) -> bool {
     let answers = tokio::time::timeout(PATIENCE, answers(context, &manifests, &shelf, &doors)).await;
     // A round that fails leaves no older answer standing.
     let mut heard = answers.ok().flatten().unwrap_or_else(|| {
-        debug!(%namespace, "its nodes could not be asked within {PATIENCE:?}");
+        debug!(%namespace, "its nodes could not be asked");
         Heard {
             unanswered: doors.keys().cloned().collect(),
             ..Heard::default()
@@ -109,11 +109,8 @@ async fn answers(context: &Context, manifests: &NamespaceManifests, shelf: &Shel
         return Some(Heard::default());
     }
     let (namespace, places) = (manifests.namespace.as_str(), key_places(manifests));
-    let contents = context
-        .secrets
-        .read(&context.writer, namespace, shelf, &places)
-        .await
-        .ok()?;
+    let contents = context.secrets.read(&context.writer, namespace, shelf, &places).await;
+    let contents = contents.inspect_err(|error| debug!(%namespace, "{error}")).ok()?;
     let asking = Asking {
         context,
         namespace,

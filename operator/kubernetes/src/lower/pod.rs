@@ -97,7 +97,8 @@ fn has_low_port(node: &NodeParts<'_>) -> bool {
         .any(|port| *port < 1024)
 }
 
-/// Labels for the groups in which manifests make the node a sealer. They count when a pod is placed; a change of them restarts no pod.
+/// Labels for the groups in which manifests make the node a sealer. They count when a pod is placed; a change of them restarts no pod,
+/// so a running pod keeps those that it was made with.
 pub(super) fn sealed(node: &NodeParts<'_>) -> BTreeMap<String, String> {
     let name = node.process.node.as_str();
     let groups = node.lowering.manifests.groups.iter();

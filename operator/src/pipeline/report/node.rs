@@ -11,8 +11,7 @@ use crate::name::{GroupName, NodeName};
 use crate::pipeline::processes;
 use crate::plan::report::GroupRole;
 use crate::plan::{
-    Disruption, DisruptionReason, GroupReport, NodeReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind,
-    Verdict,
+    Disruption, DisruptionReason, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict,
 };
 use crate::status::{
     ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
@@ -117,7 +116,7 @@ impl Report<'_> {
         if let Some(trouble) = self.ctx.observed.troubles.get(name) {
             return troubled(trouble);
         }
-        if let Some((group, why)) = self.report(name).and_then(halted) {
+        if let Some((group, why)) = self.halted(name) {
             let text = format!(
                 "group {group} has halted on this node: {why}; the node's log and kubectl althing why say what to do"
             );
@@ -155,11 +154,19 @@ impl Report<'_> {
         )
     }
 
-    /// What the node says, as long as it runs.
-    fn report(&self, name: &NodeName) -> Option<&NodeReport> {
+    /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
+    fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupReport)> {
         let state = self.scene.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
-        self.ctx.observed.reports.get(name).filter(|_| runs)
+        let report = self.ctx.observed.reports.get(name).filter(|_| runs);
+        let ended = processes::ended(self.ctx);
+        let groups = report.into_iter().flat_map(|report| &report.groups);
+        groups.filter(move |(id, _)| !ended.contains_key(id))
+    }
+
+    fn halted(&self, name: &NodeName) -> Option<(&GroupId, &str)> {
+        self.groups_reported(name)
+            .find_map(|(id, group)| Some((id, group.halted.as_deref()?)))
     }
 
     /// Said of a node that does not answer.
@@ -175,12 +182,11 @@ impl Report<'_> {
         if object.is_some_and(|object| object.spec.external.is_some()) {
             return in_sync(Truth::Unknown, Reason::NotObserved, "somebody else's node");
         }
-        let report = self.report(name);
-        if let Some((group, why)) = report.and_then(halted) {
+        if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted: {why}");
             return in_sync(Truth::False, Reason::Halted, &text);
         }
-        if let Some((group, late)) = report.and_then(late) {
+        if let Some((group, late)) = self.groups_reported(name).find(|(_, group)| !group.takes_part()) {
             let why = late.not_ready.as_deref().unwrap_or("it is not in sync yet");
             return in_sync(Truth::False, Reason::NotInSync, &format!("group {group}: {why}"));
         }
@@ -195,15 +201,6 @@ impl Report<'_> {
             None => in_sync(Truth::False, Reason::NotRunning, "it has not been started yet"),
         }
     }
-}
-
-fn halted(report: &NodeReport) -> Option<(&GroupId, &str)> {
-    let mut groups = report.groups.iter();
-    groups.find_map(|(id, group)| Some((id, group.halted.as_deref()?)))
-}
-
-fn late(report: &NodeReport) -> Option<(&GroupId, &GroupReport)> {
-    report.groups.iter().find(|(_, group)| !group.takes_part())
 }
 
 /// What waits, for which rule, and what would unblock it.
