@@ -67,7 +67,8 @@ spec:
   source:
     repoURL: https://git.example.com/consortium/althing.git
     targetRevision: main
-    # Of an agency in a namespace of its own: a copy of deploy/kustomize/overlays/per-agency. By Helm: path charts/althing.
+    # Of an agency in a namespace of its own: a copy of deploy/kustomize/overlays/per-agency. By Helm: path charts/althing,
+    # with watch.allNamespaces=true for the whole cluster.
     path: deploy/kustomize/overlays/hosted
     kustomize:
       images:

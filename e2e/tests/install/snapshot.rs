@@ -21,6 +21,8 @@ const MARKS: [&str; 4] = [
     "pv.kubernetes.io/",
     "volume.",
 ];
+/// The place in a NetworkPolicy that names the namespaces of operators.
+const OPERATOR_NAMESPACES: &str = "/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values";
 /// A word of at least that many hex digits is an identity or a digest.
 const HEX: usize = 40;
 
@@ -43,7 +45,16 @@ pub(crate) async fn of(site: &Site) -> anyhow::Result<Snapshot> {
             object["metadata"]["name"].as_str().unwrap_or_default()
         );
         if !OF_EVERY_NAMESPACE.contains(&name.as_str()) && !is_of_the_operator(object) {
-            objects.insert(name, normal(object));
+            let mut normal = normal(object);
+            if object["kind"] == "NetworkPolicy" {
+                // The one field in which the forms of the operator differ.
+                let admitted = normal.pointer_mut(OPERATOR_NAMESPACES).map(Value::take);
+                ensure!(
+                    admitted == Some(json!([site.form().system()])),
+                    "{name} admits operators of {admitted:?}"
+                );
+            }
+            objects.insert(name, normal);
         }
     }
     Ok(Snapshot(objects))
