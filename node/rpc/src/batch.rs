@@ -41,13 +41,11 @@ where
     let mut submitted = submit_together(&session, &entries, deadline).await.into_iter();
     wait_for_receipts(&session, parameters(&entries, RECEIPT), deadline).await;
     let mut answers = Answers::new(limit);
-    let finish = |answers: Answers| {
-        let response = answers.finish();
-        session.gate.unread.add(response.as_json().get().len());
-        response
-    };
     let mut receipts = Vec::new();
     for entry in entries {
+        if !answers.may_grow(&session).await {
+            break;
+        }
         match entry {
             Ok(BatchEntry::Call(request)) if request.method == RECEIPT => receipts.push((answers.reserve(), request)),
             Ok(BatchEntry::Call(request)) => {
@@ -64,18 +62,17 @@ where
                 answers.put(place, malformed(error));
             }
         }
-        if !answers.may_grow(&session).await {
-            return finish(answers);
-        }
     }
     for (place, request) in receipts {
-        let response = answer(&*inner, &session, request, deadline).await;
-        answers.put(place, response);
         if !answers.may_grow(&session).await {
             break;
         }
+        let response = answer(&*inner, &session, request, deadline).await;
+        answers.put(place, response);
     }
-    finish(answers)
+    let response = answers.finish();
+    session.gate.unread.add(response.as_json().get().len());
+    response
 }
 
 /// Only malformed entries and notifications: nothing to ask a session for.
@@ -164,9 +161,10 @@ impl Answers {
         }
     }
 
-    /// Waits for room where the answers have become long; false when they are too long already.
+    /// Waits for a place where the answers have become long, and counts them as unread meanwhile; false when they are too long already.
     async fn may_grow(&mut self, session: &Session) -> bool {
-        if self.bytes > SHORT_BYTES && self.room.is_none() {
+        if (SHORT_BYTES..=self.limit).contains(&self.bytes) && self.room.is_none() {
+            let _waiting = session.gate.unread.reserve(self.bytes);
             self.room = session.shared.long_batches.enter(&session.asker).await;
         }
         self.bytes <= self.limit

@@ -68,7 +68,7 @@ impl Unread {
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// As `add`, for notifications that may never be sent.
+    /// As `add`, for answers that are not ready to be sent.
     pub(crate) fn reserve(&self, bytes: usize) -> Unsent<'_> {
         self.add(bytes);
         Unsent { unread: self, bytes }
@@ -104,7 +104,7 @@ impl Unread {
     }
 }
 
-/// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
+/// Answers that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
 pub(crate) struct Unsent<'a> {
     unread: &'a Unread,
     bytes: usize,

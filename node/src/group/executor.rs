@@ -183,7 +183,7 @@ impl Executor {
                         pool.charge(std::iter::once((interrupted.sender, interrupted.micros)));
                         let hash = interrupted.hash;
                         if interrupted.was_alone && pool.was_too_long(hash) {
-                            warn!(%hash, "a transaction takes longer than a block may, and is dropped");
+                            warn!(%hash, "a transaction takes more time or loads more code than a block may, and is dropped");
                         }
                     }
                     leftovers.unusable.iter().for_each(|hash| pool.remove(hash));

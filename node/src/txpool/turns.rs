@@ -22,7 +22,7 @@ const USUAL: u64 = 500;
 const PARTS: u64 = 4;
 /// What a client may take at once, microseconds.
 const BURST: u64 = 100_000;
-/// The longest rest, milliseconds. Each node measures for itself: a leader must not let a client rest while the others' round runs out.
+/// The longest rest, milliseconds: half of the usual round. Each node measures for itself, and the others' round runs while a leader waits.
 const REST_MS_MAX: u64 = 1_500;
 /// Clients of one peer that are told apart: the peer chooses their numbers.
 const CLIENTS_OF_PEER: u64 = 256;
@@ -63,9 +63,13 @@ impl Origin {
         self.peer.is_none()
     }
 
-    /// The number by which peers know the client.
+    /// The number by which peers know the client. The node itself and all that it relays have numbers that no client shares.
     pub const fn number(&self) -> u64 {
-        self.client
+        match (self.peer, self.client) {
+            (None, 0) => 0,
+            (Some(_), _) => 1,
+            (None, client) => 2 + client % (CLIENTS_OF_PEER - 2),
+        }
     }
 }
 
