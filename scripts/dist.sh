@@ -90,7 +90,10 @@ tried() {
   local folder code=0
   folder=$(mktemp -d)
   tar --extract --gzip --file "$dist/$name.tar.gz" --directory "$folder"
+  # Not `( … ) || code=$?`: in a condition `set -e` does not hold, and only the last command would count.
+  set +e
   (
+    set -e
     cd "$folder/$name"
     for program in ./althing ./althing-node ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
     althing=(env -i "HOME=$folder" PATH=/usr/bin:/bin ALTHING_PORT_OFFSET=2000 ./althing)
@@ -98,12 +101,14 @@ tried() {
     hash=$(curl --fail --silent --show-error --header 'Content-Type: application/json' \
       --data @deploy/samples/first-transaction.json http://127.0.0.1:10545/group/1 | grep -oE '0x[0-9a-f]{64}')
     for _ in {1..50}; do
-      "${althing[@]}" console --node node-3 getTransactionReceipt "$hash" >receipt 2>&1 && break
+      "${althing[@]}" console --node node-3 getTransactionReceipt "$hash" >receipt 2>&1 && grep -q blockNumber receipt && break
       sleep 0.1
     done
     grep blockNumber receipt
     grep -E '"status": *"0x0"' receipt
-  ) || code=$?
+  )
+  code=$?
+  set -e
   env -i "HOME=$folder" "$folder/$name/althing" down
   rm -r "$folder"
   return "$code"

@@ -32,6 +32,7 @@ begin 'clients, programs of the cluster and of its checks' scripts/setup.sh clie
 step 'checks of dependencies' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
 step 'scripts, features' scripts_of_python
+step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
 step 'licences and sources of dependencies' scripts/supply_chain.sh deny
 step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
 step 'build' scripts/build.py --workspace
