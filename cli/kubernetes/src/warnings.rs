@@ -1,4 +1,4 @@
-//! Findings that `status` and `why` print after their answer: statuses that no operator keeps true, and notes of objects that are Ready.
+//! Findings that `status` and `why` print beside their answer: statuses that no operator keeps true, and notes of objects that are Ready.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use crate::seen::Seen;
 use crate::state::blocked;
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
-const ABANDONED: SignedDuration = SignedDuration::from_secs(45);
+const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
 
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
 pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {

@@ -158,7 +158,16 @@ impl Catalogue {
 
     /// Whether nobody sees its effect before something else happens.
     pub fn is_unseen(&self, change: &Change) -> bool {
-        change.0.iter().any(|edit| is_among(&self.written.unseen, edit))
+        // A value from the object's own status writes down what holds already.
+        let is_own = |edit: &Edit| {
+            edit.value
+                .as_str()
+                .is_some_and(|text| text.contains(&format!("/{}/status/", edit.name)))
+        };
+        change
+            .0
+            .iter()
+            .any(|edit| is_among(&self.written.unseen, edit) || is_own(edit))
     }
 }
 

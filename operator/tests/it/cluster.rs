@@ -479,3 +479,12 @@ fn node_is_in_sync_when_only_an_ended_group_lacks_its_quorum() {
     edge.word("node-3", 2).not_ready = Some("reaches 0 peers".to_owned());
     assert!(status(&edge.plan(&without, "trade", now()), "node-3").is(ConditionType::InSync));
 }
+
+#[test]
+fn node_is_not_in_sync_when_only_its_former_pod_has_answered() {
+    let (all, mut edge) = running_in_cluster();
+    edge.observed.unconfirmed.insert(node("node-1"));
+    let plan = edge.plan(&all, "trade", now());
+    let is_in_sync = ["node-0", "node-1"].map(|name| status(&plan, name).is(ConditionType::InSync));
+    assert_eq!(is_in_sync, [true, false]);
+}

@@ -151,7 +151,7 @@ fn of(reason: Reason) -> Advice {
             Alone,
         ),
         Reason::ChainDiffers => (
-            "wait for the others' votes and for what a step lacks; a change number that is stale or too early has to be corrected",
+            "cast a vote of yours that is missing (kubectl althing vote), or wait for the others' and for what a step lacks; a change number that is stale or too early has to be corrected",
             Others,
         ),
         Reason::RevocationWaits => (
@@ -187,7 +187,7 @@ fn of(reason: Reason) -> Advice {
         Reason::PodCannotStart => ("see to the volume, the Secret or the network that is named", Cluster),
         Reason::PodRefused => ("look at the namespace's quota and admission policies", Cluster),
         Reason::ContainerCrashes => ("kubectl logs of its pod says why", Again),
-        Reason::Unschedulable => ("make room, or lower spec.resources", Again),
+        Reason::Unschedulable => ("uncordon a machine, make room, or lower spec.resources", Again),
         Reason::NameTaken => ("remove the other object, or give this one another name", Again),
         Reason::ApplyRefused => ("correct the field that is named, or the policy that refused it", Again),
         Reason::NotObserved => ("see whether an operator watches this namespace", Alone),

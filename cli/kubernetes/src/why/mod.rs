@@ -48,11 +48,13 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
     if asked.object.is_none() {
         found.retain(|one| one.verdict != Verdict::Fine);
     }
+    let is_current = warnings::print(&client, &seen).await;
     match output {
         Format::Json => output::json(&found)?,
         Format::Table if found.is_empty() && count == 0 => {
             output::line_to_stderr(&format!("no consortium, agency, group or node in {scope}"));
         }
+        Format::Table if found.is_empty() && !is_current => {}
         Format::Table if found.is_empty() => {
             output::text(&format!(
                 "{count} objects in {scope}: all ready and in sync, nothing waits\n"
@@ -60,7 +62,6 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
         }
         Format::Table => output::text(&render::text(&found, Paint::for_stdout()))?,
     }
-    let is_current = warnings::print(&client, &seen).await;
     Ok(is_current && found.iter().all(|one| one.verdict == Verdict::Fine))
 }
 

@@ -15,6 +15,8 @@ pub struct Heard {
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// What holds on each chain.
     pub chains: BTreeMap<GroupName, ChainView>,
+    /// The uid of the pod that answered last for each node, in this round or an earlier one.
+    pub pods: BTreeMap<NodeName, String>,
     /// Nodes that were asked and did not answer in this round.
     pub unanswered: BTreeSet<NodeName>,
     /// Those of them that did not answer in the round before either.
@@ -52,6 +54,8 @@ impl Reports {
             // Nobody has heard them since the operator began.
             None => heard.unanswered.clone(),
         };
+        let earlier = newest.get(namespace).map(|before| before.pods.clone());
+        heard.pods = earlier.into_iter().flatten().chain(heard.pods).collect();
         let gist_of_it = gist(&heard);
         let before = newest.insert(namespace.to_owned(), heard);
         drop(newest);
@@ -106,6 +110,7 @@ fn gist(heard: &Heard) -> Heard {
     Heard {
         reports: reports.map(|(node, found)| (node.clone(), report(found))).collect(),
         chains: chains.map(|(group, chain)| (group.clone(), at_rest(chain))).collect(),
+        pods: heard.pods.clone(),
         unanswered: BTreeSet::new(),
         silent: heard.silent.clone(),
     }

@@ -368,7 +368,9 @@ impl Look<'_> {
         if !picture.is_unasked {
             statuses::write(self, picture, &plan.statuses).await;
         }
-        let is_awaited = picture.is_unasked || !plan.acts.is_empty() || !plan.leases.is_empty();
+        let observed = &picture.sight.observed;
+        let has_new_pods = !observed.unconfirmed.is_subset(&observed.silent);
+        let is_awaited = picture.is_unasked || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty();
         self.context.reports.awaits(self.namespace.as_str(), is_awaited);
         let mut next = AT_REST.mul_f64(0.8 + 0.4 * spread(self.namespace.as_str()));
         let stalled_by_key = plan.statuses.iter().any(|status| {

@@ -119,7 +119,9 @@ async fn answers(context: &Context, manifests: &NamespaceManifests, shelf: &Shel
     };
     let (reports, unanswered) = asking.reports().await;
     let chains = asking.chains(manifests, &reports).await;
+    let pod = |node: &NodeName| Some((node.clone(), shelf.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
     Some(Heard {
+        pods: reports.keys().filter_map(pod).collect(),
         reports,
         chains,
         unanswered,

@@ -68,6 +68,7 @@ pub fn observe(seen: &Seen<'_>) -> Observed {
         asks: true,
         machines: pods.machines(),
         silent: seen.heard.silent.clone(),
+        unconfirmed: pods.unconfirmed(),
         ended: ended(seen.shelf),
         accepted: accepted(seen),
         troubles: pods.troubles(),

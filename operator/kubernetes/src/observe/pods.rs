@@ -1,6 +1,6 @@
 //! Pods → processes: what each runs with, whether it lives, what stands in its way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
@@ -127,6 +127,15 @@ impl Pods<'_> {
 
     pub(super) fn machines(&self) -> BTreeMap<NodeName, String> {
         self.each(|node| self.pod(node)?.machine.clone())
+    }
+
+    /// Nodes with a ready pod that is not the one that answered last.
+    pub(super) fn unconfirmed(&self) -> BTreeSet<NodeName> {
+        let replaced = self.seen.heard.pods.iter().filter(|(node, answered)| {
+            let entry = self.seen.shelf.get(&(Kind::Pod, names::pod(node)));
+            entry.is_some_and(|entry| entry.uid != **answered) && self.pod(node).is_some_and(|pod| pod.is_ready)
+        });
+        replaced.map(|(node, _)| node.clone()).collect()
     }
 
     /// Nodes to be restarted although nothing of them has changed.

@@ -121,9 +121,17 @@ impl Report<'_> {
     ) -> Progress {
         let progress = group_progress(group, scene, agreement);
         let lacking = scene.filter(|scene| self.ctx.observed.asks && up(scene) < scene.quorum());
+        let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
         match (progress, lacking) {
-            // Whoever waits for Ready wants to use it.
-            (Progress::Ready, Some(scene)) => {
+            // Whoever waits for Ready wants to use it; and no vote is on its way while no block can be made.
+            (
+                Progress::Ready
+                | Progress::Reconciling(Obstacle {
+                    reason: Reason::Progressing,
+                    ..
+                }),
+                Some(scene),
+            ) if !is_new => {
                 let text = format!(
                     "no block can be made: {} sealers must be live and {} are; bring back {}",
                     scene.quorum(),

@@ -195,6 +195,9 @@ impl Report<'_> {
             return in_sync(Truth::Unknown, Reason::NotObserved, &self.silence(name));
         }
         match state {
+            Some(ProcessState::Ready) if self.ctx.observed.unconfirmed.contains(name) => {
+                in_sync(Truth::False, Reason::NotInSync, "its new pod has not answered yet")
+            }
             Some(ProcessState::Ready) => in_sync(Truth::True, Reason::InSync, "in sync and connected"),
             Some(ProcessState::Running) => in_sync(Truth::False, Reason::NotInSync, "it runs and is not in sync yet"),
             Some(ProcessState::Stopped) => in_sync(Truth::False, Reason::NotRunning, "it has stopped"),
@@ -247,7 +250,7 @@ fn troubled(trouble: &Trouble) -> Progress {
         TroubleKind::Unschedulable => (
             Reason::Unschedulable,
             "no machine takes its pod",
-            "make room, or lower spec.resources",
+            "uncordon a machine, make room, or lower spec.resources",
         ),
     };
     Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", trouble.message)))
