@@ -146,7 +146,8 @@ values:
     metrics.port: {usual: 9546, small: 1, large: 65535, others: 8545}
     p2p.advertise: {usual: "node.example:30300", wrong: "node:99999", others: "$ledgernode/node-1/status/address"}
     p2p.allow: {wrong: [*stranger], others: ["$ledgernode/node-1/status/nodeId"]}
-    p2p.deny: {wrong: [*stranger], others: ["$ledgernode/node-1/status/nodeId"]}
+    # Not the stranger above: its revocation lasts, and denying it as well changes nothing.
+    p2p.deny: {wrong: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd], others: ["$ledgernode/node-1/status/nodeId"]}
     p2p.port: {usual: 30301, small: 1, large: 65535, others: 9545}
     p2p.service: {usual: NodePort, wrong: LoadBalancer}
     "resources.claims[].name": {wrong: device}

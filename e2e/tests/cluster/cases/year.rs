@@ -184,6 +184,12 @@ impl Year {
             .get_mut(&("Node".to_owned(), node.clone()))
             .context("its manifest")?;
         spec["resources"]["limits"]["memory"] = json!(format!("{}Mi", 1025 + day));
+        // Groups of two that earlier mistakes have left ask for a pause before the restart.
+        for ((kind, name), spec) in &mut wanted {
+            if kind == "Group" && name.starts_with("new-") {
+                spec["local"]["pauseUntil"] = json!("2100-01-01T00:00:00Z");
+            }
+        }
         self.world.turn_into(&wanted).await?;
         Object::node(&case, &node)
             .says("Reconciling", "ApplyRefused", CONVERGENCE)

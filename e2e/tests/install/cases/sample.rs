@@ -53,8 +53,9 @@ async fn deletion_of_the_folder_keeps_keys_and_ledgers(site: &Site) -> anyhow::R
     ];
     let before = site.case().kubectl(&kept).await?;
     ensure!(!before.is_empty(), "nothing is kept");
+    let folder = althing_e2e::repository().join("deploy/samples/four-agencies");
     let deleted = site
-        .kubectl(&["delete", "--wait=false", "-f", "deploy/samples/four-agencies"])
+        .kubectl(&["delete", "--wait=false", "-f", &folder.to_string_lossy()])
         .await;
     let refusal = format!("{:#}", deleted.err().context("everything was deleted")?);
     ensure!(refusal.contains("kept-namespaces"), "{refusal}");
