@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use althing_e2e::Dice;
 use althing_e2e::cluster::{Case, Cluster, Machine};
-use althing_e2e::mistakes::{Catalogue, laws};
+use althing_e2e::mistakes::Catalogue;
 use althing_e2e::operator::{Ledger, Object, Options, Watchdog, condition_of, pods, uid};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::consortium::CONVERGENCE;
 use super::mistakes::number;
-use super::mistakes::world::World;
+use super::mistakes::world::{World, is_calm};
 use super::outages::{MACHINES, RIGHTS, change_machine};
 
 pub(super) const MINUTES: &str = "ALTHING_YEAR_MINUTES";
@@ -160,7 +160,7 @@ impl Year {
         let change = self.catalogue.draw(&mut self.dice, day);
         eprintln!("    {day}: {change}");
         let refused = self.world.turn_into(&change.of(&before)?).await?;
-        let is_well = refused.is_empty() && laws::troubles(&self.world.settles().await?).is_empty();
+        let is_well = refused.is_empty() && is_calm(&self.world.settles().await?);
         if !is_well || !self.catalogue.is_lasting(&change) {
             self.world.turn_into(&before).await?;
         }

@@ -11,7 +11,7 @@ use althing_e2e::cluster::Case;
 use althing_e2e::mistakes::{Catalogue, Change, Manifest, laws};
 use anyhow::{Context, ensure};
 
-use self::world::{STRANGERS, World};
+use self::world::{STRANGERS, World, is_calm};
 
 /// How many changes are made.
 const COUNT: &str = "ALTHING_MISTAKES";
@@ -149,7 +149,7 @@ impl Tester {
         let mut broken = laws::neighbours_are_left_alone(change, &before, &under);
         let is_unseen = self.catalogue.is_unseen(change);
         broken.extend(laws::it_is_told(change, &refusals, &before, &under, is_unseen));
-        let is_well = refusals.is_empty() && laws::troubles(&under).is_empty();
+        let is_well = refusals.is_empty() && is_calm(&under);
         let is_kept = self.catalogue.is_lasting(change);
         // Other parties sign for one chain only, and what is named by another object is another thing there.
         let is_of_strangers = change.0.iter().any(|edit| STRANGERS.contains(&edit.name.as_str()));

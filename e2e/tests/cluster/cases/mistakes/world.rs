@@ -276,7 +276,7 @@ fn is_noticed(look: &Look) -> bool {
 }
 
 /// Whether everything is well and nothing waits.
-fn is_calm(look: &Look) -> bool {
+pub(crate) fn is_calm(look: &Look) -> bool {
     is_noticed(look)
         && ours(look).all(|object| {
             let is_own_node = object["kind"] == "Node" && object["spec"].get("external").is_none();
