@@ -4,17 +4,24 @@ use std::sync::Arc;
 
 use jsonrpsee::core::middleware::{Batch, BatchEntry, BatchEntryErr, RpcServiceT};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
-use jsonrpsee::types::Request;
+use jsonrpsee::types::{ErrorObjectOwned, Id, Request};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
 use crate::dispatch::{SUBMIT, answer, no_session, observe, raw_transaction, response, session_of, submit};
+use crate::error::{RpcError, UNAVAILABLE};
 use crate::eth::{RECEIPT, wait_for_receipts};
+use crate::limits::Limits;
 use crate::session::{Answer, Session};
-use crate::shares::Place;
+use crate::shares::{Place, Shares};
 
-/// Bytes of answers up to which a batch needs no place among the long ones.
-const SHORT_BYTES: usize = 128 << 10;
+/// A piece of the room for answers, bytes; shorter answers need none.
+const PIECE_BYTES: usize = 128 << 10;
+
+/// The room of all batches under way: for three of the longest.
+pub(crate) fn room(limits: &Limits) -> Shares {
+    Shares::new(3 * limits.response_bytes as usize / PIECE_BYTES)
+}
 
 type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
 
@@ -43,7 +50,7 @@ where
     let mut answers = Answers::new(limit);
     let mut receipts = Vec::new();
     for entry in entries {
-        if !answers.may_grow(&session).await {
+        if !answers.may_grow(&session) {
             break;
         }
         match entry {
@@ -64,7 +71,7 @@ where
         }
     }
     for (place, request) in receipts {
-        if !answers.may_grow(&session).await {
+        if !answers.may_grow(&session) {
             break;
         }
         let response = answer(&*inner, &session, request, deadline).await;
@@ -133,8 +140,9 @@ struct Answers {
     bytes: usize,
     limit: usize,
     notified: bool,
-    /// Held from the moment at which they are long.
-    room: Option<Place>,
+    room: Vec<Place>,
+    /// Whether there was no room for them.
+    is_refused: bool,
 }
 
 impl Answers {
@@ -144,7 +152,8 @@ impl Answers {
             bytes: 0,
             limit,
             notified: false,
-            room: None,
+            room: Vec::new(),
+            is_refused: false,
         }
     }
 
@@ -161,16 +170,26 @@ impl Answers {
         }
     }
 
-    /// Waits for a place where the answers have become long, and counts them as unread meanwhile; false when they are too long already.
-    async fn may_grow(&mut self, session: &Session) -> bool {
-        if (SHORT_BYTES..=self.limit).contains(&self.bytes) && self.room.is_none() {
-            let _waiting = session.gate.unread.reserve(self.bytes);
-            self.room = session.shared.long_batches.enter(&session.asker).await;
+    /// Takes room for the answers so far; false when they are too long, or there is none. It never waits: batches that hold room would wait
+    /// for each other.
+    fn may_grow(&mut self, session: &Session) -> bool {
+        while !self.is_refused && self.bytes <= self.limit && self.room.len() < self.bytes / PIECE_BYTES {
+            match session.shared.batches.try_enter(&session.asker) {
+                Some(piece) => self.room.push(piece),
+                None => self.is_refused = true,
+            }
         }
-        self.bytes <= self.limit
+        !self.is_refused && self.bytes <= self.limit
     }
 
     fn finish(self) -> MethodResponse {
+        if self.is_refused {
+            let error = RpcError::new(
+                UNAVAILABLE,
+                "too many long batches are being answered; ask again, or divide this one",
+            );
+            return MethodResponse::error(Id::Null, ErrorObjectOwned::from(error));
+        }
         let mut answers = BatchResponseBuilder::new_with_limit(self.limit);
         for response in self.places.into_iter().flatten() {
             if let Err(too_large) = answers.append(response) {

@@ -22,7 +22,7 @@ use crate::methods::{Method, Work, method};
 use crate::metrics::{OTHER, Outcome};
 use crate::session::{Answer, Call, Session, json};
 use crate::shares::Shares;
-use crate::types::nesting;
+use crate::types::check_shape;
 
 /// Bytes of a response beside its result: version, id, braces.
 const ENVELOPE_BYTES: usize = 256;
@@ -207,9 +207,7 @@ fn transport_refusal(session: &Session, params: Option<&str>) -> Option<RpcError
             "notifications not supported: subscribe over WebSocket",
         ));
     }
-    let limit = session.limits().json_depth;
-    let found = params.map_or(0, nesting);
-    (found > limit).then(|| RpcError::limit(format!("the parameters nest {found} levels deep, at most {limit}")))
+    check_shape(params?, session.limits()).err()
 }
 
 /// Runs a handler on a blocking thread once a place is free; the place is held until it really ends.

@@ -3,12 +3,12 @@
 use althing_types::{Address, B256, Bytes};
 
 use crate::path::Path;
-use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, nesting};
+use crate::types::{Arguments, BlockSelector, CallArguments, LogQuery, check_shape};
 
 /// The parameters of a request, as each of the types that methods take; and a path.
 pub fn parameters(text: &str) {
     let _ = Path::parse(text);
-    if nesting(text) > 32 {
+    if check_shape(text, &crate::Limits::default()).is_err() {
         return;
     }
     let Ok(arguments) = Arguments::parse(Some(text)) else {

@@ -13,6 +13,8 @@ pub struct Limits {
     pub response_bytes: u32,
     /// Nesting of arrays and objects in the parameters of one request. Default 32.
     pub json_depth: usize,
+    /// Values in the parameters of one request. Default 50,000.
+    pub json_values: usize,
     /// Blocks that one `eth_getLogs` may span. Default 100,000.
     pub log_range: u64,
     /// Events that one answer may hold; one counts once more for each full KiB of its data. Default 10,000.
@@ -69,6 +71,7 @@ impl Default for Limits {
             batch_length: 1000,
             response_bytes: 32 * 1024 * 1024,
             json_depth: 32,
+            json_values: 50_000,
             log_range: 100_000,
             log_results: 10_000,
             log_values: 1000,

@@ -161,7 +161,7 @@ pub async fn serve(
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: Shares::new(limits.computations),
         reads: Shares::new(limits.reads),
-        long_batches: Shares::new(LONG_BATCHES),
+        batches: crate::batch::room(&limits),
         bodies: Shares::new(ROOMS),
         unread: UnreadAnswers::default(),
         numbers: std::hash::RandomState::new(),
@@ -373,9 +373,6 @@ const SHORT_BODY_BYTES: usize = 64 << 10;
 /// A piece of the room for longer ones, bytes, and how many there are.
 const ROOM_BYTES: usize = 256 << 10;
 const ROOMS: usize = 256;
-
-/// Batches whose answers may grow to their limit at once.
-const LONG_BATCHES: usize = 4;
 
 /// How many clients at once are told that they are not served; the others only see the connection close.
 const TURNED_AWAY_AT_ONCE: usize = 64;

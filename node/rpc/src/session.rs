@@ -17,7 +17,7 @@ use crate::metrics::Metrics;
 use crate::server::Origins;
 use crate::shares::{Asker, Place, Shares};
 use crate::token::AdminToken;
-use crate::types::{Arguments, nesting};
+use crate::types::{Arguments, check_shape};
 use crate::unread::UnreadAnswers;
 
 /// A result, already JSON.
@@ -43,8 +43,8 @@ pub(crate) struct Shared {
     pub(crate) computations: Shares,
     /// Places for block and receipt reads.
     pub(crate) reads: Shares,
-    /// Places for batches whose answers are long.
-    pub(crate) long_batches: Shares,
+    /// Room for the answers of batches under way.
+    pub(crate) batches: Shares,
     /// Room for long bodies of requests.
     pub(crate) bodies: Shares,
     /// Answers that clients have not taken yet.
@@ -123,15 +123,9 @@ pub(crate) struct Call<'a> {
 }
 
 impl<'a> Call<'a> {
-    /// Splits the parameters and holds them to the depth limit.
+    /// Splits the parameters and holds them to the limits of their shape.
     pub(crate) fn new(session: &'a Session, raw: Option<&'a str>, cancel: Cancel) -> Result<Self, RpcError> {
-        let limit = session.limits().json_depth;
-        let found = raw.map_or(0, nesting);
-        if found > limit {
-            return Err(RpcError::limit(format!(
-                "the parameters nest {found} levels deep, at most {limit}"
-            )));
-        }
+        check_shape(raw.unwrap_or_default(), session.limits())?;
         Ok(Self {
             session,
             arguments: Arguments::parse(raw)?,

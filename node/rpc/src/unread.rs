@@ -68,7 +68,7 @@ impl Unread {
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
     }
 
-    /// As `add`, for answers that are not ready to be sent.
+    /// As `add`, for notifications that may never be sent.
     pub(crate) fn reserve(&self, bytes: usize) -> Unsent<'_> {
         self.add(bytes);
         Unsent { unread: self, bytes }
@@ -104,7 +104,7 @@ impl Unread {
     }
 }
 
-/// Answers that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
+/// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
 pub(crate) struct Unsent<'a> {
     unread: &'a Unread,
     bytes: usize,

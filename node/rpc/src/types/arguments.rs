@@ -4,6 +4,7 @@ use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use crate::error::RpcError;
+use crate::limits::Limits;
 
 /// The parameters of one request. Missing, `null` and `[]` are the same.
 #[derive(Debug)]
@@ -43,8 +44,32 @@ fn read<'a, T: Deserialize<'a>>(raw: &'a RawValue, index: usize, name: &str) -> 
     serde_json::from_str(raw.get()).map_err(|e| RpcError::invalid(format!("invalid argument {index} ({name}): {e}")))
 }
 
-/// How deep arrays and objects nest in a JSON text.
-pub(crate) fn nesting(json: &str) -> usize {
+/// Refuses parameters that nest too deep or hold too many values, before any is decoded: a value of one byte takes a hundred in memory.
+pub(crate) fn check_shape(json: &str, limits: &Limits) -> Result<(), RpcError> {
+    let (
+        (depth, values),
+        Limits {
+            json_depth,
+            json_values,
+            ..
+        },
+    ) = (shape(json), limits);
+    if depth > *json_depth {
+        return Err(RpcError::limit(format!(
+            "the parameters nest {depth} levels deep, at most {json_depth}"
+        )));
+    }
+    if values > *json_values {
+        return Err(RpcError::limit(format!(
+            "the parameters hold {values} values, at most {json_values}"
+        )));
+    }
+    Ok(())
+}
+
+/// How deep arrays and objects nest in a JSON text, and how many values they hold; an empty one counts as holding one.
+fn shape(json: &str) -> (usize, usize) {
+    let mut values = 0;
     let (mut depth, mut deepest, mut quoted, mut escaped) = (0_usize, 0, false, false);
     for byte in json.bytes() {
         match byte {
@@ -53,13 +78,15 @@ pub(crate) fn nesting(json: &str) -> usize {
             b'"' => quoted = !quoted,
             b'[' | b'{' if !quoted => {
                 depth += 1;
+                values += 1;
                 deepest = deepest.max(depth);
             }
+            b',' if !quoted => values += 1,
             b']' | b'}' if !quoted => depth = depth.saturating_sub(1),
             _ => {}
         }
     }
-    deepest
+    (deepest, values)
 }
 
 #[cfg(test)]
@@ -88,9 +115,9 @@ mod tests {
     }
 
     #[test]
-    fn nesting_ignores_brackets_in_strings() {
-        assert_eq!(nesting(r#"["[[[", "\"[", {"a":[1]}]"#), 3);
-        assert_eq!(nesting("1"), 0);
-        assert_eq!(nesting(&"[".repeat(5000)), 5000);
+    fn shape_ignores_brackets_in_strings() {
+        assert_eq!(shape(r#"["[[[", "\"[", {"a":[1]}]"#), (3, 5));
+        assert_eq!(shape("1"), (0, 0));
+        assert_eq!(shape(&"[".repeat(5000)), (5000, 5000));
     }
 }

@@ -6,7 +6,7 @@ mod call_arguments;
 mod log_query;
 mod quantity;
 
-pub(crate) use arguments::{Arguments, nesting};
+pub(crate) use arguments::{Arguments, check_shape};
 pub(crate) use block_selector::BlockSelector;
 pub(crate) use call_arguments::{
     AccessListItem, AccountOverrideObject, BlockOverridesObject, CallArguments, access_list_object, block_overrides,

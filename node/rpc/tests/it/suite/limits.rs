@@ -174,3 +174,28 @@ async fn more_connections_than_accepted_are_told_so() {
     let text = refused.text().await.unwrap();
     assert!(text.contains("too many connections, at most 1 are served"), "{text}");
 }
+
+#[tokio::test]
+async fn parameters_are_refused_unread_when_they_hold_too_many_values() {
+    let server = start(Limits::default()).await;
+    let (code, message, _) = server
+        .error("eth_newFilter", json!([{"address": vec![[0]; 25_000]}]))
+        .await;
+    assert_eq!(
+        (code, message.as_str()),
+        (-32005, "the parameters hold 50002 values, at most 50000")
+    );
+}
+
+#[tokio::test]
+async fn long_batches_are_all_answered_when_one_socket_sends_many() {
+    let server = start(Limits::default()).await;
+    let mut socket = super::websocket::Socket::open(&server).await;
+    let call = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_call", "params": [{"to": LARGE}]});
+    for _ in 0..40 {
+        socket.send(json!([call, call])).await;
+    }
+    for _ in 0..40 {
+        assert!(socket.next().await[1]["result"].is_string());
+    }
+}
