@@ -406,3 +406,21 @@ fn every_order_of_documents_sealers_and_seats_gives_the_same_genesis() {
         }
     }
 }
+
+#[test]
+fn group_names_the_field_when_a_founder_is_missing() {
+    let (all, mut edge) = running();
+    let more = changed(&all, "trade", |namespace| {
+        let mut group = namespace.groups["group-1"].clone();
+        (group.metadata.name, group.spec.group_id) = (Some("group-3".to_owned()), 3);
+        group.spec.genesis.sealers = vec!["nobody".to_owned()];
+        namespace.groups.insert(GroupName::new("group-3").unwrap(), group);
+    });
+    let plan = edge.plan(&more, "trade", now());
+    let found = condition(&plan, "Group/group-3", ConditionType::Ready);
+    assert!(
+        found.message.starts_with("spec.genesis.sealers: Node nobody"),
+        "{}",
+        found.message
+    );
+}
