@@ -326,9 +326,14 @@ impl Interrupted {
             let mut held = self.proxy.held();
             self.operator.halt().await?;
             self.proxy.cut();
+            let interruptions = self.count();
             self.arm();
             self.operator.restart()?;
             while tokio::time::timeout(QUIET, held.changed()).await.is_err() {
+                // A last write of the killed process took the turn and was cut off: every write of this one would hang.
+                if self.count() > interruptions {
+                    break;
+                }
                 match self.is_so(step, wanted).await {
                     Ok(()) => return Ok(()),
                     Err(difference) if Instant::now() > deadline => {
