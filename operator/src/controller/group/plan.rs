@@ -119,8 +119,7 @@ fn render(group: &ValidatedGroup, known: &Known<'_>, ctx: &Context<'_>) -> Outco
     let consortium = consortium.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", &group.consortium))?;
     for name in &group.members {
         if !ctx.manifests.nodes.contains_key(name) {
-            let written = ctx.manifests.groups.get(&group.name);
-            let field = match written.is_some_and(|it| it.spec.genesis.sealers.contains(&name.to_string())) {
+            let field = match group.sealers.contains(name) {
                 true => "spec.genesis.sealers",
                 false => "spec.agreed.members",
             };
