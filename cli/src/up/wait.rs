@@ -16,6 +16,9 @@ use crate::{first_block, status};
 const PAUSE: Duration = Duration::from_millis(200);
 /// How long a transaction may take to become a block before another is sent: a pool forgets when its node restarts.
 const SEND_AGAIN: Duration = Duration::from_secs(10);
+/// How long a ready node may take to start a group whose files it has just been given. One that does not answer for it by then is not waited
+/// for: a person may have stopped the group there.
+const TAKE_UP: Duration = Duration::from_secs(5);
 
 /// Waits until every node is ready and every group has its first blocks.
 pub(super) async fn for_first_blocks(
@@ -43,7 +46,12 @@ pub(super) async fn for_first_blocks(
         }
         let missing = missing(&facts);
         if missing.is_empty() {
-            return Ok(());
+            let mut members = facts.nodes.iter().flat_map(|node| &node.groups);
+            if members.all(|member| member.height.is_some() || member.role == "free") || started.elapsed() > TAKE_UP {
+                return Ok(());
+            }
+            tokio::time::sleep(PAUSE).await;
+            continue;
         }
         if started.elapsed() > timeout {
             let seconds = timeout.as_secs();

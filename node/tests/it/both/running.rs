@@ -100,7 +100,7 @@ impl Running {
         fs::read_to_string(&self.token_file).unwrap()
     }
 
-    /// What the plain RPC port answers to an administrator.
+    /// Asks the plain RPC port as an administrator.
     pub(crate) fn ask(&self, method: &str, params: Value) -> Value {
         Client::with_token(self.ports.rpc, &self.token())
             .ask(method, params)
