@@ -89,6 +89,7 @@ pub(crate) async fn run(shared: Arc<Shared>, peer: PeerAddress, stop: Cancellati
         () = stop.cancelled() => {}
         () = keep_connected(&shared, &peer) => {}
     }
+    shared.unreached.lock().remove(&peer);
 }
 
 async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
@@ -105,6 +106,7 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
         let Some(lane) = missing_lane(shared, known) else {
             up_since.get_or_insert_with(Instant::now);
             unreached = Unreached::default();
+            shared.unreached.lock().remove(peer);
             if changes.changed().await.is_err() {
                 return;
             }
@@ -127,6 +129,7 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
             Round::Failed(why) => {
                 if let Some(why) = why.filter(|_| unreached.is_due(Instant::now())) {
                     tracing::warn!(peer = peer.address, "this peer cannot be reached: {why}");
+                    shared.unreached.lock().insert(peer.clone(), why);
                 }
                 // Whoever moved in at this address may be another peer now.
                 known = peer.node_id;

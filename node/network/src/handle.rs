@@ -268,6 +268,13 @@ impl NetworkHandle {
         self.shared.records()
     }
 
+    /// The configured peers whose dials have failed for ten seconds or more, by address, each with a reason of the last minute.
+    pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
+        let mut peers: Vec<_> = self.shared.unreached.lock().clone().into_iter().collect();
+        peers.sort_by(|(one, _), (other, _)| one.address.cmp(&other.address));
+        peers
+    }
+
     /// How many peers were refused for a reason.
     pub fn refused(&self, reason: RefusalReason) -> u64 {
         self.shared.metrics.refused_count(reason)

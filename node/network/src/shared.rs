@@ -22,6 +22,7 @@ use crate::long_frames::LongFrames;
 use crate::metrics::Metrics;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
+use crate::settings::PeerAddress;
 use crate::shown::Shown;
 use crate::table::{PeerTable, find_group};
 use crate::tls::Credentials;
@@ -49,6 +50,8 @@ pub(crate) struct Shared {
     pub(crate) metrics: Metrics,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
+    /// Configured peers whose dials keep failing, and the last reason.
+    pub(crate) unreached: Mutex<HashMap<PeerAddress, String>>,
     instance: u64,
     started: Instant,
     connections: AtomicU64,
@@ -73,6 +76,7 @@ impl Shared {
             metrics,
             stop: CancellationToken::new(),
             tasks: TaskTracker::new(),
+            unreached: Mutex::default(),
             instance: rand::random(),
             started: Instant::now(),
             connections: AtomicU64::new(0),

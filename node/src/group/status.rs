@@ -1,6 +1,7 @@
 //! How a group fares, for whoever is about to disturb the node (`althing_status`) and for metrics.
 
 use althing_consensus::ConsensusStatus;
+use althing_network::PeerAddress;
 use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
@@ -12,6 +13,8 @@ use crate::sync::{Status, SyncView};
 const HEARD_MS: u64 = 5_000;
 /// How many blocks an announcement may be behind: the newest is on its way.
 const ON_ITS_WAY: u64 = 1;
+/// Dial errors in one status; the log has all of them.
+const DIAL_ERRORS_MAX: usize = 3;
 
 impl Group {
     /// How the group fares on this node.
@@ -46,7 +49,11 @@ impl Group {
                 false => GroupRole::Observer,
             }),
             in_sync,
-            not_ready: self.readiness().err().or(abstains),
+            not_ready: self
+                .readiness()
+                .err()
+                .map(|why| why + &dial_errors(&consensus, &self.network.unreached()))
+                .or(abstains),
             halted,
             live,
             peers: consensus.connected.len() as u64,
@@ -71,6 +78,20 @@ pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &Cons
     waits.then(|| "waits for a quorum to say where voting is safe".to_owned())
 }
 
+/// The failed dials that may be the cause of a missing quorum, as clauses to append.
+fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)]) -> String {
+    let is_missed = |peer: &PeerAddress| {
+        !consensus.quorum_connected() && peer.node_id.is_none_or(|id| consensus.sealers.contains(&id))
+    };
+    let missed = unreached
+        .iter()
+        .filter(|(peer, _)| is_missed(peer))
+        .take(DIAL_ERRORS_MAX);
+    missed
+        .map(|(peer, why)| format!("; cannot dial {}: {why}", peer.address))
+        .collect()
+}
+
 /// Why a sealer does not vote, which makes it count as down (LEDGER.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     match consensus.abstaining_through {
@@ -79,7 +100,7 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         }
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
             "its votes were lost: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
-             votes (docs/operations/lost.md)"
+             votes. If none does, bind its old volume again (docs/operations/lost.md) or recover the group (docs/operations/recovery.md)"
         )),
         _ => None,
     }
@@ -165,6 +186,20 @@ mod tests {
             ..abstaining(Some(u64::MAX))
         };
         assert_eq!(ready(&observer), None);
+    }
+
+    #[test]
+    fn status_names_failed_dials_of_sealers_when_the_quorum_is_missing() {
+        let unreached = [4, 5].map(|peer| {
+            let (address, node_id) = (format!("node-{peer}:30300"), Some(node(peer)));
+            (PeerAddress { address, node_id }, "refused".to_owned())
+        });
+        assert_eq!(dial_errors(&consensus(), &unreached), "");
+        let alone = ConsensusStatus {
+            connected: vec![],
+            ..consensus()
+        };
+        assert_eq!(dial_errors(&alone, &unreached), "; cannot dial node-4:30300: refused");
     }
 
     #[test]
