@@ -80,7 +80,9 @@ impl Edit {
         match self.path.rsplit_once('.') {
             _ if self.value != Value::Null => *at(spec, &self.path)? = self.value.clone(),
             Some((parent, field)) => {
-                if let Some(fields) = at(spec, parent)?.as_object_mut() {
+                // A part that is not there is not made in order to leave its field out.
+                let pointer = format!("/{}", parent.replace("[]", "/0").replace('.', "/"));
+                if let Some(fields) = spec.pointer_mut(&pointer).and_then(Value::as_object_mut) {
                     fields.remove(field);
                 }
             }
@@ -215,6 +217,7 @@ mod tests {
             json!({"a": {}, "c": 1})
         );
         assert_eq!(changed(&edit("a[].b", Value::Null), json!({"c": 1})), json!({"c": 1}));
+        assert_eq!(changed(&edit("a.b[].c", Value::Null), json!({})), json!({}));
         assert_eq!(changed(&edit("c", Value::Null), json!({"c": 1})), json!({}));
     }
 

@@ -68,7 +68,7 @@ pub fn as_if_made_so(changed: &Look, fresh: &Look) -> Vec<String> {
     }
 }
 
-/// The third law: neighbours keep their pods, and stay Ready.
+/// The third law: neighbours keep their pods and their conditions. `InSync` and `QuorumAtRisk` are left out: they report on other nodes.
 pub fn neighbours_are_left_alone(change: &Change, before: &Look, under: &Look) -> Vec<String> {
     let touched: BTreeSet<String> = change
         .0
@@ -87,12 +87,12 @@ pub fn neighbours_are_left_alone(change: &Change, before: &Look, under: &Look) -
     }
     for (name, object) in before.inventory.objects() {
         let Some(now) = under.inventory.get(name) else { continue };
+        let mut kinds = ["Ready", "Stalled", "CertificatesValid"].into_iter();
         if !touched.contains(name)
-            && condition(object, "Ready") == Some("True")
-            && condition(now, "Ready") != Some("True")
+            && let Some(kind) = kinds.find(|kind| condition(object, kind) != condition(now, kind))
         {
             broken.push(format!(
-                "{name} is not Ready for a change of others: {}",
+                "{kind} of {name} has changed for a change of others: {}",
                 now["status"]["conditions"]
             ));
         }
