@@ -109,7 +109,7 @@ tried() {
   )
   code=$?
   set -e
-  env -i "HOME=$folder" "$folder/$name/althing" down
+  env -i "HOME=$folder" "$folder/$name/althing" down || code=$?
   rm -r "$folder"
   return "$code"
 }

@@ -89,7 +89,7 @@ true
   verbs: [create, delete, get, list, patch, watch]
 - apiGroups: [""]
   resources: [pods]
-  verbs: [delete, get, list, watch]
+  verbs: [create, delete, get, list, watch]
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [create, delete, get, list, patch, watch]

@@ -64,7 +64,11 @@ impl Audit {
             let Ok(event) = line.parse::<Value>() else {
                 continue;
             };
+            let is_dry_run = event["requestURI"]
+                .as_str()
+                .is_some_and(|uri| uri.contains("dryRun=All"));
             if event.pointer("/user/username").and_then(Value::as_str) == Some(user)
+                && !is_dry_run
                 && event["stage"] == "ResponseComplete"
             {
                 writes.push(Write(event));
@@ -222,6 +226,7 @@ impl Write {
                 "it deletes without preconditions"
             );
         }
+        ensure!(self.verb() != "create" || !self.is_about("pods"), "it makes a pod");
         ensure!(self.verb() != "deletecollection", "it deletes a whole collection");
         let body = self.request().map(ToString::to_string).unwrap_or_default();
         // "PRIVATE KEY" as it is, and in base64 at each of its three alignments.

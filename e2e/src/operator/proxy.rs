@@ -54,6 +54,7 @@ impl Call {
     /// Whether it changes anything.
     pub fn is_write(&self) -> bool {
         matches!(self.method, Method::POST | Method::PUT | Method::PATCH | Method::DELETE)
+            && !self.path.contains("dryRun=All")
     }
 
     /// Whether it is a watch.

@@ -10,6 +10,7 @@ use kube::api::PostParams;
 use kube::{Api, Client};
 use kube_lease_manager::{LeaseManager, LeaseManagerBuilder, LeaseManagerError};
 use tokio::sync::watch;
+use tokio::task::AbortHandle;
 use tracing::{info, warn};
 
 /// The name of the Lease.
@@ -39,6 +40,8 @@ pub enum Leadership {
         identity: String,
         /// Falls to false when the Lease is lost.
         held: watch::Receiver<bool>,
+        /// Ends the task that renews the Lease.
+        renewal: AbortHandle,
     },
 }
 
@@ -67,7 +70,7 @@ impl Leadership {
         };
         let (mut held, task) = manager.watch().await;
         info!(%identity, "waiting for the Lease");
-        tokio::spawn(task);
+        let renewal = task.abort_handle();
         held.wait_for(|held| *held).await.context("the election has ended")?;
         info!(%identity, "this replica leads");
         tokio::spawn(keep(
@@ -81,6 +84,7 @@ impl Leadership {
             namespace: namespace.to_owned(),
             identity: identity.to_owned(),
             held,
+            renewal,
         })
     }
 
@@ -96,6 +100,32 @@ impl Leadership {
         }
     }
 
+    /// Gives the Lease up after the last write, so that the next replica need not wait for it to expire.
+    pub async fn resign(&self) -> anyhow::Result<()> {
+        let Self::Elected {
+            client,
+            namespace,
+            identity,
+            renewal,
+            ..
+        } = self
+        else {
+            return Ok(());
+        };
+        renewal.abort();
+        let api: Api<Lease> = Api::namespaced(client.clone(), namespace);
+        let mut lease = api.get(LEASE).await?;
+        if let Some(spec) = lease
+            .spec
+            .as_mut()
+            .filter(|spec| spec.holder_identity.as_ref() == Some(identity))
+        {
+            (spec.holder_identity, spec.acquire_time, spec.renew_time) = (None, None, None);
+            api.replace(LEASE, &PostParams::default(), &lease).await?;
+        }
+        Ok(())
+    }
+
     /// Asks the API server whether this replica leads at this moment: before something that two replicas must not both do.
     pub async fn confirm(&self) -> anyhow::Result<()> {
         let Self::Elected {
@@ -103,6 +133,7 @@ impl Leadership {
             namespace,
             identity,
             held,
+            ..
         } = self
         else {
             return Ok(());

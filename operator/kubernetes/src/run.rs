@@ -10,7 +10,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::admin::Admin;
 use crate::apply::Writer;
@@ -134,6 +134,9 @@ async fn work(
         ended = ended(&mut watching.tasks) => return ended,
     }
     let _ = asking.await;
+    if let Err(error) = leadership.resign().await {
+        warn!("the Lease is left to expire: {error:#}");
+    }
     Ok(())
 }
 

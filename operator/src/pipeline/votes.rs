@@ -48,7 +48,7 @@ impl Findings {
         agreements.collect()
     }
 
-    /// What other agencies ask for in a group.
+    /// The requests of other agencies in a group.
     fn asks(&self, group: &GroupName) -> Vec<Ask> {
         let others = self.agencies.values().flatten();
         let asking = others.flat_map(|agency| agency.wishes.iter().map(move |wishes| (&agency.name, wishes)));
@@ -64,7 +64,7 @@ impl Findings {
             .collect()
     }
 
-    /// What leases on the chains are decided on.
+    /// The facts on which leases are decided.
     pub(super) fn ground<'a>(&'a self, ctx: &Context<'a>, scene: &'a Scene, voices: &'a [Voice]) -> Ground<'a> {
         let chains = self.chains(ctx);
         let own = ctx.observed.processes.iter().map(|(name, found)| {

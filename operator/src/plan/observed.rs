@@ -76,6 +76,8 @@ pub enum ObstructionKind {
     MachineClosed,
     /// What its next process would be made from has not been accepted, so it would come back as it was.
     NotAccepted,
+    /// Its next pod would not be admitted on any machine.
+    PodRefused,
 }
 
 /// What stands in the way of a node's process outside of the node.

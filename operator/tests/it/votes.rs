@@ -149,6 +149,7 @@ fn a_declared_role_is_voted_for_by_every_own_seat_and_carried_out() {
         status(&plan).condition(ConditionType::Ready).unwrap().reason,
         Reason::Progressing
     );
+    assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::Reconciling));
     scene.block(&plan.acts);
     let plan = scene.plan();
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));

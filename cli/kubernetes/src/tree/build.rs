@@ -208,6 +208,22 @@ impl<'a> Builder<'a> {
         self.heard_of(id).filter_map(|found| found.height).max()
     }
 
+    /// Peers count a sealer that abstains as live; its own answer corrects them.
+    fn sealers_live(&self, id: i32) -> Option<u64> {
+        let idle = self
+            .heard_of(id)
+            .filter(|found| found.is_sealer && !found.is_in_sync)
+            .count() as u64;
+        let live = |found: &GroupHeard| {
+            Some(
+                found
+                    .sealers_live?
+                    .min(found.sealers.unwrap_or(u64::MAX).saturating_sub(idle)),
+            )
+        };
+        self.heard_of(id).filter_map(live).max()
+    }
+
     fn group(&self, name: &str, object: &Group) -> GroupBranch {
         let status = object.status.as_ref();
         let id = object.spec.group_id;
@@ -216,7 +232,7 @@ impl<'a> Builder<'a> {
             group_id: id,
             state: state_of!(object),
             sealers: status.map_or(0, |status| status.sealers.len()),
-            sealers_live: self.heard_of(id).filter_map(|found| found.sealers_live).max(),
+            sealers_live: self.sealers_live(id),
             faults_tolerable: status.and_then(|status| status.faults_tolerable),
             at_risk: at_risk(object),
             height: self.highest(id),

@@ -20,7 +20,7 @@ rules:
     verbs: [create, delete, get, list, patch, watch]
   - apiGroups: [""]
     resources: [pods]
-    verbs: [delete, get, list, watch]
+    verbs: [create, delete, get, list, watch]
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [create, delete, get, list, patch, watch]

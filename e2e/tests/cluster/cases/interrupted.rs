@@ -138,6 +138,7 @@ fn is_well(object: &Value) -> bool {
     };
     says("Ready", "True") == Some(true)
         && says("InSync", "True").unwrap_or(true)
+        && says("Reconciling", "False").unwrap_or(true)
         && says("RestartPending", "False").unwrap_or(true)
 }
 

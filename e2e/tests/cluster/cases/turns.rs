@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_e2e::cluster::Case;
-use althing_e2e::operator::{Object, Options, PodWatch, Watchdog};
+use althing_e2e::operator::{Object, Options, PodWatch, Watchdog, condition_of};
 use anyhow::{Context, ensure};
 use serde_json::json;
 
@@ -57,6 +57,78 @@ pub(crate) async fn a_restart_that_a_person_asks_for_waits_for_its_turn(case: Ca
     history.one_at_a_time()?;
     ensure!(history.replaced.len() == 2, "replaced: {:?}", history.replaced);
     watchdog.finish(PAUSE).await?;
+    scene.ends_well().await?;
+    let left = case.get(lease).await?.context("no Lease")?;
+    ensure!(
+        left["spec"]["holderIdentity"].is_null(),
+        "the stopped operator holds {left}"
+    );
+    Ok(())
+}
+
+/// A quota that the four pods fill but for 100 MiB, and a bound for each.
+const LIMITS: &str = "apiVersion: v1
+kind: ResourceQuota
+metadata: {name: tight}
+spec: {hard: {pods: '4', limits.memory: 4196Mi}}
+---
+apiVersion: v1
+kind: LimitRange
+metadata: {name: each}
+spec: {limits: [{type: Container, max: {memory: 2Gi}}]}
+";
+
+pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: Case) -> anyhow::Result<()> {
+    let scene = Scene::of(&case, 4).await?;
+    case.apply(LIMITS).await?;
+    case.kubectl(&["wait", "resourcequota/tight", "--for=jsonpath={.status.used.pods}=4"])
+        .await?;
+    let (node, before) = (Object::node(&case, "node-0"), scene.uids().await?);
+    let limit = |memory: &str| json!({"spec": {"resources": {"limits": {"memory": memory}}}});
+    for (memory, reason) in [("3Gi", "maximum memory usage"), ("1200Mi", "exceeded quota")] {
+        node.change(&limit(memory)).await?;
+        case.eventually(reason, TOLD, || async {
+            let said = node.says("RestartPending", "DisruptionBlocked", TOLD).await?;
+            ensure!(said.contains(reason), "{said}");
+            Ok(())
+        })
+        .await?;
+        ensure!(scene.uids().await? == before, "a pod was taken away");
+    }
+    node.change(&limit("1100Mi")).await?;
+    case.eventually("the restart within the quota", CONVERGED, || async {
+        ensure!(scene.uids().await? != before, "not yet");
+        Ok(())
+    })
+    .await?;
+    scene.is_up().await?;
+    scene.ends_well().await
+}
+
+/// Follows step 2 of docs/operations/lost.md.
+pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(case: Case) -> anyhow::Result<()> {
+    let scene = Scene::of(&case, 2).await?;
+    let claim = "persistentvolumeclaim/node-0-data";
+    let found = case.get(claim).await?.context("no claim")?;
+    let volume = found["spec"]["volumeName"].as_str().context("no volume")?;
+    let delete_claim_after = async |spec: serde_json::Value| {
+        let patch = json!({"spec": spec}).to_string();
+        case.kubectl(&["patch", "pv", volume, "--type=merge", "-p", &patch])
+            .await?;
+        delete_kept(&case, claim).await?;
+        case.kubectl(&["delete", "pod/node-0-0", "--wait=false"]).await
+    };
+    delete_claim_after(json!({"persistentVolumeReclaimPolicy": "Retain"})).await?;
+    case.eventually("the node to name both remedies", CONVERGED, || async {
+        let node = Object::node(&case, "node-0").get().await?;
+        let said = condition_of(&node, "InSync")?["message"].to_string();
+        ensure!(said.contains("lost.md") && said.contains("recovery.md"), "{said}");
+        Ok(())
+    })
+    .await?;
+    delete_claim_after(json!({"claimRef": {"uid": null, "resourceVersion": null}})).await?;
+    scene.is_up().await?;
+    scene.ledger.goes_on(CONVERGED).await?;
     scene.ends_well().await
 }
 

@@ -5,7 +5,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Api, Client};
@@ -104,6 +104,32 @@ impl Writer {
 
     /// Makes an object unless one of its name is there.
     pub async fn create(&self, namespace: &str, target: &Target, body: &Value) -> Result<Made, WriteError> {
+        let Some(made) = self.post(namespace, target, body, PostParams::default()).await? else {
+            return Ok(Made::Existed);
+        };
+        self.learn(namespace, target, made);
+        Ok(Made::New)
+    }
+
+    /// Asks whether a pod would be admitted, and stores nothing. Admission runs before the name is looked up, so that a name in use is no refusal.
+    pub async fn dry_run_pod(&self, namespace: &str, pod: &Value) -> Result<(), WriteError> {
+        let parameters = PostParams {
+            dry_run: true,
+            ..PostParams::default()
+        };
+        self.post(namespace, &Target::of(Kind::Pod), pod, parameters)
+            .await
+            .map(drop)
+    }
+
+    /// Returns the object that was made; none when its name is in use.
+    async fn post(
+        &self,
+        namespace: &str,
+        target: &Target,
+        body: &Value,
+        parameters: PostParams,
+    ) -> Result<Option<DynamicObject>, WriteError> {
         let what = describe("create", target, body);
         let object: DynamicObject = serde_json::from_value(body.clone()).map_err(|error| WriteError::Refused {
             what: what.clone(),
@@ -111,15 +137,12 @@ impl Writer {
         })?;
         let parameters = PostParams {
             field_manager: Some(MANAGER.to_owned()),
-            ..PostParams::default()
+            ..parameters
         };
         let api = self.api(namespace, target);
         match within(&what, api.create(&parameters, &object)).await? {
-            Ok(made) => {
-                self.learn(namespace, target, made);
-                Ok(Made::New)
-            }
-            Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(Made::Existed),
+            Ok(made) => Ok(Some(made)),
+            Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
         }
     }
@@ -232,6 +255,15 @@ impl Writer {
             }
             Err(error) => Err(WriteError::of(&what, &error)),
         }
+    }
+
+    /// Reads a whole pod; the world keeps only some facts of it.
+    pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
+        let what = format!("read Pod {name}");
+        let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
+        within(&what, api.get(name))
+            .await?
+            .map_err(|error| WriteError::of(&what, &error))
     }
 
     /// Reads a Secret; none when there is none. What is read goes into the world as metadata when it is the operator's.

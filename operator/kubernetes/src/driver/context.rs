@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use althing_operator::name::NodeName;
 
+use super::admission::DryRuns;
 use super::{Backoff, Queue};
 use crate::apply::Writer;
 use crate::ask::{Clients, Reports};
@@ -53,6 +54,8 @@ pub struct Remembered {
     pub backoff: Backoff,
     /// Nodes of which something could not be written, and why.
     pub withheld: BTreeMap<NodeName, String>,
+    /// Pods that were tried against admission.
+    pub dry_runs: DryRuns,
 }
 
 impl Backoffs {
@@ -64,7 +67,7 @@ impl Backoffs {
 
     /// Keeps it until the next look.
     pub fn put(&self, namespace: &str, remembered: Remembered) {
-        if !(remembered.backoff.is_empty() && remembered.withheld.is_empty()) {
+        if !(remembered.backoff.is_empty() && remembered.withheld.is_empty() && remembered.dry_runs.is_empty()) {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             all.insert(namespace.to_owned(), remembered);
         }

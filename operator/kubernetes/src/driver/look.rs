@@ -15,6 +15,7 @@ use futures::{StreamExt, stream};
 use jiff::Timestamp;
 use tracing::{debug, info, warn};
 
+use super::admission::DryRuns;
 use super::context::Remembered;
 use super::failures::{Failures, told};
 use super::rounds::doors;
@@ -71,18 +72,35 @@ pub async fn look(context: &Context, namespace: &str) -> Option<Duration> {
             return None;
         }
     };
-    let Remembered { backoff, withheld } = context.backoffs.take(namespace);
+    let Remembered {
+        backoff,
+        withheld,
+        dry_runs,
+    } = context.backoffs.take(namespace);
     let mut look = Look {
         context,
         namespace: &name,
         backoff,
         failures: Failures::default(),
         withheld,
+        dry_runs,
         written: BTreeSet::new(),
     };
     let next = look.run().await;
-    let Look { backoff, withheld, .. } = look;
-    context.backoffs.put(namespace, Remembered { backoff, withheld });
+    let Look {
+        backoff,
+        withheld,
+        dry_runs,
+        ..
+    } = look;
+    context.backoffs.put(
+        namespace,
+        Remembered {
+            backoff,
+            withheld,
+            dry_runs,
+        },
+    );
     next
 }
 
@@ -93,6 +111,7 @@ pub(super) struct Look<'a> {
     pub(super) failures: Failures,
     /// Nodes of which something could not be written, and why: they are not restarted.
     withheld: BTreeMap<NodeName, String>,
+    dry_runs: DryRuns,
     /// Children written during this look: one that still differs is not written again and again.
     written: BTreeSet<(ChildKind, String)>,
 }
@@ -105,13 +124,17 @@ impl Look<'_> {
                 Ok(None) => return None,
                 Err(error) => return Some(self.unseen(&error)),
             };
+            // Before the writes, which open a budget for a drain.
+            if self.dry_runs.refresh(&self.context.writer, &picture).await {
+                continue;
+            }
             self.failures = Failures::default();
             if self.write(&picture).await > 0 {
                 continue;
             }
             let withheld = self.failures.withheld(&self.backoff);
             if withheld != self.withheld {
-                // Who goes next depends on it.
+                // The choice of the next node depends on it.
                 self.withheld = withheld;
                 continue;
             }
@@ -178,6 +201,7 @@ impl Look<'_> {
             heard: &context.reports.of(namespace),
             machines: &context.world.machines(),
             withheld: &self.withheld,
+            refused: &self.dry_runs.refusals(),
             now,
         });
         let mut facts = LiveFacts::of(&live_children(shelf, &contents));

@@ -1,5 +1,6 @@
 //! The driver: takes one namespace after the other from the queue and brings it one look closer to its manifests.
 
+mod admission;
 mod backoff;
 mod context;
 mod failures;
@@ -7,6 +8,7 @@ mod keys;
 mod look;
 mod pods;
 mod queue;
+mod quota;
 mod rounds;
 mod statuses;
 mod votes;

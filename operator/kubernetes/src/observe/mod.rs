@@ -44,6 +44,8 @@ pub struct Seen<'a> {
     pub machines: &'a BTreeMap<String, MachineFacts>,
     /// Nodes of which an object could not be written as it should be, and why.
     pub withheld: &'a BTreeMap<NodeName, String>,
+    /// Nodes whose next pod the API server would refuse, and why.
+    pub refused: &'a BTreeMap<NodeName, String>,
     /// The time.
     pub now: Timestamp,
 }
@@ -85,7 +87,7 @@ fn shown(seen: &Seen<'_>) -> BTreeMap<NodeName, Shown> {
 }
 
 /// The parsed JSON of a child.
-fn child(shelf: &Shelf, kind: ChildKind, name: &str) -> Option<Value> {
+pub(crate) fn child(shelf: &Shelf, kind: ChildKind, name: &str) -> Option<Value> {
     match &shelf.get(&(Kind::Child(kind), name.to_owned()))?.item {
         Item::Child(_, text, _) => serde_json::from_str(text).ok(),
         _ => None,

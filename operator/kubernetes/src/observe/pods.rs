@@ -172,6 +172,11 @@ impl Pods<'_> {
         let pod = self.pod(node)?;
         let (kind, message) = if let Some(message) = self.volume_lost(node, pod) {
             (ObstructionKind::VolumeDeleted, message)
+        } else if let Some(why) = self.seen.refused.get(node) {
+            let message = format!(
+                "its next pod would not be admitted: {why}; correct spec.resources or spec.image, or the quota or policy that is named"
+            );
+            (ObstructionKind::PodRefused, message)
         } else if let Some(why) = self.seen.withheld.get(node) {
             let message = format!("its pod would come back as it was: {why}");
             (ObstructionKind::NotAccepted, message)

@@ -113,6 +113,7 @@ impl Scene {
             heard,
             machines,
             withheld: &BTreeMap::new(),
+            refused: &BTreeMap::new(),
             now: now.parse().unwrap(),
         })
     }
@@ -371,6 +372,7 @@ fn what_a_registrar_answered_to_another_agency_is_found_again() {
         heard: &crate::ask::Heard::default(),
         machines: &BTreeMap::new(),
         withheld: &BTreeMap::new(),
+        refused: &BTreeMap::new(),
         now: AFTER.parse().unwrap(),
     });
     let found = observed
@@ -416,6 +418,7 @@ fn what_was_written_is_observed_as_it_was_planned_in_both_editions() {
             heard: &crate::ask::Heard::default(),
             machines: &BTreeMap::new(),
             withheld: &BTreeMap::new(),
+            refused: &BTreeMap::new(),
             now: AFTER.parse().unwrap(),
         });
         let desired = &town.plan.as_ref().unwrap().desired;

@@ -21,7 +21,17 @@ impl Report<'_> {
         let mut facts = self.known(&object);
         let scene = self.scene.groups.get(name);
         let agreement = self.agreements.get(name);
-        let mut found = progress_findings(&self.group_progress(group, scene, agreement)).to_vec();
+        let progress = self.group_progress(group, scene);
+        let [mut ready, mut reconciling, stalled] = progress_findings(&progress);
+        // Clients can use a group while this namespace's votes are on their way.
+        if let (Progress::Ready, Some(act)) = (progress, agreement.and_then(|agreement| agreement.acts.first())) {
+            ready = Finding::new(ConditionType::Ready, Truth::True, Reason::Progressing, act.to_string());
+            reconciling = Finding {
+                kind: ConditionType::Reconciling,
+                ..ready.clone()
+            };
+        }
+        let mut found = vec![ready, reconciling, stalled];
         if let (Ok(group), Some(scene)) = (group, scene) {
             facts.genesis_hash = Some(group.genesis.hash);
             let signed = self.signed.groups.get(name);
@@ -48,13 +58,7 @@ impl Report<'_> {
                 self.quorum_at_risk(&object, scene),
             ]);
         }
-        let generation = self
-            .ctx
-            .manifests
-            .groups
-            .get(name)
-            .and_then(|object| object.metadata.generation);
-        self.status(object, generation, found, facts)
+        self.status(object, found, facts)
     }
 
     fn quorum_at_risk(&self, object: &ObjectRef, scene: &GroupScene) -> Finding {
@@ -113,17 +117,12 @@ impl Report<'_> {
         on_machines.into_iter().find(is_crowded)
     }
 
-    fn group_progress(
-        &self,
-        group: &Outcome<GroupFacts>,
-        scene: Option<&GroupScene>,
-        agreement: Option<&Agreement>,
-    ) -> Progress {
-        let progress = group_progress(group, scene, agreement);
+    fn group_progress(&self, group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
+        let progress = group_progress(group, scene);
         let lacking = scene.filter(|scene| self.ctx.observed.asks && up(scene) < scene.quorum());
         let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
         match (progress, lacking) {
-            // Whoever waits for Ready wants to use it; and no vote is on its way while no block can be made.
+            // Ready means that clients can use the group.
             (
                 Progress::Ready
                 | Progress::Reconciling(Obstacle {
@@ -167,7 +166,7 @@ fn up(scene: &GroupScene) -> usize {
     scene.sealers.iter().filter(|sealer| is_up(scene, sealer)).count()
 }
 
-/// Who is down, in an order that does not depend on who told it: a status that says the same is written once.
+/// The sealers that are down, sorted: a status that says the same is written once.
 fn down(scene: &GroupScene) -> String {
     let down = scene.sealers.iter().filter(|sealer| !is_up(scene, sealer));
     let mut names: Vec<_> = down.map(name_of).collect();
@@ -186,7 +185,7 @@ fn name_of(sealer: &Sealer) -> String {
     }
 }
 
-fn group_progress(group: &Outcome<GroupFacts>, scene: Option<&GroupScene>, agreement: Option<&Agreement>) -> Progress {
+fn group_progress(group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
     let Ok(facts) = group else {
         return progress(group);
     };
@@ -200,10 +199,6 @@ fn group_progress(group: &Outcome<GroupFacts>, scene: Option<&GroupScene>, agree
     }
     if let Some(unconfirmed) = &facts.unconfirmed {
         return Progress::Reconciling(unconfirmed.clone());
-    }
-    // This namespace's part is done when its votes are in the box; what others do is not its part.
-    if let Some(act) = agreement.and_then(|agreement| agreement.acts.first()) {
-        return Progress::Reconciling(Obstacle::new(Reason::Progressing, act.to_string()));
     }
     match facts.is_new {
         true => Progress::Reconciling(Obstacle::new(Reason::Progressing, "the genesis is being recorded")),

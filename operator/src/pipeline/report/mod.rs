@@ -52,13 +52,7 @@ impl Report<'_> {
         consortiums.chain(agencies).chain(groups).chain(nodes).collect()
     }
 
-    pub(super) fn status(
-        &self,
-        object: ObjectRef,
-        generation: Option<i64>,
-        mut found: Vec<Finding>,
-        facts: Facts,
-    ) -> ObjectStatus {
+    pub(super) fn status(&self, object: ObjectRef, mut found: Vec<Finding>, facts: Facts) -> ObjectStatus {
         if let Some(hold) = self.refused.get(&object) {
             let (Hold::Pending(mut obstacle) | Hold::Wrong(mut obstacle)) = hold.clone();
             obstacle
@@ -71,9 +65,19 @@ impl Report<'_> {
         let before = self.ctx.observed.statuses.iter().find(|status| status.object == object);
         let before = before.map(|status| status.conditions.as_slice()).unwrap_or_default();
         ObjectStatus {
-            conditions: conditions(&found, before, generation, self.ctx.now),
+            conditions: conditions(&found, before, self.generation(&object), self.ctx.now),
             object,
             facts,
+        }
+    }
+
+    fn generation(&self, object: &ObjectRef) -> Option<i64> {
+        let manifests = self.ctx.manifests;
+        match object {
+            ObjectRef::Consortium(name) => manifests.consortiums.get(name)?.metadata.generation,
+            ObjectRef::Agency(name) => manifests.agencies.get(name)?.metadata.generation,
+            ObjectRef::Group(name) => manifests.groups.get(name)?.metadata.generation,
+            ObjectRef::Node(name) => manifests.nodes.get(name)?.metadata.generation,
         }
     }
 
@@ -126,13 +130,7 @@ impl Report<'_> {
         }
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
-        let generation = self
-            .ctx
-            .manifests
-            .consortiums
-            .get(name)
-            .and_then(|object| object.metadata.generation);
-        self.status(object, generation, found, facts)
+        self.status(object, found, facts)
     }
 
     /// A managed chain certificate is renewed as every other. One that was bought ends, and everything under it with it.
@@ -203,13 +201,7 @@ impl Report<'_> {
             }
             Err(_) => found.push(Self::no_certificate()),
         }
-        let generation = self
-            .ctx
-            .manifests
-            .agencies
-            .get(name)
-            .and_then(|object| object.metadata.generation);
-        self.status(object, generation, found, facts)
+        self.status(object, found, facts)
     }
 }
 

@@ -39,13 +39,7 @@ impl Report<'_> {
         }
         self.public_facts(name, node, &mut facts);
         found.extend([self.node_in_sync(name), self.restart_pending(name)]);
-        let generation = self
-            .ctx
-            .manifests
-            .nodes
-            .get(name)
-            .and_then(|object| object.metadata.generation);
-        self.status(object, generation, found, facts)
+        self.status(object, found, facts)
     }
 
     /// The groups without a manifest in which the node seals all the same: they would miss it.

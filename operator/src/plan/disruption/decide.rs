@@ -107,12 +107,15 @@ impl Turn {
     }
 }
 
-/// Who drains a machine knows that it takes nobody, and brings the node to another one; no drain may cost a ledger its volume. A node
+/// A drain moves the node to another machine, so that only a lost volume or a refused pod stands against it. A node
 /// whose manifest is gone is not to come back.
 const fn stands_against(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
-        DisruptionReason::MachineDrained => matches!(obstruction.kind, ObstructionKind::VolumeDeleted),
+        DisruptionReason::MachineDrained => matches!(
+            obstruction.kind,
+            ObstructionKind::VolumeDeleted | ObstructionKind::PodRefused
+        ),
         _ => true,
     }
 }

@@ -312,6 +312,7 @@ fn who_could_not_come_back_is_not_taken_away_and_takes_nobody_s_turn() {
         (ObstructionKind::NotAccepted, true),
         (ObstructionKind::MachineClosed, true),
         (ObstructionKind::VolumeDeleted, false),
+        (ObstructionKind::PodRefused, false),
     ] {
         let obstruct = |scene: &mut Scene| {
             let message = "the cause".to_owned();

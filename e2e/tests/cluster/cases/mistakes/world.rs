@@ -284,6 +284,7 @@ pub(crate) fn is_calm(look: &Look) -> bool {
             condition(object, "Ready") == Some("True")
                 // An agency signs its nodes' trust only after it has heard of them.
                 && (!is_own_agency || object["status"].get("trust").is_some())
+                && condition(object, "Reconciling") != Some("True")
                 && condition(object, "RestartPending") != Some("True")
                 && (!is_own_node || condition(object, "InSync") == Some("True"))
         })
@@ -293,7 +294,7 @@ pub(crate) fn is_calm(look: &Look) -> bool {
 fn is_under_way(look: &Look) -> bool {
     ours(look).any(|object| {
         let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
-        let mut conditions = conditions.filter(|it| it["type"] == "Ready" && it["status"] != "True");
+        let mut conditions = conditions.filter(|it| it["type"] == "Reconciling" && it["status"] == "True");
         conditions.any(|it| ["Progressing", "NoQuorum"].contains(&it["reason"].as_str().unwrap_or_default()))
     })
 }
