@@ -14,7 +14,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 13] = [
+const DECODERS: [(&str, Decoder); 14] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -23,6 +23,7 @@ const DECODERS: [(&str, Decoder); 13] = [
     ("block", block),
     ("transaction", transaction),
     ("rpc", |data| text(data, althing_rpc::fuzzing::parameters)),
+    ("websocket", althing_rpc::fuzzing::frames),
     ("ini", |data| text(data, ini)),
     ("genesis", |data| text(data, genesis_file)),
     ("pem", |data| text(data, pem)),

@@ -23,3 +23,15 @@ pub fn parameters(text: &str) {
         let _ = arguments.required::<Bytes>(index, "data");
     }
 }
+
+/// WebSocket frames that arrive in small pieces. The bytes come out as they went in.
+pub fn frames(data: &[u8]) {
+    let (mut frames, mut out) = (crate::websocket::Frames::default(), Vec::new());
+    for piece in data.chunks(7) {
+        frames.push(piece);
+        while let Ok(Some(whole)) = frames.pop(200) {
+            out.extend_from_slice(&whole);
+        }
+    }
+    assert!(data.starts_with(&out));
+}

@@ -9,9 +9,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::task::{Context, Poll};
 
 use futures::task::AtomicWaker;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::shares::Place;
 use crate::unread::Unread;
+use crate::websocket::Handshake;
 
 /// How much of one connection is on its way.
 #[derive(Debug)]
@@ -29,6 +32,9 @@ pub(crate) struct Gate {
     writer: AtomicWaker,
     /// Its answers that the client has not taken yet.
     pub(crate) unread: Unread,
+    pub(crate) handshake: Handshake,
+    /// The room of long WebSocket messages that are being answered.
+    room: Mutex<Vec<Place>>,
 }
 
 impl Gate {
@@ -44,6 +50,8 @@ impl Gate {
             reader: AtomicWaker::new(),
             writer: AtomicWaker::new(),
             unread: Unread::default(),
+            handshake: Handshake::default(),
+            room: Mutex::default(),
         }
     }
 
@@ -51,6 +59,18 @@ impl Gate {
     pub(crate) fn enter(self: &Arc<Self>) -> Passage {
         self.requests.fetch_add(1, Ordering::AcqRel);
         Passage(Arc::clone(self))
+    }
+
+    /// Takes over the room of a message that the transport has read.
+    pub(crate) fn keep_room(&self, room: &mut Vec<Place>) {
+        self.room.lock().append(room);
+    }
+
+    /// Gives that room back unless a request is on its way. Called from time to time as well: a malformed message never becomes a request.
+    pub(crate) fn free_idle_room(&self) {
+        if self.requests.load(Ordering::Acquire) == 0 {
+            self.room.lock().clear();
+        }
     }
 
     /// Ends the connection: whoever reads or writes next is told that it is aborted.
@@ -95,6 +115,7 @@ impl Drop for Passage {
     fn drop(&mut self) {
         if self.0.requests.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.0.bytes.store(0, Ordering::Release);
+            self.0.free_idle_room();
         }
         self.0.reader.wake();
     }

@@ -19,7 +19,9 @@
 mod administration;
 pub mod backend;
 mod batch;
+mod body;
 mod client;
+mod connection;
 mod dispatch;
 mod error;
 mod eth;
@@ -38,6 +40,7 @@ mod shares;
 mod token;
 mod types;
 mod unread;
+mod websocket;
 
 pub use client::{Client, ListenerTls};
 pub use limits::Limits;

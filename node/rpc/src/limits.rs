@@ -27,11 +27,13 @@ pub struct Limits {
     pub requests_in_flight: usize,
     /// Subscriptions of one WebSocket connection. Default 64.
     pub subscriptions_per_connection: u32,
+    /// Subscriptions of the listener; one counts once more for every 100 addresses and topics that it names. Default 4096.
+    pub subscriptions: usize,
     /// Notifications that wait for one slow WebSocket reader. Default 256.
     pub notifications_waiting: u32,
     /// Filters made over one connection. Default 64.
     pub filters_per_connection: usize,
-    /// Filters of the listener. Default 4096.
+    /// Filters of the listener, counted like subscriptions. Default 4096.
     pub filters: usize,
     /// A filter nobody asked for that long is forgotten. Default 5 minutes.
     pub filter_idle: Duration,
@@ -78,6 +80,7 @@ impl Default for Limits {
             connections: 1024,
             requests_in_flight: 256,
             subscriptions_per_connection: 64,
+            subscriptions: 4096,
             notifications_waiting: 256,
             filters_per_connection: 64,
             filters: 4096,

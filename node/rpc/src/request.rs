@@ -6,10 +6,10 @@ use http::{HeaderValue, Method, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::backend::GroupUnavailable;
+use crate::connection::Connection;
 use crate::error::{INVALID_REQUEST, NOT_FOUND, OVERSIZED, RpcError};
 use crate::eth::MissedHeads;
 use crate::path::Path;
-use crate::server::Connection;
 use crate::session::Session;
 
 /// Finds the group of the path and completes the request, or says why it cannot be served.

@@ -1,48 +1,37 @@
-//! The listener: connections, TLS, paths, transports.
+//! The listener: its settings, and the admission of connections.
 
-use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bytes::BytesMut;
-use http::{HeaderValue, Method, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Body as _;
-use hyper::server::conn::http1;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
+use http::{HeaderValue, Method};
 use jsonrpsee::core::middleware::RpcServiceBuilder;
 use jsonrpsee::server::{
-    BatchRequestConfig, HttpBody, HttpRequest, HttpResponse, Methods, PingConfig, RegisterMethodError, ServerBuilder,
-    ServerConfig, StopHandle, stop_channel,
+    BatchRequestConfig, Methods, PingConfig, RegisterMethodError, ServerBuilder, ServerConfig, StopHandle, stop_channel,
 };
 use prometheus_client::registry::Registry;
-use rustls::pki_types::CertificateDer;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
-use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use tower::{Service, ServiceExt};
 use tower_http::cors::{AllowOrigin, Any, CorsLayer};
 
 use crate::backend::NodeBackend;
-use crate::client::{Access, ListenerTls, LiveClients, Presence};
+use crate::body::ROOMS;
+use crate::client::{Access, ListenerTls, LiveClients};
+use crate::connection::{Connection, ConnectionPermit, TransportService};
 use crate::dispatch::Dispatch;
-use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
+use crate::error::{RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, HexIds, ReceiptWaits, ToldNonces, subscriptions};
-use crate::gate::{Gate, Gated};
+use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::{Metrics, Refusal};
-use crate::request::{error_json, prepare, refusal, unreadable};
+use crate::request::error_json;
 use crate::session::Shared;
-use crate::shares::{Asker, Place, Shares};
+use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
 use crate::unread::UnreadAnswers;
 
@@ -163,6 +152,7 @@ pub async fn serve(
         reads: Shares::new(limits.reads),
         batches: crate::batch::room(&limits),
         bodies: Shares::new(ROOMS),
+        subscriptions: Shares::new(limits.subscriptions),
         unread: UnreadAnswers::default(),
         numbers: std::hash::RandomState::new(),
         metrics,
@@ -320,59 +310,8 @@ impl Acceptor {
     }
 }
 
-/// How often it is seen whether a client takes its answers.
-const LISTENS_EVERY: Duration = Duration::from_secs(5);
-
-/// Ends a connection whose client took nothing of its answers between two looks: they fill the room of others at the same address.
-async fn end_when_deaf(gate: Weak<Gate>) {
-    let mut before = None;
-    loop {
-        tokio::time::sleep(LISTENS_EVERY).await;
-        let Some(gate) = gate.upgrade() else { return };
-        let now = gate.unread.progress();
-        if now.is_some() && now == before {
-            return gate.shut();
-        }
-        before = now;
-    }
-}
-
-type TransportService =
-    tower::util::BoxCloneSyncService<HttpRequest<HttpBody>, HttpResponse, jsonrpsee::core::BoxError>;
-
-/// Counts a connection from its acceptance until its last part, a WebSocket session included, is gone.
-struct ConnectionPermit {
-    _place: Place,
-    metrics: Metrics,
-    /// Its place among the clients with certificates.
-    presence: OnceLock<Presence>,
-}
-
-impl ConnectionPermit {
-    fn new(place: Place, metrics: &Metrics) -> Self {
-        metrics.connections.inc();
-        Self {
-            _place: place,
-            metrics: metrics.clone(),
-            presence: OnceLock::new(),
-        }
-    }
-}
-
-impl Drop for ConnectionPermit {
-    fn drop(&mut self) {
-        self.metrics.connections.dec();
-    }
-}
-
 /// Bytes that are read from a WebSocket beyond what is being answered; a longer message is read whole.
 const READ_AHEAD_BYTES: usize = 256 << 10;
-
-/// Bodies up to this length need no room of their own.
-const SHORT_BODY_BYTES: usize = 64 << 10;
-/// A piece of the room for longer ones, bytes, and how many there are.
-const ROOM_BYTES: usize = 256 << 10;
-const ROOMS: usize = 256;
 
 /// How many clients at once are told that they are not served; the others only see the connection close.
 const TURNED_AWAY_AT_ONCE: usize = 64;
@@ -401,181 +340,4 @@ async fn turn_away(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphoreP
     };
     // Whoever is not done in a second does not learn it.
     let _ = tokio::time::timeout(Duration::from_secs(1), exchange).await;
-}
-
-/// One connection: serves its requests.
-#[derive(Clone)]
-pub(crate) struct Connection {
-    service: TransportService,
-    /// What all connections share.
-    pub(crate) shared: Arc<Shared>,
-    shutdown: CancellationToken,
-    /// Its number.
-    pub(crate) number: u64,
-    /// What it may do.
-    pub(crate) access: Access,
-    /// What of it is on its way.
-    pub(crate) gate: Arc<Gate>,
-    permit: Arc<ConnectionPermit>,
-    /// The client by its address.
-    asker: Asker,
-}
-
-impl Connection {
-    /// The client whose share is charged: by its certificate where it showed one, else by its address.
-    pub(crate) fn asker(&self) -> Asker {
-        match &self.access {
-            Access::Known(client) => Asker::Certificate(client.agency.clone(), client.name.clone()),
-            _ => self.asker.clone(),
-        }
-    }
-
-    async fn handshake(
-        mut self,
-        tls: Arc<dyn ListenerTls>,
-        clients: &Arc<LiveClients>,
-        stream: TcpStream,
-        cors: CorsLayer,
-        peer: SocketAddr,
-    ) {
-        let metrics = self.shared.metrics.clone();
-        let accepting = TlsAcceptor::from(tls.server_config()).accept(stream);
-        match tokio::time::timeout(self.shared.limits.arrival_timeout, accepting).await {
-            Ok(Ok(stream)) => match self.recognise(&*tls, clients, stream.get_ref().1.peer_certificates()) {
-                Ok(()) => self.serve(stream, cors).await,
-                Err(why) => {
-                    metrics.refuse(Refusal::Handshake);
-                    tracing::debug!(%peer, "RPC client refused: {why}");
-                }
-            },
-            Ok(Err(error)) => {
-                metrics.refuse(Refusal::Handshake);
-                tracing::debug!(%peer, %error, "RPC TLS handshake failed");
-            }
-            Err(_) => {
-                metrics.refuse(Refusal::Handshake);
-                tracing::debug!(%peer, "RPC TLS handshake took too long");
-            }
-        }
-    }
-
-    /// Notes who the client is.
-    fn recognise(
-        &mut self,
-        tls: &dyn ListenerTls,
-        clients: &Arc<LiveClients>,
-        shown: Option<&[CertificateDer<'static>]>,
-    ) -> Result<(), String> {
-        let chain = shown.unwrap_or_default();
-        if chain.is_empty() {
-            self.access = Access::Anonymous;
-            return Ok(());
-        }
-        // Its place first, then the look: whoever is refused in between is found by one of the two.
-        let presence = clients.enter(self.number, chain.to_vec(), Arc::clone(&self.gate));
-        self.access = Access::Known(Arc::new(tls.client(chain)?));
-        // A connection is recognised once.
-        let _ = self.permit.presence.set(presence);
-        Ok(())
-    }
-
-    async fn serve(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, cors: CorsLayer) {
-        let (shutdown, idle) = (self.shutdown.clone(), self.shared.limits.idle_timeout);
-        tokio::spawn(end_when_deaf(Arc::downgrade(&self.gate)));
-        let stream = Gated::new(stream, Arc::clone(&self.gate));
-        let service = tower::ServiceBuilder::new().layer(cors).service(self);
-        let service = service.map_request(|request: http::Request<hyper::body::Incoming>| request.map(HttpBody::new));
-        let connection = http1::Builder::new()
-            .timer(TokioTimer::new())
-            .header_read_timeout(idle)
-            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service))
-            .with_upgrades();
-        let mut connection = std::pin::pin!(connection);
-        let result = tokio::select! {
-            result = connection.as_mut() => result,
-            () = shutdown.cancelled() => {
-                connection.as_mut().graceful_shutdown();
-                connection.await
-            }
-        };
-        if let Err(error) = result {
-            tracing::debug!(%error, "an RPC connection ended");
-        }
-    }
-
-    async fn answer(mut self, request: HttpRequest<HttpBody>) -> HttpResponse {
-        let limits = self.shared.limits.clone();
-        let mut request = match prepare(&self, request) {
-            Ok(request) => request,
-            Err(refusal) => return *refusal,
-        };
-        // Held until the session of an upgraded connection ends.
-        request.extensions_mut().insert(Arc::clone(&self.permit));
-        let arrived = tokio::time::timeout(limits.arrival_timeout, self.read(request)).await;
-        let (request, _room) = match arrived {
-            Ok(Ok(arrived)) => arrived,
-            Ok(Err(refusal)) => return *refusal,
-            Err(_) => {
-                let error = RpcError::new(UNAVAILABLE, "the request took too long to arrive");
-                return refusal(StatusCode::REQUEST_TIMEOUT, &error);
-            }
-        };
-        self.service.call(request).await.unwrap_or_else(|error| {
-            let error = RpcError::new(UNAVAILABLE, error.to_string());
-            refusal(StatusCode::INTERNAL_SERVER_ERROR, &error)
-        })
-    }
-
-    /// Reads the body of a request. Room is taken for what has arrived, and kept for as long as it is worked on; a short body needs none, so
-    /// that nobody waits for the long ones of others.
-    async fn read(
-        &self,
-        request: HttpRequest<HttpBody>,
-    ) -> Result<(HttpRequest<HttpBody>, Vec<Place>), Box<HttpResponse>> {
-        let limit = self.shared.limits.body_bytes;
-        let (head, mut body) = request.into_parts();
-        let known = body.size_hint().lower();
-        if known > u64::from(limit) {
-            let error = format!("the body has {known} bytes, at most {limit} are accepted");
-            let error = RpcError::new(OVERSIZED, error);
-            return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
-        }
-        let asker = self.asker();
-        let (mut bytes, mut room) = (BytesMut::new(), Vec::new());
-        while let Some(frame) = body.frame().await {
-            let data = frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default();
-            if data.is_empty() || bytes.len() + data.len() > limit as usize {
-                return Err(Box::new(unreadable(limit)));
-            }
-            bytes.extend_from_slice(&data);
-            while room.len() * ROOM_BYTES < bytes.len().saturating_sub(SHORT_BODY_BYTES) {
-                // A body that holds room does not wait for more: several of them would wait for each other.
-                let piece = match room.is_empty() {
-                    true => self.shared.bodies.enter(&asker).await,
-                    false => self.shared.bodies.try_enter(&asker),
-                };
-                room.push(piece.ok_or_else(|| {
-                    let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
-                    Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error))
-                })?);
-            }
-        }
-        let body = HttpBody::new(Full::new(bytes.freeze()));
-        Ok((HttpRequest::from_parts(head, body), room))
-    }
-}
-
-impl Service<HttpRequest<HttpBody>> for Connection {
-    type Response = HttpResponse;
-    type Error = Infallible;
-    type Future = Pin<Box<dyn Future<Output = Result<HttpResponse, Infallible>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, request: HttpRequest<HttpBody>) -> Self::Future {
-        let connection = self.clone();
-        Box::pin(async move { Ok(connection.answer(request).await) })
-    }
 }

@@ -47,6 +47,8 @@ pub(crate) struct Shared {
     pub(crate) batches: Shares,
     /// Room for long bodies of requests.
     pub(crate) bodies: Shares,
+    /// Places for subscriptions.
+    pub(crate) subscriptions: Shares,
     /// Answers that clients have not taken yet.
     pub(crate) unread: UnreadAnswers,
     /// By what clients are numbered for the pool, and through it for peers, who learn nobody's address.

@@ -32,11 +32,16 @@ impl Asker {
     }
 }
 
+/// Places that a client may hold and still get one of the reserve.
+const FEW: usize = 2;
+
 /// A number of places, of which one client may hold three quarters.
 #[derive(Debug)]
 pub(crate) struct Shares {
     all: Arc<Semaphore>,
     each: usize,
+    /// The last places, kept for clients that hold few: the operator still connects when two addresses hold all that they may.
+    reserve: usize,
     clients: Mutex<HashMap<Asker, Weak<Semaphore>>>,
 }
 
@@ -52,6 +57,7 @@ impl Shares {
         Self {
             all: Arc::new(Semaphore::new(places.max(1))),
             each: (places - places / 4).max(1),
+            reserve: places / 8,
             clients: Mutex::default(),
         }
     }
@@ -89,9 +95,19 @@ impl Shares {
         })
     }
 
+    /// So many places, or none.
+    pub(crate) fn try_enter_many(&self, asker: &Asker, count: usize) -> Option<Vec<Place>> {
+        (0..count).map(|_| self.try_enter(asker)).collect()
+    }
+
     /// A place, if there is one at this moment.
     pub(crate) fn try_enter(&self, asker: &Asker) -> Option<Place> {
         let of_client = match self.left_to(asker) {
+            Some(left)
+                if self.all.available_permits() <= self.reserve && self.each - left.available_permits() >= FEW =>
+            {
+                return None;
+            }
             Some(left) => Some(left.try_acquire_owned().ok()?),
             None => None,
         };
@@ -121,6 +137,16 @@ mod tests {
         drop(held);
         assert!(shares.try_enter(&at("10.0.0.1")).is_some());
         assert_eq!(shares.clients.lock().len(), 2, "who holds nothing is forgotten");
+    }
+
+    #[test]
+    fn newcomer_gets_a_place_when_sixty_addresses_hold_all_they_can() {
+        let shares = Shares::new(1024);
+        let mut held = vec![];
+        for host in 0..60 {
+            held.extend(std::iter::from_fn(|| shares.try_enter(&at(&format!("10.0.0.{host}")))));
+        }
+        assert!(shares.try_enter(&at("10.0.1.1")).is_some(), "{} are held", held.len());
     }
 
     #[test]

@@ -75,6 +75,13 @@ pub struct LogFilter {
     pub topics: Vec<Vec<B256>>,
 }
 
+impl LogFilter {
+    /// The number of filters or subscriptions that it counts for, by its memory.
+    pub(crate) fn weight(&self) -> usize {
+        1 + (self.addresses.len() + self.topics.iter().map(Vec::len).sum::<usize>()) / 100
+    }
+}
+
 /// An event with its place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {

@@ -54,7 +54,7 @@ enum Watch {
 struct Filter {
     group: GroupId,
     connection: u64,
-    _place: Place,
+    _place: Vec<Place>,
     asked: Instant,
     watch: Arc<Mutex<Watch>>,
 }
@@ -102,7 +102,11 @@ impl FilterStore {
                 self.limit
             )));
         }
-        let place = self.places.try_enter(&session.asker);
+        let weight = match &watch {
+            Watch::Logs { filter, .. } => filter.weight(),
+            Watch::Blocks { .. } | Watch::Pending(_) => 1,
+        };
+        let place = self.places.try_enter_many(&session.asker, weight);
         let place =
             place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))?;
         let id = FilterId(rand::random());

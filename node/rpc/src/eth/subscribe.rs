@@ -15,6 +15,7 @@ use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
 use crate::session::{Call, Session, json};
+use crate::shares::Place;
 use crate::types::LogQuery;
 
 /// Subscription ids as Ethereum's clients expect them: hex strings.
@@ -54,7 +55,7 @@ pub(crate) fn subscriptions() -> Result<RpcModule<()>, RegisterMethodError> {
     Ok(module)
 }
 
-type Begun = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64);
+type Begun = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64, Vec<Place>);
 
 /// Reads the parameters and begins to listen, so that nothing is missed between the answer and the first event.
 fn begin(session: &Session, params: Option<&str>) -> Result<Begun, RpcError> {
@@ -76,17 +77,24 @@ fn begin(session: &Session, params: Option<&str>) -> Result<Begun, RpcError> {
             )));
         }
     };
+    let weight = match &topic {
+        Topic::Logs(filter) => filter.weight(),
+        Topic::Heads | Topic::Pending { .. } => 1,
+    };
+    let places = session.shared.subscriptions.try_enter_many(&session.asker, weight);
+    let places =
+        places.ok_or_else(|| RpcError::limit("this client has its share of the node's subscriptions; end one"))?;
     let group = session.group()?;
     let events = group.events();
     let next = match topic {
         Topic::Heads => session.missed_heads.first(group.head().height + 1, Instant::now()),
         Topic::Logs(_) | Topic::Pending { .. } => group.head().height + 1,
     };
-    Ok((topic, group, events, next))
+    Ok((topic, group, events, next, places))
 }
 
 async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begun), RpcError>) {
-    let (session, (topic, group, mut events, mut next)) = match begun {
+    let (session, (topic, group, mut events, mut next, _places)) = match begun {
         Ok(begun) => begun,
         Err(error) => return pending.reject(ErrorObjectOwned::from(error)).await,
     };

@@ -231,11 +231,77 @@ async fn an_over_long_batch_and_deep_json_are_refused_over_web_socket_too() {
     assert!(socket.ask("eth_chainId", json!([])).await["result"].is_string());
 }
 
+const UPGRADE: &[u8] = b"GET /group/1 HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+    sec-websocket-version: 13\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
+
+async fn upgraded(server: &TestServer) -> TcpStream {
+    let mut stream = TcpStream::connect(server.handle.local_addr).await.unwrap();
+    stream.write_all(UPGRADE).await.unwrap();
+    let mut answer = Vec::new();
+    while !answer.ends_with(b"\r\n\r\n") {
+        answer.push(stream.read_u8().await.unwrap());
+    }
+    assert!(answer.starts_with(b"HTTP/1.1 101 "));
+    stream
+}
+
+#[tokio::test]
+async fn upgrade_is_refused_when_a_frame_comes_with_the_handshake() {
+    let server = start(Limits::default()).await;
+    let answer = exchange(&server, &[UPGRADE, b"\x81\xff\0\0\0\0\x01\0\0\0\r\n\r\n"].concat()).await;
+    assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
+}
+
+#[tokio::test]
+async fn web_socket_is_closed_when_unfinished_messages_fill_the_room() {
+    let server = start(Limits::default()).await;
+    let begun = [&b"\x81\xff\0\0\0\0\x01\0\0\0mask"[..], &vec![0; 15 << 20]].concat();
+    let mut held = Vec::new();
+    for _ in 0..5 {
+        let mut stream = upgraded(&server).await;
+        let _ = stream.write_all(&begun).await;
+        held.push(stream);
+    }
+    server.until("althing_rpc_connections", 4).await;
+    still_serves(&server).await;
+}
+
+#[tokio::test]
+async fn room_of_a_long_message_is_free_when_it_is_answered() {
+    let server = start(Limits::default()).await;
+    let mut socket = Socket::open(&server).await;
+    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"}).to_string() + &" ".repeat(70_000);
+    for _ in 0..300 {
+        socket.0.send(Message::text(request.clone())).await.unwrap();
+        assert!(socket.next().await["result"].is_string());
+    }
+}
+
+#[tokio::test]
+async fn subscription_is_refused_when_large_ones_fill_the_listener() {
+    let server = start(Limits {
+        subscriptions: 3,
+        ..Limits::default()
+    })
+    .await;
+    let addresses: Vec<_> = (0..200).map(|number| format!("0x{number:040x}")).collect();
+    let (mut first, mut second) = (Socket::open(&server).await, Socket::open(&server).await);
+    assert!(
+        first
+            .ask("eth_subscribe", json!(["logs", {"address": addresses}]))
+            .await["result"]
+            .is_string()
+    );
+    let refused = second.ask("eth_subscribe", json!(["newHeads"])).await;
+    assert!(
+        refused["error"]["message"].to_string().contains("its share"),
+        "{refused}"
+    );
+}
+
 #[tokio::test]
 async fn a_broken_web_socket_frame_ends_its_connection_only() {
     let server = start(Limits::default()).await;
-    let upgrade = "GET /group/1 HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
-         sec-websocket-version: 13\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
     for frame in [
         // Reserved bits, a reserved opcode, a control frame of 126 bytes, a continuation of nothing.
         &[0xf1, 0x80, 0, 0, 0, 0][..],
@@ -246,14 +312,12 @@ async fn a_broken_web_socket_frame_ends_its_connection_only() {
         &[0x81, 0x81, 0, 0, 0, 0, 0xff, 0x88, 0x80, 0, 0, 0, 0],
         &[0x81, 0xff, 0x7f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0],
     ] {
-        let mut stream = TcpStream::connect(server.handle.local_addr).await.unwrap();
-        stream.write_all(upgrade.as_bytes()).await.unwrap();
+        let mut stream = upgraded(&server).await;
         stream.write_all(frame).await.unwrap();
         stream.shutdown().await.unwrap();
         let mut answer = Vec::new();
         let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut answer)).await;
         let _ = read.expect("the connection stays open");
-        assert!(answer.starts_with(b"HTTP/1.1 101 "), "{frame:?}");
     }
     server.until("althing_rpc_connections", 0).await;
     still_serves(&server).await;

@@ -1,0 +1,243 @@
+//! One connection: its TLS handshake and its requests.
+
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::{Arc, OnceLock, Weak};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use http::{HeaderValue, StatusCode, header};
+use hyper::body::Body as _;
+use hyper::server::conn::http1;
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use jsonrpsee::server::ws::is_upgrade_request;
+use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
+use rustls::pki_types::CertificateDer;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+use tokio_util::sync::CancellationToken;
+use tower::{Service, ServiceExt};
+use tower_http::cors::CorsLayer;
+
+use crate::body;
+use crate::client::{Access, ListenerTls, LiveClients, Presence};
+use crate::error::{INVALID_REQUEST, RpcError, UNAVAILABLE};
+use crate::gate::{Gate, Gated};
+use crate::metrics::{Metrics, Refusal};
+use crate::request::{prepare, refusal};
+use crate::session::Shared;
+use crate::shares::{Asker, Place};
+use crate::websocket::WholeMessages;
+
+/// Bytes of a request's head at most; every connection may hold an unfinished one.
+const HEAD_BYTES: usize = 32 << 10;
+/// How often it is seen whether a client takes its answers.
+const LISTENS_EVERY: Duration = Duration::from_secs(5);
+
+/// Ends a connection whose client took nothing of its answers between two looks: they fill the room of others at the same address.
+async fn end_when_deaf(gate: Weak<Gate>) {
+    let mut before = None;
+    loop {
+        tokio::time::sleep(LISTENS_EVERY).await;
+        let Some(gate) = gate.upgrade() else { return };
+        gate.free_idle_room();
+        let now = gate.unread.progress();
+        if now.is_some() && now == before {
+            return gate.shut();
+        }
+        before = now;
+    }
+}
+
+pub(crate) type TransportService =
+    tower::util::BoxCloneSyncService<HttpRequest<HttpBody>, HttpResponse, jsonrpsee::core::BoxError>;
+
+/// Counts a connection from its acceptance until its last part, a WebSocket session included, is gone.
+pub(crate) struct ConnectionPermit {
+    _place: Place,
+    metrics: Metrics,
+    /// Its place among the clients with certificates.
+    presence: OnceLock<Presence>,
+}
+
+impl ConnectionPermit {
+    pub(crate) fn new(place: Place, metrics: &Metrics) -> Self {
+        metrics.connections.inc();
+        Self {
+            _place: place,
+            metrics: metrics.clone(),
+            presence: OnceLock::new(),
+        }
+    }
+}
+
+impl Drop for ConnectionPermit {
+    fn drop(&mut self) {
+        self.metrics.connections.dec();
+    }
+}
+
+/// One connection: serves its requests.
+#[derive(Clone)]
+pub(crate) struct Connection {
+    pub(crate) service: TransportService,
+    /// What all connections share.
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) shutdown: CancellationToken,
+    /// Its number.
+    pub(crate) number: u64,
+    /// What it may do.
+    pub(crate) access: Access,
+    /// What of it is on its way.
+    pub(crate) gate: Arc<Gate>,
+    pub(crate) permit: Arc<ConnectionPermit>,
+    /// The client by its address.
+    pub(crate) asker: Asker,
+}
+
+impl Connection {
+    /// The client whose share is charged: by its certificate where it showed one, else by its address.
+    pub(crate) fn asker(&self) -> Asker {
+        match &self.access {
+            Access::Known(client) => Asker::Certificate(client.agency.clone(), client.name.clone()),
+            _ => self.asker.clone(),
+        }
+    }
+
+    pub(crate) async fn handshake(
+        mut self,
+        tls: Arc<dyn ListenerTls>,
+        clients: &Arc<LiveClients>,
+        stream: TcpStream,
+        cors: CorsLayer,
+        peer: SocketAddr,
+    ) {
+        let metrics = self.shared.metrics.clone();
+        let accepting = TlsAcceptor::from(tls.server_config()).accept(stream);
+        match tokio::time::timeout(self.shared.limits.arrival_timeout, accepting).await {
+            Ok(Ok(stream)) => match self.recognise(&*tls, clients, stream.get_ref().1.peer_certificates()) {
+                Ok(()) => self.serve(stream, cors).await,
+                Err(why) => {
+                    metrics.refuse(Refusal::Handshake);
+                    tracing::debug!(%peer, "RPC client refused: {why}");
+                }
+            },
+            Ok(Err(error)) => {
+                metrics.refuse(Refusal::Handshake);
+                tracing::debug!(%peer, %error, "RPC TLS handshake failed");
+            }
+            Err(_) => {
+                metrics.refuse(Refusal::Handshake);
+                tracing::debug!(%peer, "RPC TLS handshake took too long");
+            }
+        }
+    }
+
+    /// Notes who the client is.
+    fn recognise(
+        &mut self,
+        tls: &dyn ListenerTls,
+        clients: &Arc<LiveClients>,
+        shown: Option<&[CertificateDer<'static>]>,
+    ) -> Result<(), String> {
+        let chain = shown.unwrap_or_default();
+        if chain.is_empty() {
+            self.access = Access::Anonymous;
+            return Ok(());
+        }
+        // Its place first, then the look: whoever is refused in between is found by one of the two.
+        let presence = clients.enter(self.number, chain.to_vec(), Arc::clone(&self.gate));
+        self.access = Access::Known(Arc::new(tls.client(chain)?));
+        // A connection is recognised once.
+        let _ = self.permit.presence.set(presence);
+        Ok(())
+    }
+
+    pub(crate) async fn serve(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, cors: CorsLayer) {
+        let (shutdown, idle) = (self.shutdown.clone(), self.shared.limits.idle_timeout);
+        tokio::spawn(end_when_deaf(Arc::downgrade(&self.gate)));
+        let stream = WholeMessages::new(stream, Arc::clone(&self.shared), Arc::clone(&self.gate), self.asker());
+        let stream = Gated::new(stream, Arc::clone(&self.gate));
+        let service = tower::ServiceBuilder::new().layer(cors).service(self);
+        let service = service.map_request(|request: http::Request<hyper::body::Incoming>| request.map(HttpBody::new));
+        let connection = http1::Builder::new()
+            .timer(TokioTimer::new())
+            .header_read_timeout(idle)
+            .max_buf_size(HEAD_BYTES)
+            .serve_connection(TokioIo::new(stream), TowerToHyperService::new(service))
+            .with_upgrades();
+        let mut connection = std::pin::pin!(connection);
+        let result = tokio::select! {
+            result = connection.as_mut() => result,
+            () = shutdown.cancelled() => {
+                connection.as_mut().graceful_shutdown();
+                connection.await
+            }
+        };
+        if let Err(error) = result {
+            tracing::debug!(%error, "an RPC connection ended");
+        }
+    }
+
+    async fn answer(mut self, request: HttpRequest<HttpBody>) -> HttpResponse {
+        let limits = self.shared.limits.clone();
+        let mut request = match prepare(&self, request) {
+            Ok(request) => request,
+            Err(refusal) => return *refusal,
+        };
+        let is_upgrade = is_upgrade_request(&request);
+        if is_upgrade && !(request.body().is_end_stream() && self.gate.handshake.upgrade()) {
+            let error = RpcError::new(
+                INVALID_REQUEST,
+                "bytes follow the WebSocket handshake; wait for its answer first",
+            );
+            return closing(refusal(StatusCode::BAD_REQUEST, &error));
+        }
+        // Held until the session of an upgraded connection ends.
+        request.extensions_mut().insert(Arc::clone(&self.permit));
+        let arrived =
+            tokio::time::timeout(limits.arrival_timeout, body::read(&self.shared, &self.asker(), request)).await;
+        let (request, _room) = match arrived {
+            Ok(Ok(arrived)) => arrived,
+            Ok(Err(refusal)) => return *refusal,
+            Err(_) => {
+                let error = RpcError::new(UNAVAILABLE, "the request took too long to arrive");
+                return refusal(StatusCode::REQUEST_TIMEOUT, &error);
+            }
+        };
+        let response = self.service.call(request).await.unwrap_or_else(|error| {
+            let error = RpcError::new(UNAVAILABLE, error.to_string());
+            refusal(StatusCode::INTERNAL_SERVER_ERROR, &error)
+        });
+        match is_upgrade && response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            true => closing(response),
+            false => response,
+        }
+    }
+}
+
+/// Ends the connection after this response: its next bytes may be frames.
+fn closing(mut response: HttpResponse) -> HttpResponse {
+    response
+        .headers_mut()
+        .insert(header::CONNECTION, HeaderValue::from_static("close"));
+    response
+}
+
+impl Service<HttpRequest<HttpBody>> for Connection {
+    type Response = HttpResponse;
+    type Error = Infallible;
+    type Future = Pin<Box<dyn Future<Output = Result<HttpResponse, Infallible>> + Send>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, request: HttpRequest<HttpBody>) -> Self::Future {
+        let connection = self.clone();
+        Box::pin(async move { Ok(connection.answer(request).await) })
+    }
+}

@@ -1,0 +1,132 @@
+//! The ends of messages in a stream of frames (RFC 6455, 5.2). The transport judges everything else.
+
+use std::io;
+
+use bytes::{Buf, Bytes, BytesMut};
+
+/// The bytes of a client that the transport does not have yet.
+#[derive(Debug, Default)]
+pub(crate) struct Frames {
+    bytes: BytesMut,
+    /// The length of the whole frames at the start of `bytes`.
+    scanned: usize,
+    /// The payload of the fragments among them; none between messages.
+    fragments: Option<usize>,
+    /// The rest of an over-long frame. It is passed on as it comes: the transport discards it and answers with an error.
+    passing: usize,
+}
+
+struct Header {
+    is_final: bool,
+    is_control: bool,
+    payload: usize,
+    /// Header and payload.
+    length: usize,
+}
+
+impl Header {
+    /// None while it is incomplete.
+    fn read(bytes: &[u8]) -> Option<Self> {
+        let mut rest = bytes;
+        let (first, second) = (rest.try_get_u8().ok()?, rest.try_get_u8().ok()?);
+        let payload = match second & 0x7f {
+            126 => usize::from(rest.try_get_u16().ok()?),
+            127 => usize::try_from(rest.try_get_u64().ok()?).unwrap_or(usize::MAX),
+            short => usize::from(short),
+        };
+        let mask = if second & 0x80 == 0 { 0 } else { 4 };
+        Some(Self {
+            is_final: first & 0x80 != 0,
+            is_control: first & 0x08 != 0,
+            payload,
+            length: payload.saturating_add(bytes.len() - rest.len() + mask),
+        })
+    }
+}
+
+impl Frames {
+    pub(crate) fn push(&mut self, bytes: &[u8]) {
+        self.bytes.extend_from_slice(bytes);
+    }
+
+    /// The number of bytes that are held.
+    pub(super) fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload.
+    pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Bytes>> {
+        while self.passing == 0 {
+            let rest = self.bytes.get(self.scanned..).unwrap_or_default();
+            let Some(header) = Header::read(rest) else {
+                return Ok(None);
+            };
+            let payload = header.payload.saturating_add(self.fragments.unwrap_or(0));
+            if payload > limit {
+                if self.fragments.is_some() {
+                    return Err(io::Error::other(format!("a message has more than {limit} bytes")));
+                }
+                self.passing = header.length;
+                break;
+            }
+            if rest.len() < header.length {
+                return Ok(None);
+            }
+            self.scanned += header.length;
+            if !header.is_control {
+                self.fragments = (!header.is_final).then_some(payload);
+            }
+            if self.fragments.is_none() {
+                let length = std::mem::take(&mut self.scanned);
+                return Ok(Some(self.take(length)));
+            }
+        }
+        let length = self.passing.min(self.bytes.len());
+        self.passing -= length;
+        Ok((length > 0).then(|| self.take(length)))
+    }
+
+    fn take(&mut self, length: usize) -> Bytes {
+        let taken = self.bytes.split_to(length).freeze();
+        if length > self.bytes.len() {
+            // The rest would keep the allocation of a long message.
+            self.bytes = BytesMut::from(self.bytes.as_ref());
+        }
+        taken
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The lengths of the pieces that are handed on when the bytes arrive one by one.
+    fn pieces(bytes: &[u8], limit: usize) -> io::Result<Vec<usize>> {
+        let (mut frames, mut pieces) = (Frames::default(), vec![]);
+        for byte in bytes.chunks(1) {
+            frames.push(byte);
+            pieces.extend(frames.pop(limit)?.map(|piece| piece.len()));
+        }
+        Ok(pieces)
+    }
+
+    #[test]
+    fn message_is_held_until_its_last_byte() {
+        assert_eq!(
+            pieces(b"\x81\x82mask{}\x89\x00\x81\x7e\x00\x02{}\x81\x02{", 9).unwrap(),
+            [8, 2, 6]
+        );
+        assert_eq!(
+            pieces(b"\x01\x01{\x89\x00\x80\x01}", 9).unwrap(),
+            [8],
+            "a ping between fragments"
+        );
+        assert!(pieces(b"\x81\xff\0\0\0\0\x01\0\0\0mask", 1 << 24).unwrap().is_empty());
+    }
+
+    #[test]
+    fn over_long_frame_passes_and_over_long_fragments_fail() {
+        assert_eq!(pieces(b"\x81\x03abc\x81\x02{}", 2).unwrap(), [2, 1, 1, 1, 4]);
+        assert!(pieces(b"\x01\x02ab\x80\x01", 2).is_err());
+    }
+}

@@ -1,0 +1,75 @@
+//! The byte at which a connection changes from HTTP to WebSocket frames.
+
+use parking_lot::Mutex;
+
+/// Follows the bytes that the HTTP server has read since its last response. It hands bytes after a request's head to the WebSocket
+/// transport directly, so that an upgrade is safe only when there are none. A client must not send any (RFC 6455, 4.1).
+#[derive(Debug, Default)]
+pub(crate) struct Handshake(Mutex<Position>);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Position {
+    #[default]
+    InLine,
+    AfterLine,
+    AfterHead,
+    BeyondHead,
+    Upgraded,
+}
+
+impl Handshake {
+    pub(super) fn record_read(&self, bytes: &[u8]) {
+        let mut position = self.0.lock();
+        for byte in bytes {
+            *position = match (*position, byte) {
+                (Position::BeyondHead | Position::Upgraded, _) => return,
+                (Position::AfterHead, _) => Position::BeyondHead,
+                (Position::AfterLine, b'\n') => Position::AfterHead,
+                (Position::InLine, b'\n') | (Position::AfterLine, b'\r') => Position::AfterLine,
+                _ => Position::InLine,
+            };
+        }
+    }
+
+    pub(super) fn record_write(&self) {
+        let mut position = self.0.lock();
+        if *position != Position::Upgraded {
+            *position = Position::InLine;
+        }
+    }
+
+    /// Takes all further bytes for frames. Returns false, and changes nothing, unless exactly one head was read.
+    pub(crate) fn upgrade(&self) -> bool {
+        let mut position = self.0.lock();
+        let is_at_end = *position == Position::AfterHead;
+        if is_at_end {
+            *position = Position::Upgraded;
+        }
+        is_at_end
+    }
+
+    pub(super) fn is_upgraded(&self) -> bool {
+        *self.0.lock() == Position::Upgraded
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn upgrade_succeeds_only_when_the_head_was_read_last() {
+        for (bytes, succeeds) in [
+            ("GET\r\na: b\r\n\r\n", true),
+            ("GET\n\n", true),
+            ("GET\r\n", false),
+            ("GET\r\n\r\nx\r\n\r\n", false),
+        ] {
+            let handshake = Handshake::default();
+            handshake.record_read(b"POST\r\n\r\n{}");
+            handshake.record_write();
+            handshake.record_read(bytes.as_bytes());
+            assert_eq!(handshake.upgrade(), succeeds, "{bytes:?}");
+        }
+    }
+}

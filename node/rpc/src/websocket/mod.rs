@@ -1,0 +1,13 @@
+//! WebSocket messages reach the transport only when they have arrived whole.
+//!
+//! The transport allocates the length that a frame announces: 14 bytes of a client would take 16 MiB of this node. Here memory grows
+//! with the bytes that arrive, and is charged to the client like that of HTTP bodies.
+
+mod frames;
+mod handshake;
+mod stream;
+
+#[cfg(feature = "fuzzing")]
+pub(crate) use frames::Frames;
+pub(crate) use handshake::Handshake;
+pub(crate) use stream::WholeMessages;

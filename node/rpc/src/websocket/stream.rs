@@ -1,0 +1,115 @@
+//! The stream between a socket and the transport.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use bytes::Bytes;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use super::frames::Frames;
+use crate::body::places_for;
+use crate::gate::Gate;
+use crate::session::Shared;
+use crate::shares::{Asker, Place};
+
+/// Bytes read from the socket at once.
+const READ_BYTES: usize = 16 << 10;
+
+/// Passes HTTP through, and after an upgrade whole messages only.
+pub(crate) struct WholeMessages<S> {
+    stream: S,
+    shared: Arc<Shared>,
+    gate: Arc<Gate>,
+    asker: Asker,
+    frames: Frames,
+    /// The rest of the message that the transport is reading.
+    whole: Bytes,
+    room: Vec<Place>,
+}
+
+impl<S> WholeMessages<S> {
+    pub(crate) fn new(stream: S, shared: Arc<Shared>, gate: Arc<Gate>, asker: Asker) -> Self {
+        Self {
+            stream,
+            shared,
+            gate,
+            asker,
+            frames: Frames::default(),
+            whole: Bytes::new(),
+            room: Vec::new(),
+        }
+    }
+
+    /// Fails, which ends the connection, when the client's long requests fill its share.
+    fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
+        self.frames.push(bytes);
+        while self.room.len() < places_for(self.frames.len()) {
+            let place = self.shared.bodies.try_enter(&self.asker);
+            self.room
+                .push(place.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
+        }
+        Ok(())
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let this = self.get_mut();
+        if !this.gate.handshake.is_upgraded() {
+            let before = buffer.filled().len();
+            ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
+            this.gate
+                .handshake
+                .record_read(buffer.filled().get(before..).unwrap_or_default());
+            return Poll::Ready(Ok(()));
+        }
+        while this.whole.is_empty() {
+            if let Some(whole) = this.frames.pop(this.shared.limits.body_bytes as usize)? {
+                this.whole = whole;
+                break;
+            }
+            let mut chunk = [0; READ_BYTES];
+            let mut chunk = ReadBuf::new(&mut chunk);
+            ready!(Pin::new(&mut this.stream).poll_read(cx, &mut chunk))?;
+            if chunk.filled().is_empty() {
+                return Poll::Ready(Ok(()));
+            }
+            this.hold(chunk.filled())?;
+        }
+        buffer.put_slice(&this.whole.split_to(buffer.remaining().min(this.whole.len())));
+        if this.whole.is_empty() {
+            this.gate.keep_room(&mut this.room);
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for WholeMessages<S> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.gate.handshake.record_write();
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.gate.handshake.record_write();
+        Pin::new(&mut self.stream).poll_write_vectored(cx, slices)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+}
