@@ -22,6 +22,7 @@ mod gossip;
 pub mod group;
 pub mod groups;
 mod lifecycle;
+mod log_limit;
 pub mod metrics;
 mod one_line;
 pub mod program;

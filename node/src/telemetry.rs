@@ -11,7 +11,11 @@ use file_rotate::{ContentLimit, FileRotate};
 use parking_lot::Mutex;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
+use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
+
+use crate::log_limit::LogLimit;
 
 /// Why logs cannot be written.
 #[derive(Debug, thiserror::Error)]
@@ -69,27 +73,14 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
         // It would tell on standard error that standard error is closed, and panic.
         .log_internal_errors(false)
         .with_ansi(false);
-    let installed = if config.console || !config.enable {
-        match config.format {
-            LogFormat::Json => builder
-                .with_writer(io::stderr)
-                .json()
-                .with_span_list(false)
-                .finish()
-                .try_init(),
-            LogFormat::Text => builder.with_writer(io::stderr).finish().try_init(),
-        }
-    } else {
-        let file = open(config, base)?;
-        match config.format {
-            LogFormat::Json => builder
-                .with_writer(file)
-                .json()
-                .with_span_list(false)
-                .finish()
-                .try_init(),
-            LogFormat::Text => builder.with_writer(file).finish().try_init(),
-        }
+    let builder = builder.with_writer(match config.console || !config.enable {
+        true => BoxMakeWriter::new(io::stderr),
+        false => BoxMakeWriter::new(open(config, base)?),
+    });
+    let limit = LogLimit::default();
+    let installed = match config.format {
+        LogFormat::Json => builder.json().with_span_list(false).finish().with(limit).try_init(),
+        LogFormat::Text => builder.finish().with(limit).try_init(),
     };
     installed.map_err(|e| TelemetryError::Installed(e.to_string()))
 }

@@ -184,7 +184,7 @@ impl Connection {
                     buffer = BytesMut::from(&buffer[..]);
                 }
             } else if place.is_none() && !shared.table.is_member(&self.node_id) {
-                place = shared.long_frames.enter(&self.peer.load_full().identity.agency).await;
+                place = shared.long_frames.enter(self.peer.load_full().identity.issuer).await;
             }
             buffer.reserve(READ_BYTES);
             match from_peer.read_buf(&mut buffer).await {

@@ -1,0 +1,59 @@
+//! A bound on the log lines that others can cause, so that no peer or client rotates the history out of the log.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use tracing::callsite::Identifier;
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::Layer;
+use tracing_subscriber::layer::Context;
+
+/// Lines of one statement in one period: enough for every peer to come and go.
+const LINES_MAX: usize = 120;
+const PERIOD: Duration = Duration::from_secs(60);
+
+/// Bounds each statement that warns, or informs about a peer. Metrics count all events, and debug lines are not bounded.
+#[derive(Debug, Default)]
+pub(crate) struct LogLimit(Mutex<HashMap<Identifier, (Instant, usize)>>);
+
+impl<S: Subscriber> Layer<S> for LogLimit {
+    fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
+        let statement = event.metadata();
+        let is_about_peer = *statement.level() == Level::INFO && statement.fields().field("peer").is_some();
+        if *statement.level() > Level::WARN && !is_about_peer {
+            return true;
+        }
+        let (mut statements, now) = (self.0.lock(), Instant::now());
+        let (since, lines) = statements.entry(statement.callsite()).or_insert((now, 0));
+        if now.duration_since(*since) >= PERIOD {
+            (*since, *lines) = (now, 0);
+        }
+        *lines += 1;
+        *lines <= LINES_MAX
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing_subscriber::layer::SubscriberExt;
+
+    use super::*;
+
+    #[test]
+    fn statement_is_dropped_alone_when_a_peer_repeats_it() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let log = tracing_subscriber::fmt().with_writer(file.reopen().unwrap()).finish();
+        tracing::subscriber::with_default(log.with(LogLimit::default()), || {
+            for peer in 0..500 {
+                tracing::warn!("refused");
+                tracing::info!(peer, "connected");
+                tracing::info!("committed");
+            }
+            tracing::warn!("halted");
+        });
+        let text = std::fs::read_to_string(file).unwrap();
+        let lines = ["refused", "connected", "committed", "halted"].map(|word| text.matches(word).count());
+        assert_eq!(lines, [LINES_MAX, LINES_MAX, 500, 1]);
+    }
+}
