@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::hostile::{Attack, Attacker, MEMORY_MAX, Peer};
+use althing_e2e::hostile::{Attack, Attacker, MEMORY_MAX};
 use althing_e2e::{Edition, Member};
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
@@ -68,14 +68,15 @@ struct Seen {
 }
 
 async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Seen> {
-    let chain = Chain::beside(1, Edition::Standard, options.accounts).await?;
-    let peer = match attack {
-        Some(attack) if attack.is_by_a_peer() => Some(Peer::observer(&chain.consortium, &chain.members).await?),
-        _ => None,
-    };
-    let mut attacker = attack
-        .map(|attack| Attacker::start(attack, &chain.members, peer.as_ref()))
-        .transpose()?;
+    let mut chain = Chain::beside(1, Edition::Standard, options.accounts).await?;
+    let mut attacker = Attacker::new(&chain.consortium).await?;
+    if let Some(attack) = attack {
+        attacker.start(attack).await?;
+    }
+    chain.members = attacker.honest().to_vec();
+    chain.clients.truncate(chain.members.len());
+    // Receipts are read from the last node, and the first is the attacked one.
+    chain.clients.reverse();
     let mut memory = 0;
     let load = {
         let load = under_load(&chain, RATE, options.seconds);
@@ -87,9 +88,7 @@ async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Se
             }
         }
     };
-    if let Some(attacker) = &mut attacker {
-        attacker.goes_on().await?;
-    }
+    attacker.goes_on().await?;
     let mut health = vec![];
     for member in &chain.members {
         health.push(match (member.is_alive(), member.page("/readyz").await) {

@@ -1,12 +1,13 @@
 //! Clients that hold no certificate and reach the JSON-RPC port.
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::{TxKind, hex};
 use anyhow::Context;
 use serde_json::{Value, json};
-use tokio::io::{AsyncWriteExt, Interest};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinHandle;
 
@@ -30,12 +31,12 @@ type Task = JoinHandle<anyhow::Result<()>>;
 pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<Task>> {
     let member = members.first().context("nobody to attack")?.clone();
     let rpc = member.rpc(1)?.from(ADDRESS)?;
-    let raw = |count: usize, say: fn() -> Vec<u8>| {
-        let open = |_| tokio::spawn(holds(member.clone(), say()));
+    let raw = |count: u32, is_web_socket: bool, words: Vec<u8>| {
+        let words = Arc::<[u8]>::from(words);
+        let open = |_| tokio::spawn(holds(member.clone(), count, is_web_socket, Arc::clone(&words)));
         Ok((0..count).map(open).collect())
     };
     match attack {
-        Attack::InventedSealers | Attack::LargeProposals | Attack::BlockRequests => anyhow::bail!("a peer's attack"),
         Attack::NonceGaps => Ok(vec![tokio::spawn(fills_the_pool(rpc))]),
         Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &HASHES))]),
         Attack::Events => Ok(vec![tokio::spawn(sends(rpc, &LOGS))]),
@@ -48,10 +49,12 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
             tasks.push(tokio::spawn(sends(rpc, &LOGS)));
             Ok(tasks)
         }
-        Attack::UnreadSockets => raw(50, asks_for_much),
-        Attack::UnfinishedBodies => raw(200, unfinished),
-        Attack::SilentConnections => raw(1500, Vec::new),
+        Attack::UnreadSockets => raw(50, true, asks_for_much()),
+        Attack::UnfinishedBodies => raw(200, false, unfinished()),
+        Attack::UnfinishedMessages => raw(100, true, b"\x81\xff\0\0\0\0\x01\0\0\0mask".to_vec()),
+        Attack::SilentConnections => raw(1500, false, vec![]),
         Attack::Filters => Ok(repeats(&rpc, 4, "eth_newBlockFilter", &json!([]))),
+        _ => anyhow::bail!("{attack:?} is no attack of a client"),
     }
 }
 
@@ -95,23 +98,34 @@ async fn fills_the_pool(rpc: Rpc) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Opens a connection, says something, and holds on to it; a connection that is closed is opened anew.
-async fn holds(member: Member, words: Vec<u8>) -> anyhow::Result<()> {
+/// Opens a connection, says something, and holds on to it; a connection that is closed is opened anew. `count` of them share the
+/// attacker's bytes and requests.
+async fn holds(member: Member, count: u32, is_web_socket: bool, words: Arc<[u8]>) -> anyhow::Result<()> {
     loop {
         let socket = TcpSocket::new_v4()?;
         socket.bind((ADDRESS, 0).into())?;
         let node = (Ipv4Addr::LOCALHOST, member.rpc_port).into();
-        if let Ok(mut stream) = socket.connect(node).await {
+        if let Ok(mut stream) = socket.connect(node).await
+            && (!is_web_socket || upgrade(&mut stream).await.is_ok())
+        {
             for part in words.chunks(64 << 10) {
                 if stream.write_all(part).await.is_err() {
                     break;
                 }
-                tokio::time::sleep(pause_after(part.len())).await;
+                tokio::time::sleep(pause_after(part.len()) * count).await;
             }
             is_closed(&stream).await?;
         }
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(Duration::from_secs(1) * count / REQUESTS_PER_SECOND).await;
     }
+}
+
+/// Makes a WebSocket of a connection.
+async fn upgrade(stream: &mut TcpStream) -> std::io::Result<()> {
+    let head = "GET /group/1 HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
+                sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
+    stream.write_all(head.as_bytes()).await?;
+    stream.read_u8().await.map(drop)
 }
 
 /// Waits until the node closes a connection; what it answers stays unread.
@@ -132,15 +146,13 @@ fn unfinished() -> Vec<u8> {
     [head.into_bytes(), begun.to_vec(), vec![b'a'; length - begun.len() - 1]].concat()
 }
 
-/// A WebSocket with ten thousand requests for large answers.
+/// Two hundred requests for large answers.
 fn asks_for_much() -> Vec<u8> {
-    let head = "GET /group/1 HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\
-                sec-websocket-version: 13\r\nsec-websocket-key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";
     // The identity contract answers what it is given.
     let call = json!({"to": format!("0x{:040x}", 4), "data": format!("0x{}", "00".repeat(30_000))});
     let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_call", "params": [call, "latest"]}).to_string();
     let length = u16::try_from(ask.len()).unwrap_or(u16::MAX);
     // A final text frame with a mask of zeros (RFC 6455, 5.2).
     let frame = [&[0x81, 0x80 | 126][..], &length.to_be_bytes(), &[0; 4], ask.as_bytes()].concat();
-    [head.as_bytes().to_vec(), frame.repeat(200)].concat()
+    frame.repeat(200)
 }

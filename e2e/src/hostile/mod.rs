@@ -1,23 +1,29 @@
 //! Peers and clients that do what they like, over real sockets: each attack is a way in which one of them once stopped a group.
 //!
 //! ```text
-//! Attack ──▶ peer.rs    with the certificate of an observer     frames of the consensus, of sync, of transactions
-//!       └──▶ client.rs  with nothing                            the JSON-RPC port
+//! Attack ──▶ sealer.rs  with the key of a sealer                      true headers with false bodies
+//!       ├──▶ peer.rs    with that of an observer or of an outsider    frames of the consensus, of sync, of transactions
+//!       └──▶ client.rs  with nothing                                  the JSON-RPC port
 //! ```
 
 mod client;
 mod peer;
+mod sealer;
+mod wire;
 
 pub use peer::Peer;
+pub use sealer::{Lies, LyingSealer};
 
 use std::time::Duration;
 
 use anyhow::Context;
 use tokio::task::JoinHandle;
 
-use crate::Member;
+use crate::{Consortium, Member};
 
-/// What one attacker may send, bytes a second.
+/// How long an attacker waits to be connected.
+const PATIENCE: Duration = Duration::from_secs(60);
+/// Bytes that one attacker sends a second at most.
 const BYTES_PER_SECOND: usize = 10 << 20;
 
 /// Resident bytes that a node stays below under any attack (docs/security.md).
@@ -26,10 +32,14 @@ pub const MEMORY_MAX: u64 = 512 << 20;
 /// An attack. Those that get their peer cut off, or leave transactions in the pool, come after the others of their kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Attack {
+    /// False heights and clocks, and transactions of random senders, from a node outside the group.
+    Outsider,
     /// Votes of a hundred sealers that nobody has heard of, their signatures good.
     InventedSealers,
     /// Requests for blocks, more than anybody reads.
     BlockRequests,
+    /// The same as from the outsider, from an observer.
+    Gossip,
     /// Blocks of 4 MiB, proposed by somebody who does not seal.
     LargeProposals,
     /// Transactions of accounts without number, each with a nonce to come.
@@ -40,6 +50,8 @@ pub enum Attack {
     UnreadSockets,
     /// Requests whose last byte never comes.
     UnfinishedBodies,
+    /// WebSocket frames that announce 16 MiB and bring nothing.
+    UnfinishedMessages,
     /// Connections that say nothing.
     SilentConnections,
     /// Filters that nobody asks for again.
@@ -50,31 +62,65 @@ pub enum Attack {
     LogSearches,
     /// Transactions that compute for as long as they may.
     SlowTransactions,
+    /// Blocks with a true header and another body, from a [`LyingSealer`].
+    FalseBodies,
 }
 
-impl Attack {
-    /// Whether the attacker is a member of the group, and no client.
-    pub const fn is_by_a_peer(self) -> bool {
-        matches!(self, Self::InventedSealers | Self::LargeProposals | Self::BlockRequests)
-    }
-}
-
-/// An attack under way; it ends when it is dropped.
+/// Attacks group 1 of a consortium that has four sealers and one more node, in one way at a time, until it is dropped.
 #[derive(Debug)]
-pub struct Attacker(Vec<JoinHandle<anyhow::Result<()>>>);
+pub struct Attacker<'a> {
+    consortium: &'a Consortium,
+    honest: Vec<Member>,
+    peer: Peer,
+    is_observer: bool,
+    sealer: Option<LyingSealer>,
+    tasks: Vec<JoinHandle<anyhow::Result<()>>>,
+}
 
-impl Attacker {
-    /// Begins to attack group 1 of `members`; `peer` is who does it where a member has to.
-    pub fn start(attack: Attack, members: &[Member], peer: Option<&Peer>) -> anyhow::Result<Self> {
-        if attack.is_by_a_peer() {
-            return Ok(Self(vec![peer.context("this attack needs a peer")?.attacks(attack)?]));
+impl<'a> Attacker<'a> {
+    /// Takes the place of the node outside the group.
+    pub async fn new(consortium: &'a Consortium) -> anyhow::Result<Self> {
+        let mut honest = consortium.members()?;
+        let outsider = honest.pop().context("no nodes")?;
+        let peer = Peer::in_place_of(&outsider, &honest).await?;
+        Ok(Self {
+            consortium,
+            honest,
+            peer,
+            is_observer: false,
+            sealer: None,
+            tasks: vec![],
+        })
+    }
+
+    /// The sealers that it has not taken over.
+    pub fn honest(&self) -> &[Member] {
+        &self.honest
+    }
+
+    /// Ends the attack under way and starts this one.
+    pub async fn start(&mut self, attack: Attack) -> anyhow::Result<()> {
+        self.tasks.drain(..).for_each(|task| task.abort());
+        match attack {
+            Attack::Outsider => self.tasks.push(self.peer.attacks(attack)?),
+            Attack::InventedSealers | Attack::BlockRequests | Attack::Gossip | Attack::LargeProposals => {
+                if !std::mem::replace(&mut self.is_observer, true) {
+                    self.peer.join(self.consortium).await?;
+                }
+                self.tasks.push(self.peer.attacks(attack)?);
+            }
+            Attack::FalseBodies => {
+                let liar = self.honest.pop().context("no sealers")?;
+                self.sealer = Some(LyingSealer::in_place_of(self.consortium, &liar, &self.honest).await?);
+            }
+            _ => self.tasks = client::attacks(attack, &self.honest)?,
         }
-        Ok(Self(client::attacks(attack, members)?))
+        Ok(())
     }
 
     /// Whether it goes on; an error when it could not.
     pub async fn goes_on(&mut self) -> anyhow::Result<()> {
-        for task in &mut self.0 {
+        for task in &mut self.tasks {
             if task.is_finished() {
                 task.await.context("the attacker panicked")??;
                 anyhow::bail!("the attacker stopped by itself");
@@ -84,9 +130,9 @@ impl Attacker {
     }
 }
 
-impl Drop for Attacker {
+impl Drop for Attacker<'_> {
     fn drop(&mut self) {
-        self.0.iter().for_each(JoinHandle::abort);
+        self.tasks.iter().for_each(JoinHandle::abort);
     }
 }
 

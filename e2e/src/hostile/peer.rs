@@ -1,36 +1,27 @@
-//! An observer of the group that says what it likes.
+//! An observer of the group, or a node outside it, that floods the sealers.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, address};
-use alloy_rlp::{Encodable, RlpEncodable};
 use alloy_sol_types::{SolCall, sol};
 use althing_consensus::{
     Candidate, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Slot, Tag,
     VoteCertificate, encode_message,
 };
 use althing_crypto::{NodeKey, StandardSuite, Suite};
-use althing_network::{
-    Config, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings, TlsEdition,
-};
+use althing_network::NetworkHandle;
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
-use prometheus_client::registry::Registry;
-use serde::Deserialize;
 use serde_json::json;
 use tokio::task::JoinHandle;
 
-use super::{Attack, pause_after};
-use crate::{Consortium, Member, Rpc, until};
+use super::wire::{self, CONSENSUS, OfClient, REQUEST, Request, SYNC, TRANSACTIONS};
+use super::{Attack, PATIENCE, pause_after};
+use crate::{Account, Consortium, Member, Rpc, until};
 
-/// The modules of a group, as `node/src/group/outlet.rs` numbers them.
-const CONSENSUS: u16 = 8;
-const SYNC: u16 = 9;
 /// FISCO's consensus contract, where votes about members are cast.
 const CONSENSUS_CONTRACT: Address = address!("0000000000000000000000000000000000001003");
-/// How long what has to happen may take.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// Sealers that a message invents.
 const INVENTED: u8 = 100;
 /// Bytes of a proposed block.
@@ -51,27 +42,12 @@ pub struct Peer {
     rpc: Rpc,
 }
 
-/// The file that names the peers of a node.
-#[derive(Deserialize)]
-struct Known {
-    nodes: Vec<String>,
-}
-
-#[derive(RlpEncodable)]
-struct Request {
-    from: u64,
-    count: u64,
-}
-
 impl Peer {
-    /// Makes the node after the sealers an observer of group 1, and takes its place.
-    pub async fn observer(consortium: &Consortium, sealers: &[Member]) -> anyhow::Result<Self> {
-        let member = consortium.member(sealers.len())?;
-        let rpc = sealers.first().context("nobody to attack")?.rpc(1)?;
-        let seat = consortium.governance("agency-a", &rpc).await?;
-        let node = std::fs::read_to_string(member.folder.join("conf/node.nodeid"))?
-            .trim()
-            .to_owned();
+    /// Has the committee make it an observer of group 1.
+    pub async fn join(&self, consortium: &Consortium) -> anyhow::Result<()> {
+        let rpc = &self.rpc;
+        let seat = consortium.governance("agency-a", rpc).await?;
+        let node = self.network.node_id().to_string();
         let call = addObserverCall { node }.abi_encode();
         let (raw, hash) = seat.sign(0, TxKind::Call(CONSENSUS_CONTRACT), call.into(), 5_000_000);
         rpc.send_raw(&raw).await?;
@@ -80,40 +56,17 @@ impl Peer {
             let observers: Vec<String> = rpc.call("getObserverList", json!([1])).await.unwrap_or_default();
             !observers.is_empty()
         })
-        .await?;
-        Self::in_place_of(&member, sealers).await
+        .await
     }
 
     /// Stops a node of the standard edition and takes its place, with its key and certificate, beside `others`.
     pub async fn in_place_of(member: &Member, others: &[Member]) -> anyhow::Result<Self> {
         member.stop().await?;
-        let read = |name: &str| {
-            let file = member.folder.join("conf").join(name);
-            std::fs::read_to_string(&file).with_context(|| format!("read {}", file.display()))
-        };
-        let key = read("node.key")?;
-        let known: Known = serde_json::from_str(&read("../nodes.json")?).context("nodes.json")?;
-        let settings = Settings {
-            certificate: PemText::new("node.crt", read("node.crt")?),
-            key: PemText::new("node.key", key.clone()),
-            node_id: None,
-            roots: vec![PemText::new("ca.crt", read("ca.crt")?)],
-            lists: Lists::default(),
-            peers: known
-                .nodes
-                .into_iter()
-                .map(|address| PeerAddress { address, node_id: None })
-                .collect(),
-        };
-        let config = Config::new(TlsEdition::standard(), "127.0.0.1:0".parse()?, "a liar");
-        let network = Network::start(config, settings, &mut Registry::default()).await?;
-        let rpc = others.first().context("nobody to attack")?.rpc(1)?;
-        let genesis = rpc.block_hash(0).await?.context("no block 0")?;
-        let group = GroupId::try_from(1)?;
-        network.set_groups(vec![ServedGroup {
-            group,
-            genesis_hash: genesis,
-        }]);
+        let first = others.first().context("nobody to attack")?;
+        let (rpc, served) = (first.rpc(1)?, wire::group_of(first).await?);
+        let (group, genesis) = (served.group, served.genesis_hash);
+        let network = wire::join_as(member, served, wire::peers_of(member)?).await?;
+        let key = wire::read(member, "conf/node.key")?;
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
         let peer = Self {
             network,
@@ -132,43 +85,61 @@ impl Peer {
 
     pub(super) fn attacks(&self, attack: Attack) -> anyhow::Result<JoinHandle<anyhow::Result<()>>> {
         let (network, group, rpc) = (self.network.clone(), self.group, self.rpc.clone());
-        let (lane, module) = match attack {
-            Attack::BlockRequests => (Lane::Bulk, SYNC),
-            _ => (Lane::Consensus, CONSENSUS),
-        };
         let liar = Liar {
             key: Arc::clone(&self.key),
             suite: Arc::clone(&self.suite),
             genesis: self.genesis,
         };
         Ok(tokio::spawn(async move {
+            let chain_id = rpc.quantity("eth_chainId", json!([])).await?;
+            let transaction: Bytes = Account::of("a peer", chain_id)?.nothing(5).0.parse()?;
+            let mut round = 0;
             loop {
                 let height = rpc.height().await.unwrap_or(0);
-                let message: Bytes = match attack {
-                    Attack::InventedSealers => liar.invents(height + 1)?,
-                    Attack::LargeProposals => liar.proposes(height + 1),
-                    _ => {
-                        let mut out = vec![1];
-                        Request {
-                            from: 1,
-                            count: 1 << 10,
-                        }
-                        .encode(&mut out);
-                        out.into()
-                    }
+                let repeated = match attack {
+                    Attack::InventedSealers => Some((CONSENSUS, liar.invents(height + 1)?)),
+                    Attack::LargeProposals => Some((CONSENSUS, liar.proposes(height + 1))),
+                    Attack::BlockRequests => Some((
+                        SYNC,
+                        wire::sync_message(
+                            REQUEST,
+                            &Request {
+                                from: 1,
+                                count: 1 << 10,
+                            },
+                        ),
+                    )),
+                    _ => None,
                 };
-                // The same again and again, until there is a new height.
+                // The height is asked for five times a second.
                 let began = std::time::Instant::now();
                 while began.elapsed() < Duration::from_millis(200) {
-                    for peer in network.peers_of(group) {
-                        let _ = network.send(&peer, lane, group, module, message.0.clone());
-                        tokio::time::sleep(pause_after(message.len())).await;
+                    round += 1;
+                    let (module, message) = match &repeated {
+                        Some(repeated) => repeated.clone(),
+                        None if round % 2 == 0 => (SYNC, wire::false_status()),
+                        None => (TRANSACTIONS, of_random_senders(&transaction, round)),
+                    };
+                    let peers = network.peers_of(group);
+                    for peer in &peers {
+                        let _ = network.send(peer, wire::lane(module), group, module, message.0.clone());
                     }
-                    tokio::task::yield_now().await;
+                    tokio::time::sleep(pause_after(message.len() * peers.len().max(1))).await;
                 }
             }
         }))
     }
+}
+
+/// A frame of gossip with a thousand copies of a transaction. Another end of the signature makes another sender.
+fn of_random_senders(transaction: &[u8], round: u32) -> Bytes {
+    let start = &transaction[..transaction.len() - 8];
+    let copy = |number: u32| [start, &round.to_be_bytes(), &number.to_be_bytes()].concat().into();
+    alloy_rlp::encode(vec![OfClient {
+        client: round.into(),
+        transactions: (0..1000).map(copy).collect(),
+    }])
+    .into()
 }
 
 struct Liar {

@@ -1,9 +1,10 @@
 //! Every attack of `althing_e2e::hostile` on one group. `make bench PART=attacks` measures how long honest clients wait meanwhile.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use althing_e2e::hostile::{Attack, Attacker, MEMORY_MAX, Peer};
-use althing_e2e::{Account, Consortium, Manifests, Member};
+use althing_e2e::hostile::{Attack, Attacker, LyingSealer, MEMORY_MAX};
+use althing_e2e::{Account, Consortium, Manifests, Member, until};
 use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use serde_json::{Value, json};
@@ -22,19 +23,58 @@ async fn honest_clients_are_served_during_every_attack() {
         ..Manifests::uniform(4, 1)
     };
     let consortium = Consortium::start(&manifests).await.unwrap();
-    let sealers = &consortium.members().unwrap()[..4];
-    let peer = Peer::observer(&consortium, sealers).await.unwrap();
-    let rpc = sealers[0].rpc(1).unwrap();
-    for attack in Attack::value_variants() {
+    let mut attacker = Attacker::new(&consortium).await.unwrap();
+    let rpc = attacker.honest()[0].rpc(1).unwrap();
+    for attack in Attack::value_variants()
+        .iter()
+        .filter(|attack| **attack != Attack::FalseBodies)
+    {
         let name = format!("{attack:?}");
         let account = consortium.account(&name, &rpc).await.unwrap();
-        let mut attacker = Attacker::start(*attack, sealers, Some(&peer)).unwrap();
-        is_served(&account, sealers).await.context(name).unwrap();
+        attacker.start(*attack).await.unwrap();
+        is_served(&account, attacker.honest()).await.context(name).unwrap();
         attacker.goes_on().await.unwrap();
-        for sealer in sealers {
+        for sealer in attacker.honest() {
             consortium.ready(sealer, PATIENCE).await.unwrap();
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lying_leader_halts_nobody() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
+    let members = consortium.members()?;
+    let (honest, rpc) = (&members[..3], members[0].rpc(1)?);
+    let liar = LyingSealer::in_place_of(&consortium, &members[3], honest).await?;
+    is_served(&consortium.account("while it lies", &rpc).await?, honest).await?;
+    ensure!(liar.lies().proposals.load(Ordering::Relaxed) > 0, "it never led");
+    // From here on no block is made without the sealer that was lied to.
+    drop(liar);
+    is_served(&consortium.account("while it is silent", &rpc).await?, honest).await?;
+    consortium.ledgers_are_equal(1, honest, PATIENCE).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_fetching_node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
+    let members = consortium.members()?;
+    let (victim, others) = (&members[0], &members[1..3]);
+    let liar = LyingSealer::in_place_of(&consortium, &members[3], &members[..3]).await?;
+    victim.stop().await?;
+    is_served(&consortium.account("meanwhile", &others[0].rpc(1)?).await?, others).await?;
+    for other in others {
+        other.stop().await?;
+    }
+    let _victim = victim.start_as_it_is()?;
+    until("the liar is asked for blocks", PATIENCE, || async {
+        liar.lies().answers.load(Ordering::Relaxed) > 0
+    })
+    .await?;
+    let _others = (others[0].start_as_it_is()?, others[1].start_as_it_is()?);
+    consortium.agreed(&members[..3], 1, BLOCKS, PATIENCE).await?;
+    consortium.ready(victim, PATIENCE).await
 }
 
 /// Uses the attacked node as an application does, over a new connection each time.
