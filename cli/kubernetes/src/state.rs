@@ -89,14 +89,9 @@ impl State {
         }
     }
 
-    /// Whether the object is as it should be. A drain may wait beside it.
+    /// Whether the object is as it should be.
     pub(crate) fn is_ready(&self) -> bool {
         self.state == Word::Ready
-    }
-
-    /// Whether nothing is to be said.
-    pub(crate) fn is_well(&self) -> bool {
-        self.state == Word::Ready && self.message.is_none()
     }
 }
 
@@ -132,19 +127,9 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     if let Some(expired) = of_kind("CertificatesValid").filter(|found| found.status == "False") {
         return State::of(Word::Reconciling, expired);
     }
-    // A drain waits beside a node that is as it should be.
-    match blocked(&ready.message) {
-        Some(_) => {
-            let drain = ready.message.split_once("; ").map(|(_, drain)| drain.to_owned());
-            State {
-                message: drain,
-                ..State::of(Word::Ready, ready)
-            }
-        }
-        None => State {
-            since: Some(ready.last_transition_time.0),
-            ..State::bare(Word::Ready)
-        },
+    State {
+        since: Some(ready.last_transition_time.0),
+        ..State::bare(Word::Ready)
     }
 }
 
@@ -166,8 +151,6 @@ pub(crate) fn blocked(message: &str) -> Option<Blocked> {
     let (what, rest) = message.split_once(" waits: ")?;
     let (rule, why) = rest.split_once(": ")?;
     let rule = Rule::ALL.into_iter().find(|known| known.as_str() == rule)?;
-    // Of a node that is as it should be, the drain is said after that.
-    let what = what.rsplit("; ").next().unwrap_or(what);
     let (found, unblock) = match why.split_once("; ") {
         Some((found, unblock)) => (found, Some(unblock.to_owned())),
         None => (why, None),
@@ -202,21 +185,11 @@ mod tests {
     }
 
     #[test]
-    fn a_drain_that_waits_is_said_beside_a_ready_node() {
-        let text = "this namespace's part is done; the drain of its machine waits: quorum first: x; y";
-        let found = state(Some(1), Some(1), &[condition("Ready", "True", "Done", text)]);
-        assert_eq!(found.state, Word::Ready);
-        assert!(found.is_ready() && !found.is_well());
-        assert_eq!(found.message.as_deref(), text.split_once("; ").map(|(_, drain)| drain));
-        assert_eq!(blocked(text).unwrap().what, "the drain of its machine waits");
-    }
-
-    #[test]
     fn an_older_generation_s_word_counts_for_nothing() {
         let ready = [condition("Ready", "True", "Done", "done")];
         assert_eq!(state(Some(2), Some(1), &ready).state, Word::NotSeen);
         assert_eq!(state(Some(1), None, &[]).state, Word::NotSeen);
-        assert!(state(Some(1), Some(1), &ready).is_well());
+        assert!(state(Some(1), Some(1), &ready).is_ready());
     }
 
     #[test]

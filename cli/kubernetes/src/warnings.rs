@@ -14,7 +14,6 @@ use kube::api::ListParams;
 use kube::{Api, Client};
 
 use crate::seen::Seen;
-use crate::state::blocked;
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
 const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
@@ -71,8 +70,7 @@ fn notes(manifests: &NamespaceManifests) -> Vec<String> {
         let mut conditions = node.status.as_ref()?.conditions.iter();
         let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
         let (_, note) = ready.message.split_once("; ")?;
-        // A drain that waits is part of the answer itself.
-        blocked(note).is_none().then(|| format!("Node/{name}: {note}"))
+        Some(format!("Node/{name}: {note}"))
     });
     let groups = manifests.groups.iter().filter_map(|(name, group)| {
         let mut conditions = group.status.as_ref()?.conditions.iter();

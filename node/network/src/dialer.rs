@@ -79,8 +79,7 @@ impl Unreached {
 enum Round {
     Known(NodeId),
     Ourselves,
-    /// Why, unless the refusal was told of already.
-    Failed(Option<String>),
+    Failed(String),
 }
 
 /// Dials until `stop`.
@@ -127,8 +126,10 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
             Round::Known(node_id) => known = Some(node_id),
             Round::Ourselves => tokio::time::sleep(OURSELVES_PAUSE).await,
             Round::Failed(why) => {
-                if let Some(why) = why.filter(|_| unreached.is_due(Instant::now())) {
+                if unreached.is_due(Instant::now()) {
                     tracing::warn!(peer = peer.address, "this peer cannot be reached: {why}");
+                }
+                if unreached.told.is_some() {
                     shared.unreached.lock().insert(peer.clone(), why);
                 }
                 // Whoever moved in at this address may be another peer now.
@@ -155,10 +156,10 @@ async fn dial_name(shared: &Arc<Shared>, peer: &PeerAddress, lane: Lane) -> Roun
         Ok(addresses) => addresses,
         Err(error) => {
             shared.metrics.dials_failed.inc();
-            return Round::Failed(Some(format!("its name does not resolve: {error}")));
+            return Round::Failed(format!("its name does not resolve: {error}"));
         }
     };
-    let mut why = None;
+    let mut why = "its name has no address".to_owned();
     for address in addresses {
         match dial(shared, address, peer.node_id, lane).await {
             Ok(Dialled::Connected(node_id)) => {
@@ -186,22 +187,22 @@ fn is_ourselves(shared: &Shared, refusal: &Refusal) -> bool {
     refusal.reason == RefusalReason::IdentityMismatch && refusal.node_id == Some(shared.own)
 }
 
-/// Counts a failure, and returns the words of one that nobody else tells of.
-fn report(shared: &Shared, address: SocketAddr, failure: HandshakeFailure) -> Option<String> {
+/// Counts a failure, and returns its reason.
+fn report(shared: &Shared, address: SocketAddr, failure: HandshakeFailure) -> String {
     match failure {
         HandshakeFailure::Refused(refusal) => {
             shared.metrics.dials_refused.inc();
             shared.refuse(&refusal, address.ip(), Direction::Outbound);
-            None
+            format!("{address} is refused here: {}", refusal.reason)
         }
         HandshakeFailure::RefusedByPeer(refusal) => {
             shared.metrics.dials_refused.inc();
             shared.refused_by_peer(&refusal, address.ip());
-            None
+            format!("{address} refuses this node: {}", refusal.reason)
         }
         HandshakeFailure::Lost(error) => {
             shared.metrics.dials_failed.inc();
-            Some(format!("{address}: {error}"))
+            format!("{address}: {error}")
         }
     }
 }

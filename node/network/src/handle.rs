@@ -268,7 +268,7 @@ impl NetworkHandle {
         self.shared.records()
     }
 
-    /// The configured peers whose dials have failed for ten seconds or more, by address, each with a reason of the last minute.
+    /// The configured peers whose dials have failed for ten seconds or more, by address, each with the last reason.
     pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
         let mut peers: Vec<_> = self.shared.unreached.lock().clone().into_iter().collect();
         peers.sort_by(|(one, _), (other, _)| one.address.cmp(&other.address));

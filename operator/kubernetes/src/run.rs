@@ -121,7 +121,7 @@ async fn work(
     let _ = outstanding.set(watching.outstanding());
     let listed = watching.listed();
     tokio::select! {
-        () = stop.cancelled() => return Ok(()),
+        () = stop.cancelled() => return leadership.resign().await,
         () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process ends"),
         () = listed => info!("every watch has had its first list"),
         ended = ended(&mut watching.tasks) => return ended,

@@ -164,7 +164,9 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
         plan.statuses.iter().all(|status| status.is(ConditionType::Ready)),
         "a node that waits for its drain is well"
     );
-    let waits = status(&plan, "node-2").condition(ConditionType::Ready).unwrap();
+    let waits = status(&plan, "node-2")
+        .condition(ConditionType::RestartPending)
+        .unwrap();
     assert!(
         waits
             .message

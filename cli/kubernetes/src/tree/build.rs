@@ -208,19 +208,15 @@ impl<'a> Builder<'a> {
         self.heard_of(id).filter_map(|found| found.height).max()
     }
 
-    /// Peers count a sealer that abstains as live; its own answer corrects them.
+    /// Peers count a sealer that has the newest block as live although it abstains; its own answer corrects them.
     fn sealers_live(&self, id: i32) -> Option<u64> {
-        let idle = self
-            .heard_of(id)
-            .filter(|found| found.is_sealer && !found.is_in_sync)
-            .count() as u64;
-        let live = |found: &GroupHeard| {
-            Some(
-                found
-                    .sealers_live?
-                    .min(found.sealers.unwrap_or(u64::MAX).saturating_sub(idle)),
+        let abstains = |found: &GroupHeard| {
+            u64::from(
+                found.is_sealer && !found.is_in_sync && found.height == self.highest(id) && found.peers != Some(0),
             )
         };
+        let abstaining: u64 = self.heard_of(id).map(abstains).sum();
+        let live = |found: &GroupHeard| Some(found.sealers_live?.saturating_sub(abstaining - abstains(found)));
         self.heard_of(id).filter_map(live).max()
     }
 
@@ -285,6 +281,17 @@ mod tests {
         assert_eq!(consortium.agencies[0].nodes.len(), 4);
         let group = &consortium.groups[0];
         assert_eq!((group.sealers, group.sealers_live, group.height), (4, Some(4), Some(7)));
+    }
+
+    #[test]
+    fn sealer_is_not_counted_live_when_it_abstains() {
+        let (seen, mut heard) = whole();
+        for node in [0, 1] {
+            let answer = heard.get_mut(&node_name(node)).unwrap().as_mut().unwrap();
+            let group = answer.groups.get_mut(&1).unwrap();
+            (group.is_in_sync, group.sealers_live) = (false, Some(3));
+        }
+        assert_eq!(tree(&seen, &heard).consortiums[0].groups[0].sealers_live, Some(2));
     }
 
     #[test]

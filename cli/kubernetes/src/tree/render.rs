@@ -180,7 +180,7 @@ fn notes(state: &State, bars: &str, rows: &mut Vec<Row>) {
 fn reasoned(state: &State) -> Option<String> {
     let message = state.message.as_ref()?;
     Some(match &state.reason {
-        Some(reason) if state.state != Word::Ready => format!("{reason}: {message}"),
+        Some(reason) => format!("{reason}: {message}"),
         _ => message.clone(),
     })
 }

@@ -71,7 +71,7 @@ pub(crate) fn explain(seen: &Seen, heard: &Heard, around: &Around, subject: &Sub
         next: None,
         since: state.since,
     };
-    if state.is_well() {
+    if state.is_ready() {
         explanation.what = well(&seen.manifests, subject);
         return explanation;
     }
@@ -83,7 +83,7 @@ pub(crate) fn explain(seen: &Seen, heard: &Heard, around: &Around, subject: &Sub
 
 fn verdict(state: &State) -> Verdict {
     match state.state {
-        Word::Ready if state.is_well() => Verdict::Fine,
+        Word::Ready => Verdict::Fine,
         Word::Stalled | Word::Missing => Verdict::Stuck,
         _ => Verdict::Waits,
     }
@@ -311,7 +311,7 @@ impl Found<'_> {
     /// What another node lacks: its own state, or its pod.
     fn trouble_of(&self, name: &NodeName) -> Vec<String> {
         let object = ObjectRef::Node(name.clone());
-        let Some(state) = state_of(&self.seen.manifests, &object).filter(|state| !state.is_well()) else {
+        let Some(state) = state_of(&self.seen.manifests, &object).filter(|state| !state.is_ready()) else {
             return vec![];
         };
         let message = state.message.unwrap_or_default();

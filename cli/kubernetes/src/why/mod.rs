@@ -67,7 +67,7 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
 
 /// Looks around whatever is not as it should be.
 async fn examine(client: &Client, seen: &Seen, subjects: &[Subject]) -> Vec<Explanation> {
-    let is_well = |subject: &Subject| subject::state_of(&seen.manifests, subject).is_some_and(|state| state.is_well());
+    let is_well = |subject: &Subject| subject::state_of(&seen.manifests, subject).is_some_and(|state| state.is_ready());
     let unwell: Vec<&Subject> = subjects.iter().filter(|subject| !is_well(subject)).collect();
     let heard = match unwell.is_empty() {
         true => Heard::new(),

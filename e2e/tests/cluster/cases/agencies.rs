@@ -17,7 +17,7 @@ const QUIET: Duration = Duration::from_secs(8);
 const PAUSE: Duration = Duration::from_secs(20);
 
 /// What an operator may do in its own namespace; in another, and in the whole cluster, none of it.
-const OWN: [(&str, &str); 12] = [
+const OWN: [(&str, &str); 13] = [
     ("list", "secrets"),
     ("get", "secrets"),
     ("create", "secrets"),
@@ -25,6 +25,7 @@ const OWN: [(&str, &str); 12] = [
     ("list", "ledgernodes.althing.dev"),
     ("patch", "ledgernodes.althing.dev/status"),
     ("create", "statefulsets.apps"),
+    ("create", "pods"),
     ("delete", "pods"),
     ("watch", "pods"),
     ("create", "poddisruptionbudgets.policy"),
@@ -32,8 +33,7 @@ const OWN: [(&str, &str); 12] = [
     ("create", "events.events.k8s.io"),
 ];
 /// What it may do nowhere.
-const NOWHERE: [(&str, &str); 9] = [
-    ("create", "pods"),
+const NOWHERE: [(&str, &str); 8] = [
     ("create", "pods/exec"),
     ("create", "serviceaccounts/token"),
     ("patch", "ledgernodes.althing.dev"),

@@ -16,8 +16,8 @@ use super::scene::{CONVERGED, Scene};
 
 /// How many machines there are beside that of the control plane: a sealer each.
 pub(super) const MACHINES: usize = 3;
-/// How soon the operator says that a node does not answer any more.
-const SILENT: Duration = Duration::from_secs(60);
+/// How soon the operator says that a node does not answer any more: before Kubernetes misses the machine, which takes 40 s at least.
+const SILENT: Duration = Duration::from_secs(35);
 /// The longest pause of a group that loses one of four: the next leaders' timeouts.
 const PAUSE: Duration = Duration::from_secs(60);
 /// What the operator may do beside its usual Role, to know of machines.
@@ -53,6 +53,7 @@ pub(crate) async fn lost_or_drained_machines_and_a_restored_store_stop_no_group(
         let watchdog = Watchdog::start(&park.scene.ledger).await?;
         park.power_is_cut().await.context("power cut")?;
         park.a_closed_machine_keeps_its_node().await.context("cordon")?;
+        park.a_small_machine_keeps_its_node().await.context("requests")?;
         park.a_drain_is_made_way_for().await.context("drain")?;
         park.wires_are_cut().await.context("cut off")?;
         let put_back = park.store_is_put_back().await;
@@ -229,6 +230,22 @@ impl Park {
             })
             .await?;
         self.scene.is_up().await
+    }
+
+    async fn a_small_machine_keeps_its_node(&self) -> anyhow::Result<()> {
+        let (node, before) = (Object::node(self.case(), "node-0"), self.scene.uids().await?);
+        let usual = node.get().await?["spec"]["resources"].take();
+        let requests = json!({"spec": {"resources": {"requests": {"cpu": "1000"}}}});
+        node.change(&requests).await?;
+        let said = node.says("RestartPending", "DisruptionBlocked", CONVERGED).await?;
+        ensure!(said.contains("of cpu in all"), "{said}");
+        let undo = json!([{"op": "replace", "path": "/spec/resources", "value": usual}]).to_string();
+        self.case()
+            .kubectl(&["patch", "ledgernode/node-0", "--type=json", "-p", &undo])
+            .await?;
+        self.scene.is_up().await?;
+        ensure!(self.scene.uids().await? == before, "a pod was taken away");
+        Ok(())
     }
 
     /// Karpenter taints a machine and evicts what is on it.

@@ -66,11 +66,16 @@ pub(crate) async fn a_restart_that_a_person_asks_for_waits_for_its_turn(case: Ca
     Ok(())
 }
 
-/// A quota that the four pods fill but for 100 MiB, and a bound for each.
+/// Quotas that the four pods fill but for 100 MiB, and a bound for each.
 const LIMITS: &str = "apiVersion: v1
 kind: ResourceQuota
 metadata: {name: tight}
-spec: {hard: {pods: '4', limits.memory: 4196Mi}}
+spec: {hard: {pods: '4'}}
+---
+apiVersion: v1
+kind: ResourceQuota
+metadata: {name: memory}
+spec: {hard: {limits.memory: 4196Mi}}
 ---
 apiVersion: v1
 kind: LimitRange

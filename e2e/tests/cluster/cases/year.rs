@@ -226,7 +226,7 @@ impl Year {
                 if Instant::now() > deadline {
                     // A node whose group cannot spare it says so; a person then opens the machine again.
                     let found = Object::node(case, &node).get().await?;
-                    let told = condition_of(&found, "Ready")?["message"].to_string();
+                    let told = condition_of(&found, "RestartPending")?["message"].to_string();
                     ensure!(
                         told.contains("the drain of its machine waits"),
                         "{node} is not evicted, and says {told}: {evicted:?}"

@@ -5,8 +5,8 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{Pod, Secret};
-use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
+use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret};
+use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Api, Client};
 use serde_json::{Value, json};
@@ -264,6 +264,14 @@ impl Writer {
         within(&what, api.get(name))
             .await?
             .map_err(|error| WriteError::of(&what, &error))
+    }
+
+    /// Lists the quotas of a namespace.
+    pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
+        let what = "list ResourceQuotas";
+        let api: Api<ResourceQuota> = Api::namespaced(self.client.clone(), namespace);
+        let listed = within(what, api.list(&ListParams::default())).await?;
+        Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
     /// Reads a Secret; none when there is none. What is read goes into the world as metadata when it is the operator's.

@@ -2,13 +2,13 @@
 //!
 //! The API server accepts a StatefulSet whose pods it refuses: LimitRanges, quotas, Pod Security and most policies judge pods only.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, ProcessState, Verdict};
+use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
-use tracing::warn;
 
 use super::look::Picture;
 use super::quota;
@@ -36,40 +36,61 @@ impl DryRuns {
         self.0.is_empty()
     }
 
-    /// The nodes whose next pod would be refused, with the API server's reason.
+    /// The nodes whose next pod has not passed, with the reason.
     pub(super) fn refusals(&self) -> BTreeMap<NodeName, String> {
         let all = self.0.iter();
         all.filter_map(|(node, run)| Some((node.clone(), run.refusal.clone()?)))
             .collect()
     }
 
-    /// Tries the nodes that may go now, and those that wait because they were refused. Returns whether the refusals have changed.
-    pub(super) async fn refresh(&mut self, writer: &Writer, picture: &Picture) -> bool {
+    /// Whether the pod that the node's StatefulSet would make now has passed.
+    pub(super) fn admit(&self, picture: &Picture, node: &NodeName) -> bool {
+        let passed = self.0.get(node).filter(|run| run.refusal.is_none());
+        passed.is_some_and(|run| successor(picture, node).as_ref() == Some(&run.pod))
+    }
+
+    /// Tries the next pods of the nodes that are due, side by side. Returns whether the refusals have changed.
+    ///
+    /// Ages are counted at the start of the look, so that a slow webhook is waited for once and not in every round.
+    pub(super) async fn refresh(&mut self, writer: &Writer, picture: &Picture, look_started: Timestamp) -> bool {
         let namespace = picture.gathered.manifests.namespace.as_str();
         let refused = self.refusals();
         let mut earlier = std::mem::take(&mut self.0);
-        for disruption in &picture.plan.disruptions {
-            let node = &disruption.node;
-            let process = picture.sight.observed.processes.get(node);
-            let is_due = (disruption.verdict == Verdict::Allowed || refused.contains_key(node))
-                && disruption.reason != DisruptionReason::Removed
-                && process.is_some_and(|found| found.state != ProcessState::Stopped)
-                && !self.0.contains_key(node);
-            let Some(pod) = is_due.then(|| successor(picture, node)).flatten() else {
-                continue;
-            };
-            let run = match earlier.remove(node) {
-                Some(run) if run.pod == pod && picture.now.duration_since(run.at) < VALIDITY => run,
-                _ => DryRun {
-                    refusal: refusal(writer, namespace, node, &pod).await,
-                    at: picture.now,
-                    pod,
-                },
-            };
-            self.0.insert(node.clone(), run);
-        }
+        let pods = due(picture, &refused)
+            .into_iter()
+            .filter_map(|node| Some((node.clone(), successor(picture, node)?)));
+        let runs = pods.map(|(node, pod)| {
+            let valid = earlier
+                .remove(&node)
+                .filter(|run| run.pod == pod && look_started.duration_since(run.at) < VALIDITY);
+            async move {
+                let run = match valid {
+                    Some(run) => run,
+                    None => DryRun {
+                        refusal: refusal(writer, namespace, &node, &pod).await,
+                        at: Timestamp::now(),
+                        pod,
+                    },
+                };
+                (node, run)
+            }
+        });
+        self.0 = join_all(runs).await.into_iter().collect();
         self.refusals() != refused
     }
+}
+
+/// The running node that may go now; after a refusal all that wait, since each would be next. A refused node that has crashed meanwhile
+/// stays due: its kubelet can still start the pod that it has.
+fn due<'a>(picture: &'a Picture, refused: &'a BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
+    let is_stopped = |node: &NodeName| Some(picture.sight.observed.processes.get(node)?.state == ProcessState::Stopped);
+    let running = picture.plan.disruptions.iter().filter(|it| {
+        (it.verdict == Verdict::Allowed || !refused.is_empty())
+            && it.reason != DisruptionReason::Removed
+            && is_stopped(&it.node) == Some(false)
+    });
+    let crashed = refused.keys().filter(|node| is_stopped(node) == Some(true));
+    running.map(|it| &it.node).chain(crashed).collect()
 }
 
 /// The pod that the node's StatefulSet would make now. It names its owner, because policies commonly refuse bare pods.
@@ -80,30 +101,51 @@ fn successor(picture: &Picture, node: &NodeName) -> Option<Value> {
         "apiVersion": "apps/v1", "kind": "StatefulSet", "controller": true,
         "name": names::node(node), "uid": set.pointer("/metadata/uid"),
     });
-    let metadata = json!({
-        "name": names::pod(node), "ownerReferences": [owner],
-        "labels": template.pointer("/metadata/labels"), "annotations": template.pointer("/metadata/annotations"),
-    });
-    Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template.get("spec")}))
+    let name = names::pod(node);
+    let with = |pointer: &str, added: [(&str, &str); 2]| {
+        let mut fields = template.pointer(pointer)?.as_object()?.clone();
+        fields.extend(added.map(|(key, value)| (key.to_owned(), json!(value))));
+        Some(fields)
+    };
+    let labels = with(
+        "/metadata/labels",
+        [
+            ("statefulset.kubernetes.io/pod-name", &name),
+            ("apps.kubernetes.io/pod-index", "0"),
+        ],
+    )?;
+    let spec = with("/spec", [("hostname", &name), ("subdomain", &names::p2p_service(node))])?;
+    let annotations = template.pointer("/metadata/annotations");
+    let metadata = json!({"name": name, "ownerReferences": [owner], "labels": labels, "annotations": annotations});
+    Some(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}))
+}
+
+/// The reason to keep the running pod, with the next step.
+async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
+    Some(match ask(writer, namespace, node, pod).await.transpose()? {
+        Ok(why) => format!(
+            "its next pod would not be admitted: {why}; correct spec.resources or spec.image, or the quota or policy that is named"
+        ),
+        // A webhook that does not answer fails the StatefulSet's controller too.
+        Err(error) => format!("its next pod cannot be tried in a dry run: {error}"),
+    })
 }
 
 /// The reason for which the API server would refuse the pod once its predecessor is gone.
-async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
-    match writer.dry_run_pod(namespace, pod).await.err()? {
-        // An administrator may withhold the right, where a policy admits pods from controllers only.
-        error @ WriteError::Forbidden { .. } => {
-            warn!(%namespace, %node, "its next pod is not tried against admission: {error}");
-            None
-        }
-        WriteError::Refused { why, .. } => {
-            let Some(excess) = quota::Excess::parse(&why) else {
-                return Some(why);
-            };
-            let running = writer.pod(namespace, &names::pod(node)).await;
-            let fits = running.is_ok_and(|running| excess.fits_without(&running));
-            (!fits).then_some(why)
-        }
-        // A webhook that does not answer refuses the StatefulSet's controller too.
-        error => Some(error.to_string()),
-    }
+async fn ask(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Result<Option<String>, WriteError> {
+    let why = match writer.dry_run_pod(namespace, pod).await {
+        Err(WriteError::Refused { why, .. }) => why,
+        other => return other.map(|()| None),
+    };
+    // Quotas come last in admission: everything else has passed.
+    let (Some(named), Ok(next)) = (quota::named_in(&why), serde_json::from_value(pod.clone())) else {
+        return Ok(Some(why));
+    };
+    let running = writer.pod(namespace, &names::pod(node)).await?;
+    Ok(quota::exceeded(
+        &writer.quotas(namespace).await?,
+        named,
+        &running,
+        &next,
+    ))
 }

@@ -111,13 +111,14 @@ pub(super) struct Look<'a> {
     pub(super) failures: Failures,
     /// Nodes of which something could not be written, and why: they are not restarted.
     withheld: BTreeMap<NodeName, String>,
-    dry_runs: DryRuns,
+    pub(super) dry_runs: DryRuns,
     /// Children written during this look: one that still differs is not written again and again.
     written: BTreeSet<(ChildKind, String)>,
 }
 
 impl Look<'_> {
     async fn run(&mut self) -> Option<Duration> {
+        let started = Timestamp::now();
         for _ in 0..ROUNDS_MAX {
             let picture = match self.picture().await {
                 Ok(Some(picture)) => picture,
@@ -125,7 +126,7 @@ impl Look<'_> {
                 Err(error) => return Some(self.unseen(&error)),
             };
             // Before the writes, which open a budget for a drain.
-            if self.dry_runs.refresh(&self.context.writer, &picture).await {
+            if self.dry_runs.refresh(&self.context.writer, &picture, started).await {
                 continue;
             }
             self.failures = Failures::default();
@@ -225,7 +226,9 @@ impl Look<'_> {
     /// Writes what is missing; returns how much was written.
     async fn write(&mut self, picture: &Picture) -> usize {
         let live = live_children(&picture.shelf, &picture.sight.contents);
-        let open_budgets = open_budgets(&picture.plan);
+        let mut open_budgets = open_budgets(&picture.plan);
+        // A template that is about to be written has not been tried yet.
+        open_budgets.retain(|node| self.withheld.contains_key(node) || pods::has_wanted_template(picture, node));
         let lowering = Lowering {
             manifests: &picture.gathered.manifests,
             desired: &picture.plan.desired,

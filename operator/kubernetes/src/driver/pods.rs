@@ -1,5 +1,6 @@
 //! Pods are replaced by the operator, one at a time, when the plan allows it at this very moment.
 
+use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, Process, ProcessState, Step};
 use althing_operator::status::ObjectRef;
 use jiff::SignedDuration;
@@ -101,6 +102,12 @@ fn successor<'a>(picture: &'a Picture, process: &Process) -> Option<&'a Stateful
     (facts.is_observed && is_wanted).then_some(facts)
 }
 
+/// Whether the node's StatefulSet makes the pod that is wanted.
+pub(super) fn has_wanted_template(picture: &Picture, node: &NodeName) -> bool {
+    let mut wanted = picture.plan.desired.processes.iter();
+    wanted.any(|process| process.node == *node && successor(picture, process).is_some())
+}
+
 /// Asks every node again and plans again: what was true some seconds ago is not enough to take a node away.
 async fn is_still_allowed(look: &Look<'_>, pod: &Outdated<'_>) -> bool {
     rounds::ask_now(look.context, look.namespace.as_str()).await;
@@ -113,8 +120,8 @@ async fn is_still_allowed(look: &Look<'_>, pod: &Outdated<'_>) -> bool {
             return false;
         }
     };
-    let is_it = |step: &Step| matches!(step, Step::RestartProcess(process) if process.node == pod.process.node);
-    fresh.plan.steps.iter().any(is_it)
+    let is_it = |step: &Step| matches!(step, Step::RestartProcess(process) if process == pod.process);
+    fresh.plan.steps.iter().any(is_it) && look.dry_runs.admit(&fresh, &pod.process.node)
 }
 
 async fn delete(look: &Look<'_>, picture: &Picture, pod: &Outdated<'_>) {

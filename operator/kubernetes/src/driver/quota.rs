@@ -1,101 +1,95 @@
-//! The refusal of a ResourceQuota. A dry run is counted beside the pod that it would replace, so that pod's use is taken off again.
-
-use std::collections::BTreeMap;
+//! ResourceQuotas against the replacement of a pod. A dry run cannot answer that: it is counted beside the pod that it would replace.
 
 use althing_operator::quantity::nanos;
-use k8s_openapi::api::core::v1::{Container, Pod};
+use k8s_openapi::api::core::v1::{Container, Pod, ResourceQuota};
 
-/// Amounts by the quota's name of the resource, in thousand-millionths.
-type Amounts<'a> = BTreeMap<&'a str, i128>;
-
-/// The resources of which a pod asks for more than its quota has left.
-#[derive(Debug)]
-pub(super) struct Excess<'a> {
-    requested: Amounts<'a>,
-    used: Amounts<'a>,
-    limited: Amounts<'a>,
+/// The name of the quota in the API server's refusal; none for any other refusal.
+pub(super) fn named_in(refusal: &str) -> Option<&str> {
+    Some(refusal.split_once("exceeded quota: ")?.1.split_once(',')?.0)
 }
 
-impl<'a> Excess<'a> {
-    /// Reads `… exceeded quota: NAME, requested: a=1,b=2, used: …, limited: …`; none for any other refusal.
-    pub(super) fn parse(message: &'a str) -> Option<Self> {
-        let (_, rest) = message.split_once("exceeded quota: ")?.1.split_once(", requested: ")?;
-        let (requested, rest) = rest.split_once(", used: ")?;
-        let (used, limited) = rest.split_once(", limited: ")?;
-        Some(Self {
-            requested: amounts(requested)?,
-            used: amounts(used)?,
-            limited: amounts(limited)?,
+/// The first quota that is exceeded once `next` runs in the place of `running`, in words. Of the quotas with scopes only the one that
+/// the API server has `named` is known to apply.
+pub(super) fn exceeded(quotas: &[ResourceQuota], named: &str, running: &Pod, next: &Pod) -> Option<String> {
+    quotas.iter().find_map(|quota| {
+        let (name, spec, status) = (
+            quota.metadata.name.as_ref()?,
+            quota.spec.as_ref()?,
+            quota.status.as_ref()?,
+        );
+        if name != named && (spec.scopes.is_some() || spec.scope_selector.is_some()) {
+            return None;
+        }
+        status.hard.iter().flatten().find_map(|(resource, hard)| {
+            let (used, hard) = (&status.used.as_ref()?.get(resource)?.0, &hard.0);
+            let after = nanos(used)?.saturating_add(growth(resource, running, next)?);
+            (after > nanos(hard)?)
+                .then(|| format!("exceeded quota: {name} allows {resource}={hard}, and {used} are in use"))
         })
-    }
-
-    /// Whether the request is within the quota once this pod is gone.
-    pub(super) fn fits_without(&self, pod: &Pod) -> bool {
-        self.requested.iter().all(|(resource, requested)| {
-            let of = |amounts: &Amounts<'_>| amounts.get(resource).copied().unwrap_or_default();
-            let others = of(&self.used).saturating_sub(usage(pod, resource));
-            others.saturating_add(*requested) <= of(&self.limited)
-        })
-    }
+    })
 }
 
-fn amounts(list: &str) -> Option<Amounts<'_>> {
-    let pairs = list.split(',').map(|pair| pair.split_once('='));
-    pairs.map(|pair| Some((pair?.0, nanos(pair?.1)?))).collect()
-}
-
-/// The amount that a quota counts for a pod's containers, injected sidecars included.
-fn usage(pod: &Pod, resource: &str) -> i128 {
+/// The change of a quota's use, in thousand-millionths; none when the pod does not use that resource. Everything that admission adds
+/// (defaults, sidecars, overhead) is taken to stay the same.
+fn growth(resource: &str, running: &Pod, next: &Pod) -> Option<i128> {
     if matches!(resource, "pods" | "count/pods") {
-        return nanos("1").unwrap_or_default();
+        return Some(0);
     }
-    let amount = |container: &Container| {
-        let resources = container.resources.as_ref()?;
-        let quantity = match resource.strip_prefix("limits.") {
-            Some(name) => resources.limits.as_ref()?.get(name),
-            None => resources
-                .requests
-                .as_ref()?
-                .get(resource.trim_start_matches("requests.")),
-        };
-        nanos(&quantity?.0)
+    let next = next.spec.as_ref()?.containers.first()?;
+    let running = running
+        .spec
+        .as_ref()?
+        .containers
+        .iter()
+        .find(|it| it.name == next.name)?;
+    let before = amount(running, resource);
+    Some(amount(next, resource).or(before)?.saturating_sub(before.unwrap_or(0)))
+}
+
+/// A request that is left out is the limit.
+fn amount(container: &Container, resource: &str) -> Option<i128> {
+    let resources = container.resources.as_ref()?;
+    let (name, requests) = match resource.strip_prefix("limits.") {
+        Some(name) => (name, None),
+        None => (resource.trim_start_matches("requests."), resources.requests.as_ref()),
     };
-    let containers = pod.spec.iter().flat_map(|spec| {
-        let initial = spec.init_containers.iter().flatten();
-        let sidecars = initial.filter(|container| container.restart_policy.as_deref() == Some("Always"));
-        spec.containers.iter().chain(sidecars)
-    });
-    containers.filter_map(amount).fold(0, i128::saturating_add)
+    nanos(
+        &requests
+            .into_iter()
+            .chain(&resources.limits)
+            .find_map(|all| all.get(name))?
+            .0,
+    )
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{from_value, json};
 
     use super::*;
 
     #[test]
-    fn successor_fits_when_its_predecessor_frees_enough() {
-        let resources = json!({"limits": {"memory": "1Gi"}, "requests": {"cpu": "100m"}});
-        let pod = json!({"spec": {"containers": [{"name": "node", "resources": resources}]}});
-        let pod: Pod = serde_json::from_value(pod).unwrap();
-        for (requested, used, limited, fits) in [
-            (
-                "limits.memory=1Gi,pods=1",
-                "limits.memory=4Gi,pods=4",
-                "limits.memory=4Gi,pods=4",
-                true,
-            ),
-            ("limits.memory=1025Mi", "limits.memory=4Gi", "limits.memory=4Gi", false),
-            ("cpu=150m", "cpu=400m", "cpu=450m", true),
-            ("requests.cpu=151m", "requests.cpu=400m", "requests.cpu=450m", false),
-            ("pods=1", "pods=4", "pods=3", false),
+    fn quota_is_exceeded_only_when_the_successor_outgrows_it() {
+        let [running, next] = ["1Gi", "2Gi"].map(|memory| {
+            let resources = json!({"limits": {"memory": memory}, "requests": {"cpu": "100m"}});
+            from_value::<Pod>(json!({"spec": {"containers": [{"name": "node", "resources": resources}]}})).unwrap()
+        });
+        for (resource, used, hard, is_exceeded) in [
+            ("pods", "4", "4", false),
+            ("pods", "4", "3", true),
+            ("cpu", "400m", "400m", false),
+            ("limits.memory", "4Gi", "5Gi", false),
+            ("limits.memory", "4Gi", "5119Mi", true),
+            ("requests.memory", "4Gi", "4Gi", true),
+            ("secrets", "9", "1", false),
         ] {
-            let message = format!(
-                "pods \"a\" is forbidden: exceeded quota: q, requested: {requested}, used: {used}, limited: {limited}"
+            let status = json!({"used": {resource: used}, "hard": {resource: hard}});
+            let quota = from_value(json!({"metadata": {"name": "q"}, "spec": {}, "status": status})).unwrap();
+            assert_eq!(
+                exceeded(&[quota], "another", &running, &next).is_some(),
+                is_exceeded,
+                "{status}"
             );
-            assert_eq!(Excess::parse(&message).unwrap().fits_without(&pod), fits, "{message}");
         }
-        assert!(Excess::parse("failed quota: q: must specify limits.cpu").is_none());
     }
 }

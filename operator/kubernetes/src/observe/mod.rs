@@ -40,11 +40,11 @@ pub struct Seen<'a> {
     pub contents: &'a Contents,
     /// What its nodes said.
     pub heard: &'a Heard,
-    /// Machines that are to be drained, or have taints that keep new pods away.
+    /// The machines, where they are watched.
     pub machines: &'a BTreeMap<String, MachineFacts>,
     /// Nodes of which an object could not be written as it should be, and why.
     pub withheld: &'a BTreeMap<NodeName, String>,
-    /// Nodes whose next pod the API server would refuse, and why.
+    /// Nodes whose next pod has not passed its dry run, and why.
     pub refused: &'a BTreeMap<NodeName, String>,
     /// The time.
     pub now: Timestamp,

@@ -173,15 +173,12 @@ impl Pods<'_> {
         let (kind, message) = if let Some(message) = self.volume_lost(node, pod) {
             (ObstructionKind::VolumeDeleted, message)
         } else if let Some(why) = self.seen.refused.get(node) {
-            let message = format!(
-                "its next pod would not be admitted: {why}; correct spec.resources or spec.image, or the quota or policy that is named"
-            );
-            (ObstructionKind::PodRefused, message)
+            (ObstructionKind::PodRefused, why.clone())
         } else if let Some(why) = self.seen.withheld.get(node) {
             let message = format!("its pod would come back as it was: {why}");
             (ObstructionKind::NotAccepted, message)
         } else {
-            (ObstructionKind::MachineClosed, self.machine_closed(pod)?)
+            (ObstructionKind::MachineClosed, self.machine_closed(node, pod)?)
         };
         Some(Obstruction { kind, message })
     }
@@ -205,12 +202,18 @@ impl Pods<'_> {
     }
 
     /// Why the pod's machine would not take it again, if it would not.
-    fn machine_closed(&self, pod: &PodFacts) -> Option<String> {
+    fn machine_closed(&self, node: &NodeName, pod: &PodFacts) -> Option<String> {
         let machine = pod.machine.as_ref()?;
         let closed = self.seen.machines.get(machine)?;
         if closed.is_drained {
             return Some(format!(
                 "machine {machine} takes no new pods, and its volume may be bound there: kubectl uncordon {machine}, or drain it"
+            ));
+        }
+        let resources = self.seen.manifests.nodes.get(node)?.spec.resources.as_ref();
+        if let Some((resource, size)) = resources.and_then(|resources| closed.shortage(resources)) {
+            return Some(format!(
+                "machine {machine} has {size} of {resource} in all, and its volume may be bound there; lower spec.resources, or drain the machine"
             ));
         }
         let taint = closed.taint_against(&pod.tolerations)?;

@@ -1,6 +1,11 @@
 //! Whether a machine takes new pods, and whether it is about to be emptied.
 
-use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use althing_operator::quantity;
+use k8s_openapi::api::core::v1::{Node, ResourceRequirements, Taint, Toleration};
+use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
 /// The taints by which a machine is emptied: what Kubernetes itself, the Cluster Autoscaler and Karpenter put on it before they evict.
 const OF_DRAINS: [&str; 4] = [
@@ -10,13 +15,15 @@ const OF_DRAINS: [&str; 4] = [
     "karpenter.sh/disruption",
 ];
 
-/// What keeps new pods from a machine; nothing by default.
+/// The facts that keep new pods from a machine; none by default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct MachineFacts {
     /// Whether it is cordoned or about to be drained.
     pub is_drained: bool,
     /// Its taints that keep pods away which do not tolerate them.
     pub taints: Vec<Taint>,
+    /// The resources that it has for all its pods.
+    pub allocatable: BTreeMap<String, Quantity>,
 }
 
 impl MachineFacts {
@@ -32,7 +39,25 @@ impl MachineFacts {
         Self {
             is_drained: is_cordoned || taints.iter().any(|taint| OF_DRAINS.contains(&taint.key.as_str())),
             taints,
+            allocatable: machine
+                .status
+                .as_ref()
+                .and_then(|status| status.allocatable.clone())
+                .unwrap_or_default(),
         }
+    }
+
+    /// A resource of which a container requests more than the whole machine has, and that amount. A request that is left out is the limit.
+    pub fn shortage(&self, wanted: &ResourceRequirements) -> Option<(&str, &str)> {
+        self.allocatable.iter().find_map(|(resource, size)| {
+            let request = wanted
+                .requests
+                .iter()
+                .chain(&wanted.limits)
+                .find_map(|all| all.get(resource))?;
+            (quantity::compare(&request.0, &size.0)? == Ordering::Greater)
+                .then_some((resource.as_str(), size.0.as_str()))
+        })
     }
 
     /// The first taint that a pod does not tolerate.

@@ -35,8 +35,8 @@ pub struct World {
     ended: Mutex<VecDeque<Ended>>,
     /// How much was taken in.
     moments: AtomicU64,
-    /// What keeps new pods from machines, where machines are watched.
-    machines: Mutex<BTreeMap<String, MachineFacts>>,
+    /// The machines, where they are watched.
+    machines: Mutex<Arc<BTreeMap<String, MachineFacts>>>,
 }
 
 /// An object that was deleted.
@@ -194,6 +194,7 @@ impl World {
     /// Notes what keeps new pods from a machine; true when that is news.
     pub fn set_machine(&self, machine: &str, facts: MachineFacts) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
+        let machines = Arc::make_mut(&mut machines);
         let before = match facts == MachineFacts::default() {
             true => machines.remove(machine),
             false => machines.insert(machine.to_owned(), facts.clone()),
@@ -201,9 +202,9 @@ impl World {
         before.unwrap_or_default() != facts
     }
 
-    /// The machines that do not take every new pod.
-    pub fn machines(&self) -> BTreeMap<String, MachineFacts> {
-        self.machines.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    /// The machines; none where they are not watched.
+    pub fn machines(&self) -> Arc<BTreeMap<String, MachineFacts>> {
+        Arc::clone(&self.machines.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The namespaces with a pod on this machine.

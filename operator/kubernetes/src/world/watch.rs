@@ -286,10 +286,10 @@ impl Starter {
                 }
             };
             // A machine that a complete list lacks was deleted while nobody watched.
-            let mut unlisted = world.machines();
+            let mut unlisted = std::collections::BTreeMap::new();
             loop {
                 match lists.next().await {
-                    Ok(watcher::Event::Init) => unlisted = world.machines(),
+                    Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(world.machines()),
                     Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => {
                         unlisted.remove(&machine.name_any());
                         set(&machine.name_any(), MachineFacts::of(&machine));

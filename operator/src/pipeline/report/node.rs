@@ -10,9 +10,7 @@ use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::processes;
 use crate::plan::report::GroupRole;
-use crate::plan::{
-    Disruption, DisruptionReason, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict,
-};
+use crate::plan::{Disruption, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict};
 use crate::status::{
     ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
 };
@@ -80,15 +78,13 @@ impl Report<'_> {
         }
     }
 
-    /// Its progress; a drain that waits is said beside it, because the node itself is as it should be.
+    /// Its progress; parts of its manifest that are not in force are named beside it.
     fn progress_of(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Vec<Finding> {
         let mut found = progress_findings(&self.node_progress(name, node)).to_vec();
-        let is_drain = |it: &&Disruption| it.node == *name && it.reason == DisruptionReason::MachineDrained;
-        let drain = self.disruptions.iter().find(is_drain).and_then(waiting);
         let notes = self.runs.get(name).and_then(|run| run.as_ref().ok());
         let notes = notes.into_iter().flat_map(|run| run.notes.iter().cloned());
         if let Some(ready) = found.first_mut() {
-            for text in drain.into_iter().chain(notes) {
+            for text in notes {
                 ready.message = format!("{}; {text}", ready.message);
             }
         }
@@ -132,10 +128,9 @@ impl Report<'_> {
         }
     }
 
-    /// A restart that waits for its turn. The node works meanwhile, so that it is Ready.
+    /// A restart or an eviction that waits for its turn. The node works meanwhile, so that it is Ready.
     fn restart_pending(&self, name: &NodeName) -> Finding {
-        let is_restart = |it: &&Disruption| it.node == *name && it.reason != DisruptionReason::MachineDrained;
-        let waiting = self.disruptions.iter().filter(is_restart).find_map(waiting);
+        let waiting = self.disruptions.iter().filter(|it| it.node == *name).find_map(waiting);
         let (truth, reason) = match waiting {
             Some(_) => (Truth::True, Reason::DisruptionBlocked),
             None => (Truth::False, Reason::Done),

@@ -5,7 +5,7 @@ use prometheus_client::registry::Registry;
 
 use super::edition;
 use super::pki::{self, Authority, chain, days};
-use super::running::{config, settings, start};
+use super::running::{at, config, settings, start, start_with, until};
 
 fn parties() -> (Authority, Authority) {
     let root = chain("trade");
@@ -36,6 +36,29 @@ async fn a_taken_port_is_named_with_what_to_do() {
         error.contains(&first.local_address().to_string()) && error.contains("choose another port"),
         "{error}"
     );
+}
+
+#[tokio::test]
+async fn dial_error_is_kept_until_the_peer_answers() {
+    let (root, agency) = parties();
+    // Bound, so that no other test takes the port, and not listening.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let mut late = config();
+    late.listen = closed.local_addr().unwrap();
+    let mut dialling = settings(&agency.node("node-0"), &root, &[]);
+    dialling.peers = vec![at(late.listen)];
+    let first = start_with(config(), dialling).await;
+    until("the error is kept", || {
+        first
+            .unreached()
+            .iter()
+            .any(|(_, why)| why.contains("Connection refused"))
+    })
+    .await;
+    drop(closed);
+    let _second = start_with(late, settings(&agency.node("node-1"), &root, &[])).await;
+    until("the error is gone", || first.unreached().is_empty()).await;
 }
 
 #[tokio::test]
