@@ -30,7 +30,15 @@ impl<S: Subscriber> Layer<S> for LogLimit {
             (*since, *lines) = (now, 0);
         }
         *lines += 1;
-        *lines <= LINES_MAX
+        let lines = *lines;
+        drop(statements);
+        if lines == LINES_MAX + 1 {
+            tracing::warn!(
+                statement = statement.name(),
+                "a line repeats too often and is left out for the rest of a minute"
+            );
+        }
+        lines <= LINES_MAX
     }
 }
 

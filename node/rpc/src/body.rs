@@ -17,6 +17,9 @@ const SHORT_BODY_BYTES: usize = 64 << 10;
 const ROOM_BYTES: usize = 256 << 10;
 pub(crate) const ROOMS: usize = 256;
 
+/// Commas in one request at most. The transport splits a batch before it checks its length, at 16 bytes for each entry.
+pub(crate) const COMMAS_MAX: usize = 1 << 20;
+
 /// The pieces of room that a body or a WebSocket message of this length needs.
 pub(crate) const fn places_for(bytes: usize) -> usize {
     bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(ROOM_BYTES)
@@ -55,6 +58,10 @@ pub(crate) async fn read(
                 Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error))
             })?);
         }
+    }
+    if bytes.len() > COMMAS_MAX && bytes.iter().filter(|byte| **byte == b',').nth(COMMAS_MAX).is_some() {
+        let error = RpcError::new(OVERSIZED, format!("the body has more than {COMMAS_MAX} values"));
+        return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
     }
     let body = HttpBody::new(Full::new(bytes.freeze()));
     Ok((HttpRequest::from_parts(head, body), room))

@@ -157,9 +157,11 @@ impl<S: AsyncWrite + Unpin> Gated<S> {
         written
     }
 
-    fn count(&mut self, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
+    fn count(&mut self, offered: usize, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         if let Poll::Ready(Ok(bytes)) = &written {
             self.gate.unread.taken(*bytes);
+        } else if !self.gate.unread.raise_to(offered) {
+            self.gate.shut();
         }
         self.watch(written)
     }
@@ -169,7 +171,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gated<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.gate.check_writer(cx)?;
         let written = Pin::new(&mut self.stream).poll_write(cx, bytes);
-        self.count(written)
+        self.count(bytes.len(), written)
     }
 
     fn poll_write_vectored(
@@ -179,7 +181,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gated<S> {
     ) -> Poll<io::Result<usize>> {
         self.gate.check_writer(cx)?;
         let written = Pin::new(&mut self.stream).poll_write_vectored(cx, slices);
-        self.count(written)
+        self.count(slices.iter().map(|slice| slice.len()).sum(), written)
     }
 
     fn is_write_vectored(&self) -> bool {

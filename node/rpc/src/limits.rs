@@ -48,7 +48,7 @@ pub struct Limits {
     pub nonce_memory: Duration,
     /// Time for one request, or one batch as a whole. Default 30 seconds.
     pub request_timeout: Duration,
-    /// Time for a TLS handshake, and for a body to arrive. Default 10 seconds.
+    /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
     pub arrival_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,

@@ -13,6 +13,8 @@ use crate::shares::Asker;
 const OF_CONNECTION: usize = 4 << 20;
 /// The same for all connections of one client together.
 const OF_CLIENT: usize = 64 << 20;
+/// Bytes that the transport puts around answers at most.
+const FRAMING: usize = 16 << 10;
 
 /// What waits for each client.
 #[derive(Debug, Default)]
@@ -66,6 +68,14 @@ impl Unread {
     pub(crate) fn add(&self, bytes: usize) {
         self.bytes.fetch_add(bytes, Ordering::AcqRel);
         self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
+    }
+
+    /// The transport waits to write so many bytes. Its own errors were never added, and they repeat a request's id of any length. Returns
+    /// false when such an answer takes the client beyond its budget.
+    pub(crate) fn raise_to(&self, bytes: usize) -> bool {
+        let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
+        self.add(unknown);
+        unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= OF_CLIENT
     }
 
     /// As `add`, for notifications that may never be sent.

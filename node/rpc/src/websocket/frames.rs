@@ -4,6 +4,8 @@ use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
 
+use crate::body::COMMAS_MAX;
+
 /// The bytes of a client that the transport does not have yet.
 #[derive(Debug, Default)]
 pub(crate) struct Frames {
@@ -12,6 +14,8 @@ pub(crate) struct Frames {
     scanned: usize,
     /// The payload of the fragments among them; none between messages.
     fragments: Option<usize>,
+    /// The commas in them.
+    commas: usize,
     /// The rest of an over-long frame. It is passed on as it comes: the transport discards it and answers with an error.
     passing: usize,
 }
@@ -19,6 +23,7 @@ pub(crate) struct Frames {
 struct Header {
     is_final: bool,
     is_control: bool,
+    mask: [u8; 4],
     payload: usize,
     /// Header and payload.
     length: usize,
@@ -34,12 +39,17 @@ impl Header {
             127 => usize::try_from(rest.try_get_u64().ok()?).unwrap_or(usize::MAX),
             short => usize::from(short),
         };
-        let mask = if second & 0x80 == 0 { 0 } else { 4 };
+        let mask = if second & 0x80 == 0 {
+            0
+        } else {
+            rest.try_get_u32().ok()?
+        };
         Some(Self {
             is_final: first & 0x80 != 0,
             is_control: first & 0x08 != 0,
+            mask: mask.to_be_bytes(),
             payload,
-            length: payload.saturating_add(bytes.len() - rest.len() + mask),
+            length: payload.saturating_add(bytes.len() - rest.len()),
         })
     }
 }
@@ -54,7 +64,7 @@ impl Frames {
         self.bytes.len()
     }
 
-    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload.
+    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload, or a message has too many values.
     pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Bytes>> {
         while self.passing == 0 {
             let rest = self.bytes.get(self.scanned..).unwrap_or_default();
@@ -69,14 +79,23 @@ impl Frames {
                 self.passing = header.length;
                 break;
             }
-            if rest.len() < header.length {
+            let Some(masked) = rest.get(header.length - header.payload..header.length) else {
                 return Ok(None);
+            };
+            let text = masked
+                .iter()
+                .zip(header.mask.iter().cycle())
+                .map(|(byte, mask)| byte ^ mask);
+            self.commas += text.filter(|byte| *byte == b',').count();
+            if self.commas > COMMAS_MAX {
+                return Err(io::Error::other(format!("a message has more than {COMMAS_MAX} values")));
             }
             self.scanned += header.length;
             if !header.is_control {
                 self.fragments = (!header.is_final).then_some(payload);
             }
             if self.fragments.is_none() {
+                self.commas = 0;
                 let length = std::mem::take(&mut self.scanned);
                 return Ok(Some(self.take(length)));
             }

@@ -34,7 +34,8 @@ impl Handshake {
     pub(super) fn record_write(&self) {
         let mut position = self.0.lock();
         if *position != Position::Upgraded {
-            *position = Position::InLine;
+            // A part of the next head may be read already: its end must never be missed.
+            *position = Position::AfterLine;
         }
     }
 
@@ -62,6 +63,7 @@ mod tests {
         for (bytes, succeeds) in [
             ("GET\r\na: b\r\n\r\n", true),
             ("GET\n\n", true),
+            ("\r\nframe\n\n", false),
             ("GET\r\n", false),
             ("GET\r\n\r\nx\r\n\r\n", false),
         ] {

@@ -7,6 +7,7 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Sleep, sleep};
 
 use super::frames::Frames;
 use crate::body::places_for;
@@ -27,6 +28,8 @@ pub(crate) struct WholeMessages<S> {
     /// The rest of the message that the transport is reading.
     whole: Bytes,
     room: Vec<Place>,
+    /// The time by which a message that holds room must be whole.
+    deadline: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> WholeMessages<S> {
@@ -39,6 +42,7 @@ impl<S> WholeMessages<S> {
             frames: Frames::default(),
             whole: Bytes::new(),
             room: Vec::new(),
+            deadline: None,
         }
     }
 
@@ -67,8 +71,16 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
         }
         while this.whole.is_empty() {
             if let Some(whole) = this.frames.pop(this.shared.limits.body_bytes as usize)? {
-                this.whole = whole;
+                (this.whole, this.deadline) = (whole, None);
                 break;
+            }
+            if !this.room.is_empty() {
+                let deadline = this
+                    .deadline
+                    .get_or_insert_with(|| Box::pin(sleep(this.shared.limits.arrival_timeout)));
+                if deadline.as_mut().poll(cx).is_ready() {
+                    return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+                }
             }
             let mut chunk = [0; READ_BYTES];
             let mut chunk = ReadBuf::new(&mut chunk);

@@ -254,7 +254,11 @@ async fn upgrade_is_refused_when_a_frame_comes_with_the_handshake() {
 
 #[tokio::test]
 async fn web_socket_is_closed_when_unfinished_messages_fill_the_room() {
-    let server = start(Limits::default()).await;
+    let server = start(Limits {
+        arrival_timeout: PATIENCE * 10,
+        ..Limits::default()
+    })
+    .await;
     let begun = [&b"\x81\xff\0\0\0\0\x01\0\0\0mask"[..], &vec![0; 15 << 20]].concat();
     let mut held = Vec::new();
     for _ in 0..5 {
@@ -264,6 +268,43 @@ async fn web_socket_is_closed_when_unfinished_messages_fill_the_room() {
     }
     server.until("althing_rpc_connections", 4).await;
     still_serves(&server).await;
+}
+
+#[tokio::test]
+async fn web_socket_is_closed_when_a_long_message_does_not_end() {
+    let server = start(Limits {
+        arrival_timeout: Duration::from_millis(100),
+        ..Limits::default()
+    })
+    .await;
+    let mut stream = upgraded(&server).await;
+    let begun = [&b"\x81\xff\0\0\0\0\x01\0\0\0mask"[..], &vec![0; 100_000]].concat();
+    stream.write_all(&begun).await.unwrap();
+    server.until("althing_rpc_connections", 0).await;
+}
+
+#[tokio::test]
+async fn connection_is_closed_when_the_echo_of_a_long_id_is_not_read() {
+    let server = start(Limits::default()).await;
+    let body = format!(r#"{{"id":"{}"}}"#, "a".repeat(15 << 20));
+    let request = format!(
+        "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    let mut stream = TcpStream::connect(server.handle.local_addr).await.unwrap();
+    stream.write_all(request.as_bytes()).await.unwrap();
+    stream.readable().await.unwrap();
+    server.until("althing_rpc_connections", 0).await;
+}
+
+#[tokio::test]
+async fn batch_is_refused_unsplit_when_it_has_a_million_entries() {
+    let server = start(Limits::default()).await;
+    let batch = format!("[{}1]", "1,".repeat(1_100_000));
+    let mut socket = Socket::open(&server).await;
+    socket.0.send(Message::text(batch.clone())).await.unwrap();
+    server.until("althing_rpc_connections", 0).await;
+    assert_eq!(server.post("/", batch).await.0, 413);
 }
 
 #[tokio::test]
