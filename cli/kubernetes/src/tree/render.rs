@@ -6,7 +6,7 @@ use althing_cli::paint::{Hue, Paint};
 use althing_cli::wrap::{WIDTH, shortened, wrap};
 
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
-use crate::state::{State, Word};
+use crate::state::State;
 
 /// Columns of what follows the tree: role, state, height, lag, end of the certificate.
 const COLUMNS: [usize; 5] = [8, 12, 9, 5, 10];

@@ -238,7 +238,7 @@ impl Park {
         let requests = json!({"spec": {"resources": {"requests": {"cpu": "1000"}}}});
         node.change(&requests).await?;
         let said = node.says("RestartPending", "DisruptionBlocked", CONVERGED).await?;
-        ensure!(said.contains("of cpu in all"), "{said}");
+        ensure!(said.contains("no machine has the cpu"), "{said}");
         let undo = json!([{"op": "replace", "path": "/spec/resources", "value": usual}]).to_string();
         self.case()
             .kubectl(&["patch", "ledgernode/node-0", "--type=json", "-p", &undo])

@@ -80,17 +80,20 @@ impl DryRuns {
     }
 }
 
-/// The running node that may go now; after a refusal all that wait, since each would be next. A refused node that has crashed meanwhile
-/// stays due: its kubelet can still start the pod that it has.
-fn due<'a>(picture: &'a Picture, refused: &'a BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
+/// The running node that may go now; after a refusal all that wait, since each would be next. A stopped node with an outdated pod
+/// is due too: its kubelet can still start the pod that it has.
+fn due<'a>(picture: &'a Picture, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
     let is_stopped = |node: &NodeName| Some(picture.sight.observed.processes.get(node)?.state == ProcessState::Stopped);
     let running = picture.plan.disruptions.iter().filter(|it| {
         (it.verdict == Verdict::Allowed || !refused.is_empty())
             && it.reason != DisruptionReason::Removed
             && is_stopped(&it.node) == Some(false)
     });
-    let crashed = refused.keys().filter(|node| is_stopped(node) == Some(true));
-    running.map(|it| &it.node).chain(crashed).collect()
+    let stopped = picture.plan.desired.processes.iter().filter(|wanted| {
+        let found = picture.sight.observed.processes.get(&wanted.node);
+        found.is_some_and(|found| found.state == ProcessState::Stopped && found.process.needs_restart(wanted).is_some())
+    });
+    running.map(|it| &it.node).chain(stopped.map(|it| &it.node)).collect()
 }
 
 /// The pod that the node's StatefulSet would make now. It names its owner, because policies commonly refuse bare pods.

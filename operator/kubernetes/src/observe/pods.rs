@@ -174,6 +174,8 @@ impl Pods<'_> {
             (ObstructionKind::VolumeDeleted, message)
         } else if let Some(why) = self.seen.refused.get(node) {
             (ObstructionKind::PodRefused, why.clone())
+        } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
+            (ObstructionKind::PodRefused, message)
         } else if let Some(why) = self.seen.withheld.get(node) {
             let message = format!("its pod would come back as it was: {why}");
             (ObstructionKind::NotAccepted, message)
@@ -199,6 +201,13 @@ impl Pods<'_> {
                 "PersistentVolumeClaim {name} was made anew while the pod ran: the pod writes to the former volume and would come back with an empty one. Read docs/operations/lost.md before the pod is deleted"
             )
         })
+    }
+
+    fn fits_no_machine(&self, node: &NodeName) -> Option<String> {
+        let resources = self.seen.manifests.nodes.get(node)?.spec.resources.as_ref()?;
+        let mut shortages = self.seen.machines.values().map(|machine| machine.shortage(resources));
+        let (resource, _) = shortages.next()??;
+        shortages.all(|shortage| shortage.is_some()).then(|| format!("no machine has the {resource} that its next pod requests; lower spec.resources, or add a larger machine"))
     }
 
     /// Why the pod's machine would not take it again, if it would not.

@@ -103,6 +103,12 @@ impl Report<'_> {
         if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
             return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
         }
+        let state = self.scene.nodes.get(name).map(|node| node.state);
+        if let Some(refused) =
+            obstruction.filter(|it| it.kind == ObstructionKind::PodRefused && state == Some(ProcessState::Stopped))
+        {
+            return Progress::Reconciling(Obstacle::new(Reason::PodRefused, refused.message.clone()));
+        }
         if let Some(trouble) = self.ctx.observed.troubles.get(name) {
             return troubled(trouble);
         }
@@ -112,8 +118,7 @@ impl Report<'_> {
             );
             return Progress::Reconciling(Obstacle::new(Reason::Halted, text));
         }
-        let is_unready = self.scene.nodes.get(name).map(|node| node.state) == Some(ProcessState::Running);
-        if is_unready && self.ctx.observed.silent.contains(name) {
+        if state == Some(ProcessState::Running) && self.ctx.observed.silent.contains(name) {
             return Progress::Reconciling(Obstacle::new(Reason::Progressing, self.silence(name)));
         }
         let mine = |step: &&Step| match step {
