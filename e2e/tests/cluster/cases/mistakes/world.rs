@@ -98,7 +98,13 @@ impl World {
                 continue;
             }
             let spec = self.resolved(spec).await?;
-            match self.case.apply(&manifest(kind, name, &spec).to_string()).await {
+            let text = manifest(kind, name, &spec).to_string();
+            let mut applied = self.case.apply(&text).await;
+            // Server-side apply drops an object whose last field it removes, and stores the same `{}` at the next apply.
+            if applied.is_ok() && text.contains("{}") {
+                applied = self.case.apply(&text).await;
+            }
+            match applied {
                 Ok(_) => drop(self.manifests.insert(place.clone(), wanted[place].clone())),
                 Err(error) if is_refusal(&error) => drop(refused.insert(format!("{kind}/{name}"), sentence(&error))),
                 Err(error) => return Err(error),
