@@ -161,7 +161,24 @@ fn a_declared_role_is_voted_for_by_every_own_seat_and_carried_out() {
     );
     scene.everybody_lives();
     assert_eq!(scene.role("node-1"), Role::Observer);
+    let before_the_block = GroupReport {
+        sealers: ["node-0", "node-1", "node-2", "node-3"]
+            .map(|name| scene.id(name))
+            .to_vec(),
+        in_sync: true,
+        ..GroupReport::default()
+    };
+    let groups = BTreeMap::from([(GroupId::try_from(1).unwrap(), before_the_block)]);
+    scene.edge.observed.reports.insert(
+        node("node-0"),
+        NodeReport {
+            groups,
+            ..NodeReport::default()
+        },
+    );
     let plan = scene.plan();
+    let risk = status(&plan).condition(ConditionType::QuorumAtRisk).unwrap();
+    assert!(risk.message.starts_with("0 of 3 sealers"), "{risk:?}");
     assert_eq!((in_sync(&plan).0, stages(&plan)), (Truth::True, vec![]));
     // The nodes were asked before the block, the chain after it: one status tells one story.
     let facts = &status(&plan).facts;

@@ -179,7 +179,7 @@ impl<'a> Eye<'a> {
             .cloned()
             .collect();
         let sealers = match &newest {
-            Some(word) => self.seats(word.report.sealers.iter().map(|id| (self.name_of(id), Some(*id)))),
+            Some(word) => self.seats(self.sealers(group, word).iter().map(|id| (self.name_of(id), Some(*id)))),
             None => self.seats(
                 group
                     .sealers
@@ -224,6 +224,17 @@ impl<'a> Eye<'a> {
                 .filter_map(|word| Some((word.node.clone(), word.report.genesis_hash?)))
                 .collect(),
             pause_until: group.pause_until,
+        }
+    }
+
+    /// The chain is read after the reports, and a block between the two may have changed the sealers.
+    fn sealers(&self, group: &DeclaredGroup, newest: &Word<'a>) -> Vec<NodeId> {
+        let is_one_chain = self.words(group.id).all(|word| Self::is_same_chain(group, word.report));
+        match self.observed.chains.get(&group.name) {
+            Some(chain) if is_one_chain && chain.now.height > newest.report.height => {
+                chain.governance.sealers().as_slice().to_vec()
+            }
+            _ => newest.report.sealers.clone(),
         }
     }
 
