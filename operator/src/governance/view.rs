@@ -7,7 +7,7 @@ use althing_governance::{DecodeError, Governance, Moment, abi};
 use althing_types::GroupId;
 
 use crate::name::{GroupName, NodeName};
-use crate::plan::NodeReport;
+use crate::plan::{GroupRole, NodeReport};
 
 /// A group's governance after its newest block.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,13 +53,14 @@ impl ChainView {
     }
 }
 
-/// Who is asked about a group: the own node with the most blocks of those that are in sync.
+/// The own node that is asked about a group and is given its votes: the one in sync with the most blocks, a sealer before others. At block 0
+/// a node that has yet to join is as high as the members, and they take no transactions from it.
 pub fn teller(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> Option<&NodeName> {
     let told = reports.iter().filter_map(|(node, report)| {
         let word = report.groups.get(&group)?;
-        (word.in_sync && word.halted.is_none()).then_some((word.height, node))
+        (word.in_sync && word.halted.is_none()).then_some((word.height, word.role == Some(GroupRole::Sealer), node))
     });
-    told.max_by_key(|(height, _)| *height).map(|(_, node)| node)
+    told.max().map(|(_, _, node)| node)
 }
 
 /// Of what several nodes say about a group, that of the one with the most blocks.
@@ -74,6 +75,27 @@ pub fn keep_newest(heard: &mut BTreeMap<GroupName, ChainView>, group: GroupName,
 mod tests {
     use super::*;
     use crate::plan::GroupReport;
+
+    #[test]
+    fn sealer_is_asked_when_a_joining_node_is_as_high() {
+        let group = GroupId::try_from(1).unwrap();
+        let reports = [("founder", GroupRole::Sealer), ("joining", GroupRole::Observer)].map(|(name, role)| {
+            let report = GroupReport {
+                in_sync: true,
+                role: Some(role),
+                ..GroupReport::default()
+            };
+            let groups = BTreeMap::from([(group, report)]);
+            (
+                NodeName::new(name).unwrap(),
+                NodeReport {
+                    groups,
+                    ..NodeReport::default()
+                },
+            )
+        });
+        assert_eq!(teller(&reports.into(), group).unwrap().as_str(), "founder");
+    }
 
     #[test]
     fn the_highest_node_in_sync_is_asked_and_none_that_has_halted_or_is_behind() {
