@@ -229,7 +229,7 @@ fn troubled(trouble: &Trouble) -> Progress {
         TroubleKind::PodRefused => (
             Reason::PodRefused,
             "its pod was not admitted",
-            "fit spec.resources to the namespace's LimitRange, quota and admission policies",
+            "fit spec.resources to the namespace's quota, LimitRange and admission policies",
         ),
         TroubleKind::PodCannotStart => (
             Reason::PodCannotStart,
