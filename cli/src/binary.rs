@@ -20,6 +20,6 @@ pub(crate) fn find(named: Option<&Path>) -> anyhow::Result<PathBuf> {
         .unwrap_or_default();
     let folders = own_folder.into_iter().chain(on_path);
     folders.map(|folder| folder.join(NODE_BINARY)).find(|path| path.is_file()).with_context(|| {
-        format!("{NODE_BINARY} is neither beside this program nor on PATH; build it (cargo build -p althing-node) or name it with --node-binary")
+        format!("{NODE_BINARY} is neither beside this program nor on PATH; copy it there from the release archive, build it (cargo build -p althing-node) or name it with --node-binary")
     })
 }
