@@ -13,7 +13,7 @@ use tracing_subscriber::layer::Context;
 const LINES_MAX: usize = 120;
 const PERIOD: Duration = Duration::from_secs(60);
 
-/// Bounds each statement that warns, or informs about a peer. Metrics count all events, and debug lines are not bounded.
+/// Bounds each statement that warns, or informs about a peer. Debug lines are not bounded.
 #[derive(Debug, Default)]
 pub(crate) struct LogLimit(Mutex<HashMap<Identifier, (Instant, usize)>>);
 

@@ -56,7 +56,7 @@ async fn a_lying_leader_halts_nobody() -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_fetching_node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Result<()> {
+async fn node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Result<()> {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await?;
     let members = consortium.members()?;

@@ -60,7 +60,10 @@ pub(crate) async fn read(
         }
     }
     if bytes.len() > COMMAS_MAX && bytes.iter().filter(|byte| **byte == b',').nth(COMMAS_MAX).is_some() {
-        let error = RpcError::new(OVERSIZED, format!("the body has more than {COMMAS_MAX} values"));
+        let error = RpcError::new(
+            OVERSIZED,
+            format!("the body has more than {COMMAS_MAX} values; send smaller requests"),
+        );
         return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
     }
     let body = HttpBody::new(Full::new(bytes.freeze()));

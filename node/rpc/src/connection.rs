@@ -84,14 +84,14 @@ impl Drop for ConnectionPermit {
 #[derive(Clone)]
 pub(crate) struct Connection {
     pub(crate) service: TransportService,
-    /// What all connections share.
+    /// The state that all connections share.
     pub(crate) shared: Arc<Shared>,
     pub(crate) shutdown: CancellationToken,
     /// Its number.
     pub(crate) number: u64,
-    /// What it may do.
+    /// Its rights.
     pub(crate) access: Access,
-    /// What of it is on its way.
+    /// Its requests and answers in flight.
     pub(crate) gate: Arc<Gate>,
     pub(crate) permit: Arc<ConnectionPermit>,
     /// The client by its address.

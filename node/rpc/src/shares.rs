@@ -32,7 +32,7 @@ impl Asker {
     }
 }
 
-/// Places that a client may hold and still get one of the reserve.
+/// A client that holds so many places gets none of the reserve.
 const FEW: usize = 2;
 
 /// A number of places, of which one client may hold three quarters.

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn status_names_failed_dials_of_sealers_when_the_quorum_is_missing() {
+    fn status_names_failed_dials_when_the_quorum_is_missing() {
         let unreached = [4, 5].map(|peer| {
             let (address, node_id) = (format!("node-{peer}:30300"), Some(node(peer)));
             (PeerAddress { address, node_id }, "refused".to_owned())
