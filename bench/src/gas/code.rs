@@ -63,6 +63,21 @@ fn counting(name: &str, body: &[u8]) -> Case {
     Case::new(name, &[0x61, 0x80, 0], &body)
 }
 
+/// Fills 512 KiB of memory, after a STOP, with hashes masked to BLOCKHASH and PUSH1: the search for jump destinations cannot predict them.
+fn unpredictable_memory() -> Vec<u8> {
+    // PUSH3 place; then the hash of the two words above it, AND, OR, MSTORE, 32 lower, until the place is 0.
+    let (hash, store) = (hex!("620800005b604081602001207f"), hex!("178152602090038060045750"));
+    [&hash[..], &[0x20; 32], &[0x16, 0x7f], &[0x40; 32], &store].concat()
+}
+
+/// Calls itself with one byte of data; the inner call runs `end`.
+fn ending(name: &str, end: &[u8]) -> Case {
+    let outer = u8::try_from(5 + end.len()).unwrap_or(u8::MAX);
+    // CALLDATASIZE, ISZERO, PUSH1 outer, JUMPI
+    let setup = [&[0x36, 0x15, 0x60, outer, 0x57], end].concat();
+    Case::new(name, &setup, &hex!("5f5f60015f5f305af150"))
+}
+
 pub(super) fn cases() -> Vec<Case> {
     let binary = [
         ("ADD", 0x01),
@@ -75,11 +90,16 @@ pub(super) fn cases() -> Vec<Case> {
         ("EXP", 0x0a),
         ("SIGNEXTEND", 0x0b),
         ("LT", 0x10),
+        ("GT", 0x11),
+        ("SLT", 0x12),
         ("SGT", 0x13),
         ("EQ", 0x14),
         ("AND", 0x16),
+        ("OR", 0x17),
+        ("XOR", 0x18),
         ("BYTE", 0x1a),
         ("SHL", 0x1b),
+        ("SHR", 0x1c),
         ("SAR", 0x1d),
     ];
     let nullary = [
@@ -99,6 +119,7 @@ pub(super) fn cases() -> Vec<Case> {
         ("CHAINID", 0x46),
         ("SELFBALANCE", 0x47),
         ("BASEFEE", 0x48),
+        ("BLOBBASEFEE", 0x4a),
         ("PC", 0x58),
         ("MSIZE", 0x59),
         ("GAS", 0x5a),
@@ -109,7 +130,7 @@ pub(super) fn cases() -> Vec<Case> {
         ("NOT", 0x19),
         ("CLZ", 0x1e),
         ("CALLDATALOAD", 0x35),
-        ("BLOCKHASH", 0x40),
+        ("BLOBHASH", 0x49),
     ];
     let mut cases: Vec<Case> = binary
         .iter()
@@ -125,6 +146,23 @@ pub(super) fn cases() -> Vec<Case> {
     let plain = |name: &str, body: &[u8]| Case::new(name, &[], body);
     cases.extend([
         plain("JUMPDEST", &[JUMPDEST]),
+        plain("BLOCKHASH", &hex!("5f4050")),
+        plain("JUMP", &hex!("58600501565b")),
+        plain("JUMPI", &hex!("5858600501575b")),
+        plain("PUSH32", &[&[0x7f; 33][..], &[POP]].concat()),
+        Case::new("DUP16", &[PUSH0; 16], &hex!("8f50")),
+        Case::new("SWAP16", &[PUSH0; 17], &hex!("9f")),
+        plain("EXTCODESIZE", &hex!("303b50")),
+        // The identity contract returns the 32 KiB.
+        Case::new(
+            "RETURNDATACOPY of 32 KiB",
+            &hex!("5f5f6180005f60045afa50"),
+            &hex!("6180005f5f3e"),
+        ),
+        ending("RETURN of 32 KiB", &hex!("6180005ff3")),
+        ending("REVERT of 32 KiB", &hex!("6180005ffd")),
+        ending("SELFDESTRUCT to itself", &hex!("30ff")),
+        ending("STOP in a call", &[0]),
         plain("KECCAK256 of 0 bytes", &hex!("5f5f2050")),
         plain("KECCAK256 of 32 bytes", &hex!("60205f2050")),
         plain("KECCAK256 of 135 bytes", &hex!("60875f2050")),
@@ -147,8 +185,13 @@ pub(super) fn cases() -> Vec<Case> {
         plain("TSTORE of one word", &hex!("5a5f5d")),
         plain("CREATE of nothing", &hex!("5f5f5ff050")),
         plain("CREATE2 of 32 KiB", &hex!("5a6180005f5ff550")),
+        Case::new("CREATE of 512 KiB", &unpredictable_memory(), &hex!("620800005f5ff050")),
+        plain("CREATE2 of 512 KiB", &hex!("5a620800005f5ff550")),
+        plain("CALLCODE of nobody", &hex!("5f5f5f5f5f60ff5af250")),
+        plain("DELEGATECALL of nobody", &hex!("5f5f5f5f60ff5af450")),
         plain("CALL of nobody", &hex!("5f5f5f5f5f60ff5af150")),
         plain("STATICCALL of nobody", &hex!("5f5f5f5f60ff5afa50")),
+        plain("LOG4 of new topics", &hex!("5a5a5a5a5f5fa4")),
         counting("BALANCE of new accounts", &hex!("803150")),
         counting("EXTCODEHASH of new accounts", &hex!("803f50")),
         counting("CALL of new accounts", &hex!("5f5f5f5f5f855af150")),

@@ -12,10 +12,12 @@ use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, Signature, TxKind, U256, keccak256};
 use althing_crypto::{StandardSuite, Suite};
-use althing_execution::{BlockContext, ChainIds, ExecutionError, Limits, RandomIds, Rules, execute_block, status};
+use althing_execution::{
+    BlockContext, ChainIds, ExecutionError, Limits, RandomIds, Rules, execute_block, genesis_changes, status,
+};
 use althing_ledger::{Ledger, SharedMemory};
 use althing_types::genesis::{PROTOCOL_VERSION, parse_genesis};
-use althing_types::{Account, ChangeSet, Genesis, NodeId, Recovered, Transaction};
+use althing_types::{Account, Genesis, NodeId, Recovered, Transaction};
 use anyhow::{Context, ensure};
 use clap::Args;
 use rustix::time::{ClockId, clock_gettime};
@@ -52,6 +54,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     let cases: Vec<Case> = code::cases()
         .into_iter()
         .chain(precompiles::cases()?)
+        .chain(precompiles::system_cases(&sealer()?)?)
         .filter(named)
         .collect();
     let states = match &settings.state {
@@ -108,6 +111,10 @@ impl Took {
     }
 }
 
+fn sealer() -> anyhow::Result<NodeId> {
+    Ok(NodeId::new(StandardSuite.node_key_of(&[7; 32])?.public_key()))
+}
+
 fn address(case: usize) -> Address {
     Address::from_word(keccak256(case.to_be_bytes()))
 }
@@ -116,13 +123,13 @@ impl Scene {
     /// A ledger whose block 0 has the code of every case, and many words in the storage of each that reads them.
     fn new(folder: &std::path::Path, state: &str, cases: &[Case]) -> anyhow::Result<Self> {
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
-        let sealer = NodeId::new([7; 64]);
+        let sealer = sealer()?;
         let text = format!(
             "[consensus]\nconsensus_type=pbft\nmax_trans_num=1000\nconsensus_timeout=3\nnode.0={sealer}\n[state]\ntype={state}\n\
              [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
         );
         let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
-        let mut changes = ChangeSet::default();
+        let mut changes = genesis_changes(&genesis, B256::ZERO);
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);
             let account = Account {

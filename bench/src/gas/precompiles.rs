@@ -1,7 +1,9 @@
 //! Calls of precompiled contracts, with valid input: invalid input costs a caller all the gas it gives.
 
 use alloy_primitives::{B256, U256, hex, keccak256};
-use althing_crypto::{Signer, StandardSuite, Suite};
+use althing_crypto::{Signer, SmSuite, StandardSuite, Suite};
+use althing_execution::alive_call;
+use althing_types::NodeId;
 
 use super::code::Case;
 
@@ -37,6 +39,11 @@ fn padded(elements: &[[u8; 48]]) -> Vec<u8> {
 }
 
 fn called(name: &str, address: u16, input: &[u8]) -> Case {
+    called_after(&[], name, address, input)
+}
+
+/// `edit` runs once, after the input was written to memory.
+fn called_after(edit: &[u8], name: &str, address: u16, input: &[u8]) -> Case {
     let mut setup = vec![];
     for (number, word) in input.chunks(32).enumerate() {
         let mut whole = [0; 32];
@@ -45,6 +52,7 @@ fn called(name: &str, address: u16, input: &[u8]) -> Case {
         // PUSH32 word, PUSH2 place, MSTORE
         setup.extend([&[0x7f][..], &whole, &[0x61, at[0], at[1], 0x52]].concat());
     }
+    setup.extend(edit);
     let length = u16::try_from(input.len()).unwrap_or(u16::MAX).to_be_bytes();
     let [high, low] = address.to_be_bytes();
     // STATICCALL; where it fails, a jump to no destination.
@@ -65,6 +73,10 @@ pub(super) fn cases() -> anyhow::Result<Vec<Case>> {
     };
     let mut even = modexp(32);
     even.iter_mut().skip(3 * 32 + 2 * 32 + 31).for_each(|byte| *byte = 0xfe);
+    let with_zeros = |length: usize| {
+        let lengths = [number(length as u64), number(1), number(length as u64)].concat();
+        [lengths, vec![0xff; length], vec![3, 0xfb], vec![0; length - 1]].concat()
+    };
     let blake = |rounds: u32| [&rounds.to_be_bytes()[..], &[1; 208], &[1]].concat();
     let pair = |g1: &[u8], g2: &[u8], times: usize| [g1, g2].concat().repeat(times);
     let times = |point: &[u8], times: usize| [point, &all_ones].concat().repeat(times);
@@ -78,6 +90,8 @@ pub(super) fn cases() -> anyhow::Result<Vec<Case>> {
         called("modexp of 32 bytes", 5, &modexp(32)),
         called("modexp of an even number", 5, &even),
         called("modexp of 128 bytes", 5, &modexp(128)),
+        called("modexp of 127 zero bytes", 5, &with_zeros(128)),
+        called("modexp of 1023 zero bytes", 5, &with_zeros(1024)),
         called("ecAdd of two", 6, &BN_G1.repeat(2)),
         called("ecMul of one", 7, &times(&BN_G1, 1)),
         called("ecPairing of 0", 8, &[]),
@@ -99,6 +113,48 @@ pub(super) fn cases() -> anyhow::Result<Vec<Case>> {
         called("BLS map to G2", 17, &padded(&[[0x11; 48], [0x12; 48]])),
         called("P256VERIFY of one", 0x100, &signed_by_node(&digest)?),
     ])
+}
+
+/// The ledger's own contracts, and calls with a large input and no gas, which fail and cost the caller almost nothing.
+pub(super) fn system_cases(sealer: &NodeId) -> anyhow::Result<Vec<Case>> {
+    let word = |value: usize| B256::from(U256::from(value)).0;
+    let selector = |signature: &str| keccak256(signature).into_iter().take(4).collect::<Vec<_>>();
+    let with_bytes =
+        |signature: &str, bytes: &[u8]| [&selector(signature)[..], &word(32), &word(bytes.len()), bytes].concat();
+    let Signer::PublicKey(key) = SmSuite.account_key_of(&[7; 32])?.sign(&B256::ZERO).signer else {
+        anyhow::bail!("an SM signature without a key");
+    };
+    let verify = selector("sm2Verify(bytes32,bytes,bytes32,bytes32)");
+    let verify = [&verify[..], &[1; 32], &word(128), &[0x5a; 64], &word(64), &key].concat();
+    // The hash of block 0, which holds this code, goes into the call's third word: PUSH0, BLOCKHASH, PUSH1 68, MSTORE.
+    let proof = alive_call(sealer, 0, B256::ZERO, &[0x5a; 64]);
+    let mut cases = vec![
+        called("sm3() of 0 bytes", 0x5006, &with_bytes("sm3(bytes)", &[])),
+        called("sm3() of 16 KiB", 0x5006, &with_bytes("sm3(bytes)", &[0; 16 << 10])),
+        called(
+            "keccak256() of 16 KiB",
+            0x5006,
+            &with_bytes("keccak256(bytes)", &[0; 16 << 10]),
+        ),
+        called("sm2Verify() of one", 0x5006, &verify),
+        called("state() of governance", 0x1100, &selector("state()")),
+        called_after(&hex!("5f40604452"), "alive() that is forged", 0x1100, &proof),
+        called(
+            "addSealer() of 16 KiB",
+            0x1003,
+            &with_bytes("addSealer(string)", &[b'a'; 16 << 10]),
+        ),
+        called(
+            "queryByName() of 16 KiB",
+            0x1005,
+            &with_bytes("queryByName(string)", &[b'a'; 16 << 10]),
+        ),
+    ];
+    cases.extend((1..=17).chain([0x100, 0x1100, 0x5006]).map(|address: u16| {
+        let body = [&hex!("5f5f621000005f61")[..], &address.to_be_bytes(), &hex!("5ffa50")].concat();
+        Case::new(&format!("{address:#x} of 1 MiB, no gas"), &[], &body)
+    }));
+    Ok(cases)
 }
 
 fn signed(digest: &B256) -> anyhow::Result<Vec<u8>> {

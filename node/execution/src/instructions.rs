@@ -120,10 +120,7 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
         return Err(InstructionResult::StackUnderflow);
     };
     let length = usize::try_from(length).map_err(|_| InstructionResult::InvalidOperandOOG)?;
-    let cost = host
-        .gas_params()
-        .keccak256_cost(length)
-        .saturating_add(prices::of_long_hash(length));
+    let cost = host.gas_params().keccak256_cost(length);
     if !interpreter.gas.record_regular_cost(cost) {
         return Err(InstructionResult::OutOfGas);
     }

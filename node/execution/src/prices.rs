@@ -5,28 +5,41 @@
 //! measures every operation against that.
 
 use althing_types::Address;
+use revm::context_interface::cfg::{GasId, GasParams};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
+use revm::primitives::hardfork::SpecId;
 
 /// Gas of `SELFBALANCE`, which Ethereum gives for 5.
 pub(crate) const SELF_BALANCE_GAS: u16 = 10;
-/// Gas of a hash whatever its length, which Ethereum gives for 30.
-pub(crate) const HASH_GAS: u16 = 50;
-/// Bytes that are hashed at once (the rate of Keccak-256), and what each further time costs beside Ethereum's price of the bytes.
-const HASHED_AT_ONCE: usize = 136;
-const HASHED_AGAIN_GAS: u64 = 32;
+/// Gas of a hash whatever its length, which Ethereum gives for 30. Hashes are priced at half the usual time for a unit of gas:
+/// the same program was seen to take twice as long for them on a shared host.
+pub(crate) const HASH_GAS: u16 = 100;
+/// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with.
+pub(crate) const WORD_GAS: u64 = 26;
 /// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_GAS: u64 = 24;
 /// Gas of a byte of a contract's code, for which Ethereum takes 200: one of full length fits into a transaction.
-pub(crate) const CODE_BYTE_GAS: u64 = 40;
+const CODE_BYTE_GAS: u64 = 40;
+/// Gas of 32 bytes of initialisation code (2 at Ethereum): each creation searches all of it for jump destinations.
+const INIT_CODE_WORD_GAS: u64 = 48;
+/// A receipt keeps the output of a transaction that used this much gas for each byte of it. Bytes from storage or from the
+/// transaction's input always cost more; untouched memory costs next to nothing, and would fill the disk of every node.
+pub(crate) const OUTPUT_BYTE_GAS: u64 = 8;
 /// Words that a transaction may write, into its storage or for its own time. Each is remembered until it ends.
 pub(crate) const WRITES_MAX: u32 = 1 << 18;
 /// Bytes of distinct contracts that a block or a call may load. Gas does not bound them: 256 KiB are loaded for 2,600.
 pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
 
-/// What a hash of so many bytes costs beside Ethereum's price.
-pub(crate) const fn of_long_hash(bytes: usize) -> u64 {
-    ((bytes / HASHED_AT_ONCE) as u64).saturating_mul(HASHED_AGAIN_GAS)
+/// Ethereum's table of prices with this ledger's entries.
+pub(crate) fn table(spec: SpecId) -> GasParams {
+    let mut table = GasParams::new_spec(spec);
+    table.override_gas([
+        (GasId::code_deposit_cost(), CODE_BYTE_GAS),
+        (GasId::keccak256_per_word(), WORD_GAS),
+        (GasId::initcode_per_word(), INIT_CODE_WORD_GAS),
+    ]);
+    table
 }
 
 /// What an event with so many bytes of data costs beside Ethereum's price.
@@ -40,14 +53,14 @@ const fn times(contract: &Address) -> u64 {
         return 1;
     };
     match u16::from_be_bytes([high, low]) {
-        // Powers, ecPairing, BLAKE2F.
-        0x05 | 0x08 | 0x09 => 2,
-        // ecRecover, ecAdd, ecMul, the proof of EIP-4844.
-        0x01 | 0x06 | 0x07 | 0x0a => 3,
-        // BLS12-381.
-        0x0b..=0x11 => 4,
-        // P256VERIFY.
-        0x100 => 8,
+        // BLAKE2F.
+        0x09 => 2,
+        // ecRecover, ecPairing.
+        0x01 | 0x08 => 3,
+        // ecAdd, ecMul, the proof of EIP-4844, BLS12-381.
+        0x06 | 0x07 | 0x0a..=0x11 => 5,
+        // Powers (slowest for their gas with a modulus that ends in many zeros), P256VERIFY.
+        0x05 | 0x100 => 10,
         _ => 1,
     }
 }

@@ -9,7 +9,6 @@ use althing_types::genesis::EvmHash;
 use althing_types::{Address, B256, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
-use revm::context_interface::cfg::GasId;
 use revm::handler::EthPrecompiles;
 use revm::primitives::eip4844::BLOB_BASE_FEE_UPDATE_FRACTION_PRAGUE;
 use revm::primitives::hardfork::SpecId;
@@ -96,8 +95,7 @@ impl Rules {
         cfg.chain_id = evm_chain_id;
         cfg.tx_chain_id_check = true;
         cfg.tx_gas_limit_cap = Some(u64::MAX);
-        cfg.gas_params
-            .override_gas([(GasId::code_deposit_cost(), prices::CODE_BYTE_GAS)]);
+        cfg.gas_params = prices::table(self.spec);
         cfg.limit_contract_code_size = Some(self.code_bytes_max);
         cfg.limit_contract_initcode_size = Some(self.init_code_bytes_max());
         cfg

@@ -8,6 +8,7 @@ use althing_types::{B256, Bloom, Bytes, Log, Receipt};
 use revm::context::result::{ExecutionResult, HaltReason, Output};
 
 use crate::evm::Ended;
+use crate::prices::OUTPUT_BYTE_GAS;
 
 /// FISCO's transaction status numbers, as far as a receipt of this ledger can hold them.
 pub mod status {
@@ -138,6 +139,9 @@ pub(crate) fn receipt(
             receipt.output = output;
         }
         ExecutionResult::Halt { reason, .. } => receipt.status = halt_status(&reason),
+    }
+    if receipt.output.len() as u64 > gas_used / OUTPUT_BYTE_GAS {
+        receipt.output = Bytes::new();
     }
     receipt
 }

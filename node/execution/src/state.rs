@@ -34,6 +34,8 @@ pub(crate) struct StateCache<'a> {
     accounts: AddressMap<Option<Account>>,
     slots: HashMap<(Address, U256), U256>,
     code: HashMap<B256, Bytecode>,
+    /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
+    block_hashes: HashMap<u64, B256>,
     /// Bytes of all code that was asked for; above the limit no more is loaded.
     pub(crate) code_bytes: u64,
 }
@@ -46,6 +48,7 @@ impl<'a> StateCache<'a> {
             accounts: AddressMap::default(),
             slots: HashMap::default(),
             code: HashMap::default(),
+            block_hashes: HashMap::default(),
             code_bytes: 0,
         }
     }
@@ -160,12 +163,13 @@ impl Database for StateCache<'_> {
     }
 
     fn block_hash(&mut self, number: u64) -> Result<B256, ReadError> {
-        match (self.reader.block_hash(number)?, self.ancestors) {
-            (Some(hash), _) => Ok(hash),
-            (None, Ancestors::MayBeMissing) => Ok(B256::ZERO),
-            (None, Ancestors::MustExist) => Err(ReadError(StateError(format!(
-                "the hash of block {number}, an ancestor, is missing"
-            )))),
+        if let Some(known) = self.block_hashes.get(&number) {
+            return Ok(*known);
         }
+        let missing = (self.ancestors == Ancestors::MayBeMissing).then_some(B256::ZERO);
+        let hash = self.reader.block_hash(number)?.or(missing);
+        let hash = hash.ok_or_else(|| StateError(format!("the hash of block {number}, an ancestor, is missing")))?;
+        self.block_hashes.insert(number, hash);
+        Ok(hash)
     }
 }

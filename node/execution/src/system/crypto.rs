@@ -26,15 +26,13 @@ use Crypto::*;
 /// What it is called by.
 pub(super) const FUNCTIONS: &[&str] = CryptoCalls::SIGNATURES;
 
-/// Gas of a call, and of 32 bytes of its input: what Ethereum's precompiled SHA-256 costs.
-const CALL_GAS: u64 = 60;
-const WORD_GAS: u64 = 12;
-/// Gas of a verification, which takes 55 µs: a block of 3·10^8 gas that is full of them takes about a quarter of a round (LEDGER.md 2).
+/// Gas of a call, beside that of its input.
+const CALL_GAS: u64 = 100;
+/// Gas of a verification, which takes 55 µs.
 const SM2_VERIFY_GAS: u64 = 20_000;
 
 pub(super) fn call(input: &[u8], gas: &mut Gas) -> Result<Vec<u8>, Failure> {
-    let words = input.len().div_ceil(32) as u64;
-    charge(gas, CALL_GAS.saturating_add(words.saturating_mul(WORD_GAS)))?;
+    charge(gas, CALL_GAS)?;
     let unknown = |_| Failure::Halt(InstructionResult::PrecompileError);
     match selector(input) {
         Some(sm3Call::SELECTOR) => {

@@ -30,6 +30,7 @@ pub use store::{changed_governance, governance};
 use std::sync::Arc;
 
 use alloy_primitives::{address, map::AddressSet};
+use alloy_sol_types::SolCall;
 use althing_crypto::Suite;
 use althing_governance::{Governance, Limits, Moment, Outcome, Refusal, SystemConfig, abi};
 use althing_types::{Address, B256, Bytes, StateError, U256};
@@ -89,8 +90,10 @@ pub(crate) fn functions() -> impl Iterator<Item = &'static str> {
 const CALL_GAS: u64 = 3_000;
 const READ_GAS: u64 = 200;
 const WRITE_GAS: u64 = 5_000;
-/// Gas of a byte of a recovery: a signature of 65 bytes costs what Ethereum takes for recovering its account.
-const RECOVERY_BYTE_GAS: u64 = 50;
+/// Gas of a byte of a recovery: a signature of 65 bytes costs as much as `ecRecover`.
+const RECOVERY_BYTE_GAS: u64 = 140;
+/// Gas of verifying a node's signature in a proof of liveness.
+const PROOF_GAS: u64 = 55_000;
 
 /// What storage holds before anything was decided.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
@@ -141,9 +144,8 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         if !is_contract(&inputs.bytecode_address) {
             return prices::charged(inputs, |inputs| self.ethereum.run(context, inputs));
         }
-        let input = inputs.input.bytes(context);
         let mut gas = Gas::new(inputs.gas_limit);
-        let outcome = self.call(context, inputs, &canonical(&input), &mut gas);
+        let outcome = self.call(context, inputs, &mut gas);
         let (result, output) = match outcome {
             Ok(output) => (InstructionResult::Return, output.into()),
             Err(Failure::Halt(result)) => {
@@ -230,23 +232,27 @@ pub(crate) enum Reply {
 }
 
 impl Contracts {
-    fn call(
-        &self,
-        context: &mut Host<'_>,
-        inputs: &CallInputs,
-        input: &[u8],
-        gas: &mut Gas,
-    ) -> Result<Vec<u8>, Failure> {
+    fn call(&self, context: &mut Host<'_>, inputs: &CallInputs, gas: &mut Gas) -> Result<Vec<u8>, Failure> {
         // Another contract's storage is none of theirs.
         if inputs.target_address != inputs.bytecode_address {
             return Err(Failure::Halt(InstructionResult::PrecompileError));
         }
+        // Before the copy: a call without gas must not make a node copy megabytes.
+        charge(
+            gas,
+            prices::WORD_GAS.saturating_mul(inputs.input.len().div_ceil(32) as u64),
+        )?;
+        let input = inputs.input.bytes(context);
+        let input = &*canonical(&input);
         if inputs.bytecode_address == CRYPTO {
             return crypto::call(input, gas);
         }
         charge(gas, CALL_GAS)?;
         if own::is_recovery(inputs.bytecode_address, input) {
             charge(gas, RECOVERY_BYTE_GAS * input.len() as u64)?;
+        }
+        if consensus::selector(input) == Some(abi::aliveCall::SELECTOR) {
+            charge(gas, PROOF_GAS)?;
         }
         let (found, before) = read(context, gas)?;
         if ![PERMISSION, LIFE_CYCLE].contains(&inputs.bytecode_address) {

@@ -10,6 +10,8 @@ use crate::evm::Host;
 
 /// Gas of a word that was zero: what Ethereum takes for one, so that no contract of the ledger grows more cheaply than any other.
 const NEW_WORD_GAS: u64 = 20_000;
+/// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
+const COLD_READ_GAS: u64 = 1_900;
 
 /// Words that can be read.
 pub(super) trait Words {
@@ -91,7 +93,11 @@ impl Words for Called<'_, '_> {
         self.charge(READ_GAS)?;
         let journal = self.context.journal_mut();
         journal.load_account(contract).map_err(|error| error.0)?;
-        Ok(journal.sload(contract, slot).map_err(|error| error.0)?.data)
+        let word = journal.sload(contract, slot).map_err(|error| error.0)?;
+        if word.is_cold {
+            self.charge(COLD_READ_GAS)?;
+        }
+        Ok(word.data)
     }
 }
 
