@@ -97,6 +97,12 @@ async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Se
             (true, Some(_)) => "ready",
         });
     }
+    for finding in attacker.diagnosis().await? {
+        report::line(&format!("    doctor: {finding}"))?;
+        if finding["severity"] == "problem" {
+            health.push("a problem for doctor");
+        }
+    }
     health.dedup();
     Ok(Seen {
         load,

@@ -1,7 +1,7 @@
 //! The operator at scale: a thousand Nodes on a real API server, their pods played.
 //!
 //! ```text
-//! place ─▶ operator ─▶ shape applied ─▶ converged ─▶ nodes answer ─▶ changes ─▶ at rest ─▶ killed and started ─▶ certificates
+//! place ─▶ operator ─▶ shape applied ─▶ converged ─▶ changes ─▶ at rest ─▶ killed and started ─▶ certificates
 //! ```
 
 mod changes;
@@ -142,8 +142,8 @@ async fn one(settings: &Settings) -> anyhow::Result<Figures> {
         figures: Figures::default(),
         nodes: JoinSet::new(),
     };
+    run.nodes.spawn(nodes::answer(run.place.client.clone()));
     run.converge().await?;
-    run.nodes = nodes::answer(&run.place.client, &run.shape).await?;
     run.changes(settings).await?;
     run.rest(Duration::from_secs(settings.quiet)).await?;
     run.restart().await?;

@@ -1,124 +1,119 @@
 //! Nodes that answer: what a real one says to `althing_status`, over TLS with its own certificate, at the address of its pod.
 //!
-//! The operator asks every node every few seconds. Without answers it would have less to do than in life.
+//! The operator asks every node every few seconds, and a Group is Ready only while a quorum of its sealers answers.
 
-use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use futures::{StreamExt, TryStreamExt};
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
-use kube::api::ListParams;
+use kube::api::{ListParams, WatchEvent, WatchParams};
 use kube::core::DynamicObject;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{RootCertStore, ServerConfig};
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
-use super::shape::{Shape, resource};
+use super::shape::resource;
+use crate::report;
 
+/// Selects the children of Nodes.
+const OF_NODES: &str = "althing.dev/kind=Node";
+/// The label with the name of a child's Node.
+const OWNER: &str = "althing.dev/owner";
 /// The RPC port of every node in a cluster.
 const PORT: u16 = 8545;
 /// Bytes of a question.
 const QUESTION_BYTES_MAX: usize = 64 * 1024;
 
-/// What one node needs to answer.
-#[derive(Debug, Default)]
+/// A played node.
 struct Node {
-    files: BTreeMap<String, Vec<u8>>,
-    address: Option<IpAddr>,
-    groups: serde_json::Map<String, Value>,
+    acceptor: TlsAcceptor,
+    status: String,
 }
 
-/// Lets every node of these namespaces answer, until the value is dropped.
-pub(super) async fn answer(client: &Client, shape: &Shape) -> anyhow::Result<JoinSet<()>> {
-    let mut tasks = JoinSet::new();
-    for namespace in shape.namespaces() {
-        let found = nodes(client, &namespace)
-            .await
-            .with_context(|| format!("the nodes of {namespace}"))?;
-        for (name, node) in found {
-            let what = || format!("Node {namespace}/{name}");
-            let address = node.address.with_context(|| format!("{}: no address", what()))?;
-            let acceptor = TlsAcceptor::from(Arc::new(tls(&node.files).with_context(what)?));
-            let said = json!({"jsonrpc": "2.0", "id": 1, "result": {"version": "0.1.0", "groups": node.groups}});
-            let listener = TcpListener::bind(SocketAddr::new(address, PORT))
-                .await
-                .with_context(what)?;
-            tasks.spawn(listen(listener, acceptor, said.to_string().into()));
+/// Lets each node answer as soon as its pod has an address, until the task is ended.
+pub(super) async fn answer(client: Client) {
+    let mut listeners = Listeners::default();
+    loop {
+        if let Err(error) = listeners.watch(&client).await {
+            let _ = report::line(&format!("    nodes: {error:#}"));
+            tokio::time::sleep(Duration::from_secs(1)).await;
         }
     }
-    Ok(tasks)
 }
 
-/// The nodes of a namespace by name, from what the operator made for them.
-async fn nodes(client: &Client, namespace: &str) -> anyhow::Result<BTreeMap<String, Node>> {
-    let own = ListParams::default().labels("althing.dev/kind=Node").match_any();
-    let mut nodes: BTreeMap<String, Node> = BTreeMap::new();
-    let secrets: Api<Secret> = Api::namespaced(client.clone(), namespace);
-    for secret in secrets.list(&own).await? {
-        let files = secret
-            .data
-            .unwrap_or_default()
-            .into_iter()
-            .map(|(file, bytes)| (file, bytes.0));
-        nodes
-            .entry(owner(secret.metadata.labels)?)
-            .or_default()
-            .files
-            .extend(files);
-    }
-    let pods: Api<Pod> = Api::namespaced(client.clone(), namespace);
-    for pod in pods.list(&own).await? {
-        let address = pod.status.and_then(|status| status.pod_ip);
-        nodes.entry(owner(pod.metadata.labels)?).or_default().address = address.and_then(|text| text.parse().ok());
-    }
-    let chains = chains(client, namespace).await?;
-    let configs: Api<ConfigMap> = Api::namespaced(client.clone(), namespace);
-    for config in configs.list(&own).await? {
-        let node = nodes.entry(owner(config.metadata.labels)?).or_default();
-        for (file, text) in config.data.iter().flatten() {
-            let number = file.strip_prefix("group.").and_then(|rest| rest.strip_suffix(".ini"));
-            if let Some((number, chain)) = number.and_then(|number| Some((number, chains.get(number)?))) {
-                let mut said = chain.clone();
-                said["settingsDigest"] = json!(alloy_primitives::keccak256(text));
-                node.groups.insert(number.to_owned(), said);
+#[derive(Default)]
+struct Listeners {
+    addresses: BTreeSet<IpAddr>,
+    tasks: JoinSet<()>,
+}
+
+impl Listeners {
+    async fn watch(&mut self, client: &Client) -> anyhow::Result<()> {
+        let running = WatchParams::default().labels(OF_NODES).fields("status.phase=Running");
+        let mut events = Api::<Pod>::all(client.clone()).watch(&running, "0").await?.boxed();
+        while let Some(event) = events.try_next().await? {
+            let (WatchEvent::Added(pod) | WatchEvent::Modified(pod)) = event else {
+                continue;
+            };
+            let address = pod
+                .status
+                .as_ref()
+                .and_then(|status| status.pod_ip.as_ref()?.parse().ok());
+            if let Some(address) = address.filter(|address| self.addresses.insert(*address)) {
+                let listener = TcpListener::bind((address, PORT)).await?;
+                self.tasks.spawn(listen(listener, client.clone(), pod));
             }
         }
+        Ok(())
     }
-    Ok(nodes)
 }
 
-fn owner(labels: Option<BTreeMap<String, String>>) -> anyhow::Result<String> {
-    labels
-        .and_then(|mut labels| labels.remove("althing.dev/owner"))
-        .context("a child without an owner's label")
-}
-
-/// What a sealer says of each group whose sealers all live, by number.
-async fn chains(client: &Client, namespace: &str) -> anyhow::Result<BTreeMap<String, Value>> {
-    let groups: Api<DynamicObject> =
-        Api::namespaced_with(client.clone(), namespace, &resource("Group", "ledgergroups"));
-    let said = |group: DynamicObject| {
-        let status = &group.data["status"];
-        let chain = json!({
-            "genesisHash": status["genesisHash"], "height": 7, "view": 1, "leader": status["sealers"][0],
+/// Reads the objects that the operator made for the pod's node. Fails while one of its groups is not among them.
+async fn read(client: &Client, pod: &Pod) -> anyhow::Result<Node> {
+    let namespace = pod.namespace().context("a pod without a namespace")?;
+    let name = pod.labels().get(OWNER).context("a pod without an owner")?;
+    let all = ListParams::default().match_any();
+    let own = all.clone().labels(&format!("{OF_NODES},{OWNER}={name}"));
+    let secrets = Api::<Secret>::namespaced(client.clone(), &namespace).list(&own).await?;
+    let files = secrets.into_iter().filter_map(|secret| secret.data).flatten();
+    let files = files.map(|(file, bytes)| (file, bytes.0)).collect();
+    let configs = Api::<ConfigMap>::namespaced(client.clone(), &namespace)
+        .list(&own)
+        .await?;
+    let configs: BTreeMap<_, _> = configs.into_iter().filter_map(|config| config.data).flatten().collect();
+    let groups = Api::<DynamicObject>::namespaced_with(client.clone(), &namespace, &resource("Group", "ledgergroups"));
+    let mut reports = serde_json::Map::new();
+    for group in groups.list(&all).await? {
+        let (spec, status) = (&group.data["spec"], &group.data["status"]);
+        let mut sealers = spec["genesis"]["sealers"].as_array().into_iter().flatten();
+        if !sealers.any(|sealer| sealer == name) {
+            continue;
+        }
+        let number = spec["groupId"].to_string();
+        let settings = configs.get(&format!("group.{number}.ini")).context("no settings yet")?;
+        let report = json!({
+            "genesisHash": status.get("genesisHash").context("no genesis yet")?,
+            "height": 7, "view": 1, "leader": status["sealers"][0],
             "sealers": status["sealers"], "live": status["sealers"], "role": "sealer", "inSync": true,
+            "settingsDigest": alloy_primitives::keccak256(settings),
         });
-        (group.data["spec"]["groupId"].to_string(), chain)
-    };
-    Ok(groups
-        .list(&ListParams::default())
-        .await?
-        .into_iter()
-        .map(said)
-        .collect())
+        reports.insert(number, report);
+    }
+    Ok(Node {
+        acceptor: TlsAcceptor::from(Arc::new(tls(&files)?)),
+        status: json!({"jsonrpc": "2.0", "id": 1, "result": {"version": "0.1.0", "groups": reports}}).to_string(),
+    })
 }
 
 /// Like the RPC port of a node: its own certificate, and clients' certificates verified when they show one.
@@ -141,10 +136,16 @@ fn tls(files: &BTreeMap<String, Vec<u8>>) -> anyhow::Result<ServerConfig> {
         .with_single_cert(certificates(file("node.crt")?)?, key)?)
 }
 
-async fn listen(listener: TcpListener, acceptor: TlsAcceptor, said: Arc<str>) {
+async fn listen(listener: TcpListener, client: Client, pod: Pod) {
+    let mut node = read(&client, &pod).await;
     while let Ok((stream, _)) = listener.accept().await {
-        // Whoever breaks off is not answered.
-        let _ = exchange(stream, &acceptor, &said).await;
+        if node.is_err() {
+            node = read(&client, &pod).await;
+        }
+        if let Ok(node) = &node {
+            // The operator asks again after a broken connection.
+            let _ = exchange(stream, &node.acceptor, &node.status).await;
+        }
     }
 }
 

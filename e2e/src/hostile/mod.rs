@@ -17,6 +17,7 @@ pub use sealer::{Lies, LyingSealer};
 use std::time::Duration;
 
 use anyhow::Context;
+use serde_json::Value;
 use tokio::task::JoinHandle;
 
 use crate::{Consortium, Member};
@@ -116,6 +117,21 @@ impl<'a> Attacker<'a> {
             _ => self.tasks = client::attacks(attack, &self.honest)?,
         }
         Ok(())
+    }
+
+    /// The findings of `althing doctor`, without those about nodes whose place the attacker has taken.
+    pub async fn diagnosis(&self) -> anyhow::Result<Vec<Value>> {
+        let mut taken = self.consortium.members()?;
+        taken.retain(|member| self.honest.iter().all(|honest| honest.name != member.name));
+        let mut doctor = self.consortium.althing()?;
+        let said = doctor.args(["doctor", "-o", "json"]).kill_on_drop(true).output();
+        let said = tokio::time::timeout(PATIENCE, said).await.context("althing doctor")??;
+        let mut findings: Vec<Value> = serde_json::from_slice(&said.stdout).context("althing doctor")?;
+        findings.retain(|finding| {
+            let subject = format!("{} {}", finding["where"], finding["what"]);
+            !taken.iter().any(|member| subject.contains(&member.name))
+        });
+        Ok(findings)
     }
 
     /// Whether it goes on; an error when it could not.
