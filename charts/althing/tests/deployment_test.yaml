@@ -11,6 +11,11 @@ tests:
           value: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
       - notExists: {path: spec.template.spec.volumes}
       - notExists: {path: spec.template.spec.hostNetwork}
+  - it: leaves a lost machine after 30 seconds
+    asserts:
+      - contains:
+          path: spec.template.spec.tolerations
+          content: {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
   - it: has resources
     asserts:
       - exists: {path: "spec.template.spec.containers[0].resources.requests.cpu"}

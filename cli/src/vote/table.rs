@@ -33,6 +33,11 @@ pub(super) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new(&["GROUP", "CHANGE", "WHAT", "VOTES", "VOTED", "MISSING", "WOULD BE"]);
     for row in rows {
         let force = if row.force { ", by force" } else { "" };
+        let from = if row.from.is_empty() {
+            "as in genesis"
+        } else {
+            &row.from
+        };
         let asked = match row.asked_by.as_slice() {
             [] => String::new(),
             names => format!(", asked by {}", names.join(" ")),
@@ -40,7 +45,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
         table.row(vec![
             row.group.clone(),
             short(&row.id),
-            format!("{}: {} → {}{force}{asked}", clipped(&row.subject), row.from, row.to),
+            format!("{}: {} → {}{force}{asked}", clipped(&row.subject), from, row.to),
             format!("{} of {}", row.votes, row.needed),
             listed(&row.voted),
             listed(&row.missing),

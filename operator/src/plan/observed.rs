@@ -41,7 +41,7 @@ pub struct Observed {
     pub asks: bool,
     /// Nodes that were asked twice in a row and did not answer: whatever is known of them is of before.
     pub silent: BTreeSet<NodeName>,
-    /// Nodes whose process was replaced since they answered last. It counts as ready with one group, and may have lost its votes in another.
+    /// Nodes whose process is ending, or was replaced since they answered last. A new one counts as ready with one group, and may have lost its votes in another.
     pub unconfirmed: BTreeSet<NodeName>,
     /// Nodes that somebody else may disturb at this moment because an earlier plan allowed it (an open disruption budget).
     pub opened: BTreeSet<NodeName>,

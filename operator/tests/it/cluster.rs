@@ -12,12 +12,12 @@ use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus
 
 use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};
 
-fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
+pub(crate) fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
     let object = ObjectRef::Node(node(name));
     plan.statuses.iter().find(|status| status.object == object).unwrap()
 }
 
-fn with_image(all: &Manifests, image: &str) -> Manifests {
+pub(crate) fn with_image(all: &Manifests, image: &str) -> Manifests {
     changed(all, "trade", |namespace| {
         for node in namespace.nodes.values_mut() {
             node.spec.image = Some(image.to_owned());

@@ -8,6 +8,7 @@ mod cluster;
 mod disruption;
 mod editions;
 mod fix_point;
+mod gate;
 mod groups;
 mod histories;
 mod in_force;

@@ -36,11 +36,7 @@ pub(crate) async fn a_node_deleted_and_applied_again_keeps_its_identity_and_its_
         let refusal = refused_delete(&case, object).await?;
         ensure!(refusal.contains("althing.dev/allow-delete=true"), "{refusal}");
     }
-    let refusal = refused_delete(&case, "customresourcedefinition/ledgernodes.althing.dev").await?;
-    ensure!(
-        refusal.contains("every Node of this cluster goes"),
-        "the definition: {refusal}"
-    );
+    definitions_are_kept_when_their_folder_is_deleted(&case).await?;
     allow_delete(&case, "ledgernode/node-0").await?;
     case.kubectl(&["delete", "ledgernode/node-0"]).await?;
     for child in [
@@ -66,6 +62,21 @@ pub(crate) async fn a_node_deleted_and_applied_again_keeps_its_identity_and_its_
     );
     watchdog.finish(Duration::from_secs(40)).await?;
     running.ends_well().await
+}
+
+/// Every object of the folder is refused, so that the same command does no more the second time.
+async fn definitions_are_kept_when_their_folder_is_deleted(case: &Case) -> anyhow::Result<()> {
+    let folder = format!(
+        "--filename={}",
+        althing_e2e::repository().join("crds/manifests").display()
+    );
+    let objects = case.kubectl(&["get", &folder, "--output=name"]).await?;
+    ensure!(objects.lines().count() == 4, "{objects}");
+    for object in objects.lines() {
+        let refusal = refused_delete(case, object).await?;
+        ensure!(refusal.contains("of this cluster goes"), "{object}: {refusal}");
+    }
+    Ok(())
 }
 
 /// Tries to delete, without doing it if it could; what the API server said.

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use alloy_primitives::keccak256;
 use althing_e2e::cluster::Case;
-use althing_e2e::operator::{Audit, Footprint, Ledger, Object, Operator, Watchdog, footprints};
+use althing_e2e::operator::{Audit, Footprint, Ledger, Object, Operator, Watchdog, condition_of, footprints};
 use althing_e2e::{GroupPlan, Manifests, StateKind};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim};
 use serde_json::json;
 
 use super::authority::Authority;
+use super::consortium::{group, ledger, manifests, node};
 
 /// How long a consortium may take to come up.
 const CONVERGED: Duration = Duration::from_secs(180);
@@ -249,4 +250,31 @@ pub(crate) async fn a_volume_grows_under_a_running_node(case: Case) -> anyhow::R
     untouched(&case, &before).await?;
     Ledger::new(&case, 1, &["node-0"]).goes_on(CONVERGED).await?;
     ends_well(&case, operator, audit).await
+}
+
+pub(crate) async fn group_is_served_when_another_has_no_quorum(case: Case) -> anyhow::Result<()> {
+    let _operator = Operator::start(&case).await?;
+    case.apply(&node("absent", "image: 'localhost/althing/none:1'")).await?;
+    case.apply(&group("group-2", 2, "sealers: [node-0, absent]")).await?;
+    case.apply(&manifests(1)).await?;
+    case.eventually("node-0 to run both groups", CONVERGED, || async {
+        let found = Object::node(&case, "node-0").get().await?;
+        let said = condition_of(&found, "InSync")?["message"].to_string();
+        ensure!(said.contains("group 2"), "{said}");
+        let said = Object::group(&case, "group-2")
+            .says("Reconciling", "NoQuorum", CONVERGED)
+            .await?;
+        ensure!(said.contains("bring back absent (running"), "{said}");
+        Ok(())
+    })
+    .await?;
+    Object::group(&case, "group-1").is_ready(CONVERGED).await?;
+    let endpoint_is_ready = [
+        "wait",
+        "endpointslices",
+        "--selector=kubernetes.io/service-name=node-0",
+        "--for=jsonpath={.endpoints[0].conditions.ready}=true",
+    ];
+    case.kubectl(&endpoint_is_ready).await?;
+    ledger(&case, 1).goes_on(CONVERGED).await.map(drop)
 }

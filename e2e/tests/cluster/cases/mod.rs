@@ -102,6 +102,8 @@ pub(crate) fn all() -> Vec<Named> {
         case!(rollout::a_drain_opens_one_budget_at_a_time),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),
         case!(turns::a_pod_stays_when_admission_would_refuse_its_successor),
+        case!(turns::pod_stays_when_a_write_for_its_restart_is_refused),
+        case!(groups::group_is_served_when_another_has_no_quorum),
         case!(turns::a_stopped_group_goes_on_when_the_old_volume_is_bound_again),
         case!(turns::a_node_whose_claim_is_being_deleted_is_not_restarted),
         case!(waiting::what_is_not_there_yet_is_waited_for),

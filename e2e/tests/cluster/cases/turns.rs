@@ -7,7 +7,7 @@ use althing_e2e::operator::{Object, Options, PodWatch, Watchdog, condition_of};
 use anyhow::{Context, ensure};
 use serde_json::json;
 
-use super::consortium::{delete_kept, uid};
+use super::consortium::{Running, delete_kept, node, pods, uid};
 use super::scene::{CONVERGED, Scene};
 
 const TOLD: Duration = Duration::from_secs(20);
@@ -100,6 +100,11 @@ pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: 
         .await?;
         ensure!(scene.uids().await? == before, "a pod was taken away");
     }
+    // A forgotten annotation on another node does not hold the restart.
+    case.kubectl(&["annotate", "ledgernode/node-1", "althing.dev/evict=true"])
+        .await?;
+    case.kubectl(&["wait", "pdb/node-1", "--for=jsonpath={.spec.maxUnavailable}=1"])
+        .await?;
     node.change(&limit("1100Mi")).await?;
     case.eventually("the restart within the quota", CONVERGED, || async {
         ensure!(scene.uids().await? != before, "not yet");
@@ -108,6 +113,77 @@ pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: 
     .await?;
     scene.is_up().await?;
     scene.ends_well().await
+}
+
+/// A class whose volumes cannot grow, and a policy on the images and pods of one namespace. NAME is that namespace.
+const RESTRICTIONS: &str = "apiVersion: storage.k8s.io/v1
+kind: StorageClass
+metadata: {name: NAME}
+provisioner: PROVISIONER
+volumeBindingMode: WaitForFirstConsumer
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: NAME}
+spec:
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: NAME}}
+    resourceRules:
+    - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets]}
+    - {apiGroups: [''], apiVersions: [v1], operations: [DELETE], resources: [pods]}
+  validations:
+  - {expression: 'object != null', message: pods are frozen}
+  - {expression: 'object == null || !object.spec.template.spec.containers[0].image.endsWith(\":unsigned\")', message: signed images only}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: NAME}
+spec: {policyName: NAME, validationActions: [Deny]}
+";
+
+pub(crate) async fn pod_stays_when_a_write_for_its_restart_is_refused(case: Case) -> anyhow::Result<()> {
+    let name = case.namespace();
+    let provisioner = case
+        .kubectl(&["get", "storageclasses", "--output=jsonpath={.items[0].provisioner}"])
+        .await?;
+    case.apply(
+        &RESTRICTIONS
+            .replace("NAME", name)
+            .replace("PROVISIONER", provisioner.trim()),
+    )
+    .await?;
+    let tried = try_refused_changes(&case).await;
+    let kinds = "storageclass,validatingadmissionpolicy,validatingadmissionpolicybinding";
+    case.kubectl(&["delete", kinds, name]).await?;
+    tried
+}
+
+/// The node is in no group, so that only the refusal holds its restart.
+async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
+    let running = Running::start(case, 1).await?;
+    let storage = format!("storage: {{size: 1Gi, storageClassName: {}}}", case.namespace());
+    let usual = node("free", &storage);
+    case.apply(&usual).await?;
+    running.is_whole().await?;
+    let before = pods(case).await?;
+    let other_image = node("free", &format!("{storage}, image: 'localhost/althing/node:unsigned'"));
+    let more_disk_and_memory = usual.replace("1Gi", "2Gi");
+    let more_memory = usual.replace("memory: 1Gi", "memory: 2Gi");
+    for (changed, reason) in [
+        (other_image, "signed images only"),
+        (more_disk_and_memory, "resize"),
+        (more_memory, "pods are frozen"),
+    ] {
+        case.apply(&changed).await?;
+        let said = Object::node(case, "free")
+            .says("Reconciling", "ApplyRefused", TOLD)
+            .await?;
+        ensure!(said.contains(reason), "{said}");
+        case.apply(&usual).await?;
+        running.is_whole().await?;
+        ensure!(pods(case).await? == before, "{reason}: a pod was taken away");
+    }
+    Ok(())
 }
 
 /// Follows step 2 of docs/operations/lost.md.

@@ -8,7 +8,7 @@ use althing_e2e::operator::Watchdog;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::consortium::{CONVERGENCE, Running, node_id};
+use super::consortium::{CONVERGENCE, Running, gone, ledger, node_id, whole};
 
 /// The group.
 const GROUP: &str = "ledgergroup/group-1";
@@ -53,7 +53,20 @@ pub(crate) async fn a_role_declared_in_a_manifest_is_voted_for_and_carried_out(c
     declare(&case, "Sealer", 2).await?;
     agreed(&case).await?;
     watchdog.finish(PAUSE).await?;
+    founder_is_deleted_when_voted_out(&case).await?;
     running.ends_well().await
+}
+
+async fn founder_is_deleted_when_voted_out(case: &Case) -> anyhow::Result<()> {
+    let delete = || case.kubectl(&["delete", "ledgernode/node-3", "--wait=false"]);
+    ensure!(delete().await.is_err(), "a sealer was deleted");
+    declare(case, "Free", 3).await?;
+    agreed(case).await?;
+    case.eventually("the guard to admit the deletion", CONVERGENCE, delete)
+        .await?;
+    gone(case, "pod/node-3-0", CONVERGENCE).await?;
+    whole(case, CONVERGENCE).await?;
+    ledger(case, 3).goes_on(CONVERGENCE).await.map(drop)
 }
 
 async fn declare(case: &Case, role: &str, change: i64) -> anyhow::Result<()> {

@@ -9,4 +9,4 @@ mod client;
 mod reports;
 
 pub use client::{Admin, AskError, Clients, Door, ask, ask_chain, ask_through, send};
-pub use reports::{Heard, Reports};
+pub use reports::{Heard, Pace, Reports};

@@ -1,6 +1,6 @@
 //! What nodes said last.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use althing_governance::Moment;
@@ -23,12 +23,23 @@ pub struct Heard {
     pub silent: BTreeSet<NodeName>,
 }
 
+/// How often the nodes of a namespace are asked.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Pace {
+    /// A pod has just started, and its node is not known to be in sync.
+    Starting,
+    /// A vote, a lease or a status waits for the next answer.
+    Waiting,
+    /// Nothing is under way.
+    #[default]
+    AtRest,
+}
+
 /// The newest answers, by namespace.
 #[derive(Debug, Default)]
 pub struct Reports {
     newest: Mutex<HashMap<String, Heard>>,
-    /// The namespaces that wait for what their nodes say next.
-    awaited: Mutex<HashSet<String>>,
+    paces: Mutex<HashMap<String, Pace>>,
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -72,21 +83,17 @@ impl Reports {
     /// Forgets a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
-        self.awaits(namespace, false);
+        locked(&self.paces).remove(namespace);
     }
 
-    /// Whether a namespace waits for what its nodes say next, because of something that was done there.
-    pub fn awaits(&self, namespace: &str, is_so: bool) {
-        let mut awaited = locked(&self.awaited);
-        match is_so {
-            true => awaited.insert(namespace.to_owned()),
-            false => awaited.remove(namespace),
-        };
+    /// Sets how often a namespace's nodes are asked.
+    pub fn set_pace(&self, namespace: &str, pace: Pace) {
+        locked(&self.paces).insert(namespace.to_owned(), pace);
     }
 
-    /// The namespaces that do.
-    pub fn awaited(&self) -> HashSet<String> {
-        locked(&self.awaited).clone()
+    /// How often a namespace's nodes are asked.
+    pub fn pace(&self, namespace: &str) -> Pace {
+        locked(&self.paces).get(namespace).copied().unwrap_or_default()
     }
 }
 
@@ -160,14 +167,12 @@ mod tests {
     }
 
     #[test]
-    fn a_namespace_is_awaited_until_nothing_is_under_way_or_it_is_gone() {
+    fn pace_is_dropped_when_its_namespace_is_forgotten() {
         let reports = Reports::default();
-        for namespace in ["a", "b", "c"] {
-            reports.awaits(namespace, true);
-        }
-        reports.awaits("a", false);
-        reports.forget("b");
-        assert_eq!(reports.awaited(), HashSet::from(["c".to_owned()]));
+        reports.set_pace("a", Pace::Starting);
+        reports.set_pace("b", Pace::Waiting);
+        reports.forget("a");
+        assert_eq!([reports.pace("a"), reports.pace("b")], [Pace::AtRest, Pace::Waiting]);
     }
 
     fn node_report(height: u64) -> NodeReport {

@@ -49,7 +49,8 @@ impl DryRuns {
         passed.is_some_and(|run| successor(picture, node).as_ref() == Some(&run.pod))
     }
 
-    /// Tries the next pods of the nodes that are due, side by side. Returns whether the refusals have changed.
+    /// Tries the next pods of the nodes that are due, side by side. Returns whether the picture is outdated: a refusal has changed, or
+    /// time has passed in a request.
     ///
     /// Ages are counted at the start of the look, so that a slow webhook is waited for once and not in every round.
     pub(super) async fn refresh(&mut self, writer: &Writer, picture: &Picture, look_started: Timestamp) -> bool {
@@ -76,18 +77,19 @@ impl DryRuns {
             }
         });
         self.0 = join_all(runs).await.into_iter().collect();
-        self.refusals() != refused
+        self.refusals() != refused || self.0.values().any(|run| run.at >= picture.now)
     }
 }
 
-/// The running node that may go now; after a refusal all that wait, since each would be next. A stopped node with an outdated pod
-/// is due too: its kubelet can still start the pod that it has.
+/// The running node that may go now; after a refusal all that wait, since each would be next. A stopped node with an outdated pod, or
+/// on a drained machine, is due too: its kubelet can still start the pod that it has.
 fn due<'a>(picture: &'a Picture, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
     let is_stopped = |node: &NodeName| Some(picture.sight.observed.processes.get(node)?.state == ProcessState::Stopped);
     let running = picture.plan.disruptions.iter().filter(|it| {
         (it.verdict == Verdict::Allowed || !refused.is_empty())
             && it.reason != DisruptionReason::Removed
-            && is_stopped(&it.node) == Some(false)
+            && is_stopped(&it.node)
+                .is_some_and(|is_stopped| !is_stopped || it.reason == DisruptionReason::MachineDrained)
     });
     let stopped = picture.plan.desired.processes.iter().filter(|wanted| {
         let found = picture.sight.observed.processes.get(&wanted.node);

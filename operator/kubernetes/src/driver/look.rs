@@ -18,9 +18,10 @@ use tracing::{debug, info, warn};
 use super::admission::DryRuns;
 use super::context::Remembered;
 use super::failures::{Failures, told};
-use super::rounds::doors;
+use super::rounds::{doors, pace};
 use super::{Backoff, Context, keys, pods, statuses, votes};
 use crate::apply::{Steps, Target, WriteError};
+use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Writes};
 use crate::lower::{LiveFacts, Lowering, lower};
@@ -39,7 +40,7 @@ const AT_REST: Duration = Duration::from_secs(600);
 const UNWATCHED: Duration = Duration::from_secs(5);
 /// When to look again while something waits for what may not come: then it goes on without.
 const WAITING: Duration = Duration::from_secs(30);
-/// When to look again while a node waits for its turn, or a lease is held.
+/// When to look again while a node starts or waits for its turn, a lease is held, or a dry run stands.
 const BLOCKED: Duration = Duration::from_secs(5);
 
 /// Everything one round is made from.
@@ -50,7 +51,7 @@ pub(super) struct Picture {
     pub(super) sight: Sight,
     pub(super) plan: NamespacePlan,
     /// Whether nodes run that nobody has asked since the operator began: the last one wrote down more than is known now.
-    is_unasked: bool,
+    pub(super) is_unasked: bool,
     pub(super) now: Timestamp,
 }
 
@@ -395,10 +396,8 @@ impl Look<'_> {
         if !picture.is_unasked {
             statuses::write(self, picture, &plan.statuses).await;
         }
-        let observed = &picture.sight.observed;
-        let has_new_pods = !observed.unconfirmed.is_subset(&observed.silent);
-        let is_awaited = picture.is_unasked || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty();
-        self.context.reports.awaits(self.namespace.as_str(), is_awaited);
+        let pace = pace(picture);
+        self.context.reports.set_pace(self.namespace.as_str(), pace);
         let mut next = AT_REST.mul_f64(0.8 + 0.4 * spread(self.namespace.as_str()));
         let stalled_by_key = plan.statuses.iter().any(|status| {
             let stalled = status.condition(ConditionType::Stalled);
@@ -413,7 +412,7 @@ impl Look<'_> {
         if stalled_by_key || is_brought_missing {
             next = next.min(UNWATCHED);
         }
-        if !plan.disruptions.is_empty() || !plan.acts.is_empty() || !plan.leases.is_empty() {
+        if !plan.disruptions.is_empty() || pace != Pace::AtRest || !self.dry_runs.is_empty() {
             next = next.min(BLOCKED);
         }
         let is_waiting = |status: &ObjectStatus| status.is(ConditionType::Reconciling);

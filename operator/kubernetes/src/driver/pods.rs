@@ -1,5 +1,7 @@
 //! Pods are replaced by the operator, one at a time, when the plan allows it at this very moment.
 
+use std::time::Duration;
+
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, Process, ProcessState, Step};
 use althing_operator::status::ObjectRef;
@@ -18,6 +20,9 @@ use crate::world::{Entry, Item, Kind, PodFacts, StatefulSetFacts};
 /// How long a pod may take to start before it counts as one that does not.
 const ON_ITS_WAY: SignedDuration = SignedDuration::from_secs(60);
 
+/// When a deletion that failed is tried again.
+const RETRY: Duration = Duration::from_secs(2);
+
 /// A pod to delete, so that its StatefulSet makes it again.
 struct Outdated<'a> {
     process: &'a Process,
@@ -26,7 +31,7 @@ struct Outdated<'a> {
 }
 
 /// Deletes the pods that the plan replaces. Everything of their nodes is written by now.
-pub(super) async fn replace(look: &Look<'_>, picture: &Picture) {
+pub(super) async fn replace(look: &mut Look<'_>, picture: &Picture) {
     let outdated: Vec<_> = picture
         .plan
         .steps
@@ -124,7 +129,7 @@ async fn is_still_allowed(look: &Look<'_>, pod: &Outdated<'_>) -> bool {
     fresh.plan.steps.iter().any(is_it) && look.dry_runs.admit(&fresh, &pod.process.node)
 }
 
-async fn delete(look: &Look<'_>, picture: &Picture, pod: &Outdated<'_>) {
+async fn delete(look: &mut Look<'_>, picture: &Picture, pod: &Outdated<'_>) {
     let namespace = look.namespace.as_str();
     let node = &pod.process.node;
     if let Err(error) = look.context.leadership.confirm().await {
@@ -156,7 +161,13 @@ async fn delete(look: &Look<'_>, picture: &Picture, pod: &Outdated<'_>) {
         }
         Err(error) => {
             look.context.metrics.failed("Pod", error.reason());
-            look.context.queue.push(namespace);
+            if error.is_for_people() {
+                warn!(%namespace, %node, "{error}");
+                look.failures.refused(&ObjectRef::Node(node.clone()), &error);
+                look.context.queue.push_after(namespace, RETRY);
+            } else {
+                look.context.queue.push(namespace);
+            }
         }
     }
 }

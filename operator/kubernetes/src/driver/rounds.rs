@@ -9,15 +9,18 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
 use althing_operator::plan::report::NodeReport;
+use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus};
 use althing_types::GroupId;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
+use jiff::SignedDuration;
 use rustls::ClientConfig;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
 use super::Context;
-use crate::ask::{AskError, Door, Heard, ask, ask_chain};
+use super::look::Picture;
+use crate::ask::{AskError, Door, Heard, Pace, ask, ask_chain};
 use crate::lower::PodProcess;
 use crate::names;
 use crate::observe::gather;
@@ -25,23 +28,28 @@ use crate::placement::ports;
 use crate::secrets::{Contents, key_places};
 use crate::world::{Item, Kind, Shelf};
 
-/// The pause between two rounds over the namespaces that wait for an answer.
-const BETWEEN: Duration = Duration::from_secs(1);
+/// The pause between two rounds.
+const BETWEEN: Duration = Duration::from_millis(200);
 /// In the first of so many rounds, all namespaces are asked.
-const ROUNDS: u32 = 5;
+const ROUNDS: u32 = 25;
+/// The namespaces of one round are spread over this time, so that their connections are not all open at once.
+const SPREAD: Duration = Duration::from_secs(1);
+/// How long a pod counts as starting. A node that takes longer waits for peers or fetches blocks.
+const STARTING: SignedDuration = SignedDuration::from_secs(15);
 /// How long the nodes of one namespace may take together.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
 const NODES: usize = 32;
 
-/// Asks until `stop`: what waits for its nodes' word every second, the others every five.
+/// Asks until `stop`: every 200 ms, every second or every five, by each namespace's [`Pace`].
 pub async fn ask_in_rounds(context: Arc<Context>, stop: CancellationToken) {
     let due = |round: u32| {
         let mut namespaces = context.world.namespaces();
-        if round != 0 {
-            let awaited = context.reports.awaited();
-            namespaces.retain(|namespace| awaited.contains(namespace));
-        }
+        namespaces.retain(|namespace| match context.reports.pace(namespace) {
+            Pace::Starting => true,
+            Pace::Waiting => round.is_multiple_of(5),
+            Pace::AtRest => round == 0,
+        });
         namespaces
     };
     let rounds = schedule(due, |namespace| ask_and_push(Arc::clone(&context), namespace));
@@ -59,8 +67,7 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask:
             _ = ticks.tick() => {
                 let mut namespaces = due(round);
                 namespaces.retain(|namespace| open.insert(namespace.clone()));
-                // Spread over the round, so that the connections of all namespaces are not open at once.
-                let step = BETWEEN.div_f64(namespaces.len().max(1) as f64);
+                let step = SPREAD.div_f64(namespaces.len().max(1) as f64);
                 for (place, namespace) in (0..).zip(namespaces) {
                     let asked = ask(namespace.clone());
                     answers.push(async move {
@@ -73,6 +80,30 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask:
             }
             Some(namespace) = answers.next() => drop(open.remove(&namespace)),
         }
+    }
+}
+
+/// The pace for a namespace as it is now.
+pub(super) fn pace(picture: &Picture) -> Pace {
+    let (observed, plan) = (&picture.sight.observed, &picture.plan);
+    let pod = |node: &NodeName| match &picture.shelf.get(&(Kind::Pod, names::pod(node)))?.item {
+        Item::Pod(pod) if pod.is_running => Some(pod),
+        _ => None,
+    };
+    let is_starting = |status: &ObjectStatus| {
+        let ObjectRef::Node(node) = &status.object else {
+            return false;
+        };
+        let started = pod(node).and_then(|pod| pod.started);
+        !status.is(ConditionType::InSync) && started.is_some_and(|at| picture.now.duration_since(at) < STARTING)
+    };
+    let has_new_pods = !observed.unconfirmed.is_subset(&observed.silent);
+    if plan.statuses.iter().any(is_starting) {
+        Pace::Starting
+    } else if picture.is_unasked || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty() {
+        Pace::Waiting
+    } else {
+        Pace::AtRest
     }
 }
 

@@ -129,11 +129,13 @@ impl Pods<'_> {
         self.each(|node| self.pod(node)?.machine.clone())
     }
 
-    /// Nodes with a ready pod that is not the one that answered last.
+    /// Nodes with a ready pod that is not the one that answered last, or with one that is being deleted.
     pub(super) fn unconfirmed(&self) -> BTreeSet<NodeName> {
         let replaced = self.seen.heard.pods.iter().filter(|(node, answered)| {
             let entry = self.seen.shelf.get(&(Kind::Pod, names::pod(node)));
-            entry.is_some_and(|entry| entry.uid != **answered) && self.pod(node).is_some_and(|pod| pod.is_ready)
+            let is_new = entry.is_some_and(|entry| entry.uid != **answered);
+            self.pod(node)
+                .is_some_and(|pod| (is_new && pod.is_ready) || (pod.is_leaving && pod.is_running))
         });
         replaced.map(|(node, _)| node.clone()).collect()
     }

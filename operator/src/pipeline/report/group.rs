@@ -85,7 +85,7 @@ impl Report<'_> {
                 nodes.join(", ")
             ));
         }
-        let down = down(scene);
+        let down = names(down(scene));
         if !down.is_empty() {
             text.push_str(&format!("; down: {down}"));
         }
@@ -117,6 +117,24 @@ impl Report<'_> {
         on_machines.into_iter().find(is_crowded)
     }
 
+    /// The sealers that a group without a quorum waits for. A new sealer that answers is not live before it has met a quorum.
+    fn to_bring_back(&self, scene: &GroupScene) -> String {
+        let answers = |sealer: &&Sealer| {
+            let report = sealer
+                .node
+                .as_ref()
+                .and_then(|node| self.ctx.observed.reports.get(node));
+            report
+                .and_then(|report| report.groups.get(&scene.id))
+                .is_some_and(|group| group.halted.is_none())
+        };
+        let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(answers);
+        match waiting.is_empty() || absent.is_empty() {
+            true => names(down(scene)),
+            false => format!("{} (running, not in sync: {})", names(absent), names(waiting)),
+        }
+    }
+
     fn group_progress(&self, group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
         let progress = group_progress(group, scene);
         let lacking = scene.filter(|scene| self.ctx.observed.asks && up(scene) < scene.quorum());
@@ -135,7 +153,7 @@ impl Report<'_> {
                     "no block can be made: {} sealers must be live and {} are; bring back {}",
                     scene.quorum(),
                     up(scene),
-                    down(scene)
+                    self.to_bring_back(scene)
                 );
                 Progress::Reconciling(Obstacle::new(Reason::NoQuorum, text))
             }
@@ -166,10 +184,13 @@ fn up(scene: &GroupScene) -> usize {
     scene.sealers.iter().filter(|sealer| is_up(scene, sealer)).count()
 }
 
-/// The sealers that are down, sorted: a status that says the same is written once.
-fn down(scene: &GroupScene) -> String {
-    let down = scene.sealers.iter().filter(|sealer| !is_up(scene, sealer));
-    let mut names: Vec<_> = down.map(name_of).collect();
+fn down(scene: &GroupScene) -> impl Iterator<Item = &Sealer> {
+    scene.sealers.iter().filter(|sealer| !is_up(scene, sealer))
+}
+
+/// Sorted, so that a status that says the same is written once.
+fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+    let mut names: Vec<_> = sealers.into_iter().map(name_of).collect();
     names.sort();
     names.join(", ")
 }

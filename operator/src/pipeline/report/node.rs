@@ -9,6 +9,7 @@ use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::processes;
+use crate::plan::disruption::NodeScene;
 use crate::plan::report::GroupRole;
 use crate::plan::{Disruption, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict};
 use crate::status::{
@@ -103,11 +104,17 @@ impl Report<'_> {
         if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
             return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
         }
-        let state = self.scene.nodes.get(name).map(|node| node.state);
-        if let Some(refused) =
-            obstruction.filter(|it| it.kind == ObstructionKind::PodRefused && state == Some(ProcessState::Stopped))
-        {
-            return Progress::Reconciling(Obstacle::new(Reason::PodRefused, refused.message.clone()));
+        let found = self.scene.nodes.get(name);
+        let state = found.map(|node| node.state);
+        match obstruction.filter(|_| state == Some(ProcessState::Stopped)) {
+            Some(it) if it.kind == ObstructionKind::PodRefused => {
+                return Progress::Reconciling(Obstacle::new(Reason::PodRefused, it.message.clone()));
+            }
+            // The trouble of its present pod may have been corrected in the manifest.
+            Some(it) if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeScene::is_outdated) => {
+                return Progress::Reconciling(Obstacle::new(Reason::Unschedulable, it.message.clone()));
+            }
+            _ => {}
         }
         if let Some(trouble) = self.ctx.observed.troubles.get(name) {
             return troubled(trouble);

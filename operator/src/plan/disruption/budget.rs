@@ -68,9 +68,10 @@ impl<'a> Budget<'a> {
                 return None;
             }
             let others = group.members.iter().filter(|other| *other != node);
-            let mut late = others.filter(|other| !group.in_sync.contains(*other) || self.is_coming_up(other));
+            let is_in_sync = |other| group.in_sync.contains(other) && !self.scene.unconfirmed.contains(other);
+            let mut late = others.filter(|other| !is_in_sync(*other) || self.is_coming_up(other));
             let other = late.find(|other| self.holds_up(other, stands_still, request.reason))?;
-            let lacks = match group.in_sync.contains(other) {
+            let lacks = match is_in_sync(other) {
                 true => "ready",
                 false => "in sync",
             };

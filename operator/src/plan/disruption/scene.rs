@@ -19,6 +19,8 @@ pub struct Scene {
     pub groups: BTreeMap<GroupName, GroupScene>,
     /// Nodes that somebody else may disturb at this moment, because an earlier plan allowed it.
     pub opened: BTreeSet<NodeName>,
+    /// Nodes without a present answer of their own. Statuses overlook one lost answer; a disruption does not.
+    pub unconfirmed: BTreeSet<NodeName>,
 }
 
 /// One own node.

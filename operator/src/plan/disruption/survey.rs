@@ -50,6 +50,10 @@ pub fn survey(
         (name.clone(), node)
     });
     let nodes = nodes.collect();
+    let unanswered = observed
+        .processes
+        .keys()
+        .filter(|node| observed.asks && !observed.reports.contains_key(*node));
     Scene {
         nodes,
         missing: wanted
@@ -61,6 +65,7 @@ pub fn survey(
             .map(|group| (group.name.clone(), eye.group(group)))
             .collect(),
         opened: observed.opened.clone(),
+        unconfirmed: unanswered.chain(&observed.unconfirmed).cloned().collect(),
     }
 }
 

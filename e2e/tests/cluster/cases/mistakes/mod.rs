@@ -146,6 +146,9 @@ impl Tester {
         };
         let refusals = self.world.turn_into(&changed).await?;
         let under = self.world.settles().await.context("changed")?;
+        for (object, sentence) in laws::troubles(&under) {
+            eprintln!("    {}.{number} {object}: {sentence}", self.seed);
+        }
         let mut broken = laws::neighbours_are_left_alone(change, &before, &under);
         let is_unseen = self.catalogue.is_unseen(change);
         broken.extend(laws::it_is_told(change, &refusals, &before, &under, is_unseen));
