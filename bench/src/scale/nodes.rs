@@ -70,8 +70,9 @@ impl Listeners {
                 .status
                 .as_ref()
                 .and_then(|status| status.pod_ip.as_ref()?.parse().ok());
-            if let Some(address) = address.filter(|address| self.addresses.insert(*address)) {
+            if let Some(address) = address.filter(|address| !self.addresses.contains(address)) {
                 let listener = TcpListener::bind((address, PORT)).await?;
+                self.addresses.insert(address);
                 self.tasks.spawn(listen(listener, client.clone(), pod));
             }
         }
@@ -142,10 +143,11 @@ async fn listen(listener: TcpListener, client: Client, pod: Pod) {
         if node.is_err() {
             node = read(&client, &pod).await;
         }
-        if let Ok(node) = &node {
-            // The operator asks again after a broken connection.
-            let _ = exchange(stream, &node.acceptor, &node.status).await;
-        }
+        // The operator asks again after a broken connection.
+        let _ = match &node {
+            Ok(node) => exchange(stream, &node.acceptor, &node.status).await,
+            Err(error) => report::line(&format!("    {} does not answer: {error:#}", pod.name_any())),
+        };
     }
 }
 

@@ -127,10 +127,7 @@ impl<'a> Attacker<'a> {
         let said = doctor.args(["doctor", "-o", "json"]).kill_on_drop(true).output();
         let said = tokio::time::timeout(PATIENCE, said).await.context("althing doctor")??;
         let mut findings: Vec<Value> = serde_json::from_slice(&said.stdout).context("althing doctor")?;
-        findings.retain(|finding| {
-            let subject = format!("{} {}", finding["where"], finding["what"]);
-            !taken.iter().any(|member| subject.contains(&member.name))
-        });
+        findings.retain(|finding| taken.iter().all(|member| finding["where"] != member.name));
         Ok(findings)
     }
 

@@ -22,7 +22,7 @@ fn drain_waits_when_another_sealer_has_no_present_answer() {
     let replaced = verdict(|edge| edge.observed.unconfirmed.extend([node("node-2")]));
     for verdict in [unanswered, replaced] {
         assert!(
-            matches!(&verdict, Verdict::Blocked { why, .. } if why.starts_with("node-2 is not in sync")),
+            matches!(&verdict, Verdict::Blocked { why, .. } if why.starts_with("node-2 is not answering")),
             "{verdict:?}"
         );
     }

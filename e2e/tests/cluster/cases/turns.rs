@@ -132,7 +132,7 @@ spec:
     - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets]}
     - {apiGroups: [''], apiVersions: [v1], operations: [DELETE], resources: [pods]}
   validations:
-  - {expression: 'object != null', message: pods are frozen}
+  - {expression: 'oldObject.metadata.name != \"free-0\"', message: this pod is frozen}
   - {expression: 'object == null || !object.spec.template.spec.containers[0].image.endsWith(\":unsigned\")', message: signed images only}
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -168,12 +168,7 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
     let before = pods(case).await?;
     let other_image = node("free", &format!("{storage}, image: 'localhost/althing/node:unsigned'"));
     let more_disk_and_memory = usual.replace("1Gi", "2Gi");
-    let more_memory = usual.replace("memory: 1Gi", "memory: 2Gi");
-    for (changed, reason) in [
-        (other_image, "signed images only"),
-        (more_disk_and_memory, "resize"),
-        (more_memory, "pods are frozen"),
-    ] {
+    for (changed, reason) in [(other_image, "signed images only"), (more_disk_and_memory, "resize")] {
         case.apply(&changed).await?;
         let said = Object::node(case, "free")
             .says("Reconciling", "ApplyRefused", TOLD)
@@ -183,7 +178,26 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
         running.is_whole().await?;
         ensure!(pods(case).await? == before, "{reason}: a pod was taken away");
     }
-    Ok(())
+    turn_passes_when_a_pod_may_not_be_deleted(&running, &usual).await
+}
+
+async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running, frozen: &str) -> anyhow::Result<()> {
+    let (case, next) = (&running.case, node("next", ""));
+    case.apply(&next).await?;
+    running.is_whole().await?;
+    let before = uid(case, "pod/next-0").await?;
+    for manifest in [frozen, &next] {
+        case.apply(&manifest.replace("memory: 1Gi", "memory: 2Gi")).await?;
+    }
+    case.eventually("the next node to be restarted", CONVERGED, || async {
+        ensure!(uid(case, "pod/next-0").await? != before, "not yet");
+        let said = Object::node(case, "free")
+            .says("RestartPending", "DisruptionBlocked", TOLD)
+            .await?;
+        ensure!(said.contains("this pod is frozen"), "{said}");
+        Ok(())
+    })
+    .await
 }
 
 /// Follows step 2 of docs/operations/lost.md.

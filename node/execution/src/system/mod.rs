@@ -251,7 +251,7 @@ impl Contracts {
         if own::is_recovery(inputs.bytecode_address, input) {
             charge(gas, RECOVERY_BYTE_GAS * input.len() as u64)?;
         }
-        if consensus::selector(input) == Some(abi::aliveCall::SELECTOR) {
+        if inputs.bytecode_address == GOVERNANCE && consensus::selector(input) == Some(abi::aliveCall::SELECTOR) {
             charge(gas, PROOF_GAS)?;
         }
         let (found, before) = read(context, gas)?;

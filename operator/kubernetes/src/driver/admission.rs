@@ -49,6 +49,16 @@ impl DryRuns {
         passed.is_some_and(|run| successor(picture, node).as_ref() == Some(&run.pod))
     }
 
+    /// Notes that the present pod may not be deleted. That stands as long as a dry run, and the node takes nobody's turn meanwhile.
+    pub(super) fn refuse(&mut self, node: &NodeName, error: &WriteError) {
+        if let Some(run) = self.0.get_mut(node) {
+            run.refusal = Some(format!(
+                "its pod cannot be replaced until the operator may delete it: {error}"
+            ));
+            run.at = Timestamp::now();
+        }
+    }
+
     /// Tries the next pods of the nodes that are due, side by side. Returns whether the picture is outdated: a refusal has changed, or
     /// time has passed in a request.
     ///
@@ -60,10 +70,12 @@ impl DryRuns {
         let pods = due(picture, &refused)
             .into_iter()
             .filter_map(|node| Some((node.clone(), successor(picture, node)?)));
+        let mut has_asked = false;
         let runs = pods.map(|(node, pod)| {
-            let valid = earlier
-                .remove(&node)
-                .filter(|run| run.pod == pod && look_started.duration_since(run.at) < VALIDITY);
+            let valid = earlier.remove(&node).filter(|run| {
+                run.pod == pod && look_started.duration_since(run.at) < VALIDITY && run.at <= picture.now
+            });
+            has_asked |= valid.is_none();
             async move {
                 let run = match valid {
                     Some(run) => run,
@@ -77,7 +89,7 @@ impl DryRuns {
             }
         });
         self.0 = join_all(runs).await.into_iter().collect();
-        self.refusals() != refused || self.0.values().any(|run| run.at >= picture.now)
+        self.refusals() != refused || has_asked
     }
 }
 

@@ -33,11 +33,6 @@ impl Failures {
         self.failed.insert(object.clone(), progress);
     }
 
-    /// A write failed in this look, and is tried again in the next.
-    pub(super) fn refused(&mut self, object: &ObjectRef, error: &WriteError) {
-        self.failed.extend(told(object, error));
-    }
-
     /// Something is said beside everything else.
     pub(super) fn note(&mut self, object: ObjectRef, notes: Vec<String>) {
         if !notes.is_empty() {

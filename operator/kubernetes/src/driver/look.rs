@@ -120,6 +120,7 @@ pub(super) struct Look<'a> {
 impl Look<'_> {
     async fn run(&mut self) -> Option<Duration> {
         let started = Timestamp::now();
+        let mut was_refused = false;
         for _ in 0..ROUNDS_MAX {
             let picture = match self.picture().await {
                 Ok(Some(picture)) => picture,
@@ -140,7 +141,15 @@ impl Look<'_> {
                 self.withheld = withheld;
                 continue;
             }
-            pods::replace(self, &picture).await;
+            let refusals = self.dry_runs.refusals();
+            // One refused deletion a look, so that statuses are written however many pods a policy protects.
+            if !was_refused {
+                pods::replace(self, &picture).await;
+            }
+            if self.dry_runs.refusals() != refusals {
+                was_refused = true;
+                continue;
+            }
             votes::cast(self, &picture).await;
             return Some(self.conclude(&picture).await);
         }
@@ -257,7 +266,14 @@ impl Look<'_> {
 
     /// Keys, certificates, requests, records.
     async fn steps(&mut self, picture: &Picture, lowering: &Lowering<'_>, live: &LiveChildren) -> usize {
-        let open = |step: &&Step| self.backoff.is_open(&step.to_string(), "", picture.now);
+        // A step follows from several manifests: a change of any ends its pause.
+        let manifests = picture
+            .plan
+            .statuses
+            .iter()
+            .filter_map(|status| picture.gathered.manifests.metadata(&status.object));
+        let generations = format!("{:?}", manifests.map(|it| it.generation).collect::<Vec<_>>());
+        let open = |step: &&Step| self.backoff.is_open(&step.to_string(), &generations, picture.now);
         let steps: Vec<Step> = picture.plan.steps.iter().filter(open).cloned().collect();
         let carrier = Steps {
             writer: &self.context.writer,
@@ -275,7 +291,7 @@ impl Look<'_> {
             warn!(namespace = %self.namespace, object = %failure.object, "{}", failure.error);
             self.context.metrics.failed("Step", failure.error.reason());
             let told = told(&failure.object, &failure.error);
-            self.backoff.failed(&failure.step, "", picture.now, told);
+            self.backoff.failed(&failure.step, &generations, picture.now, told);
         }
         done
     }

@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use super::look::{Look, Picture};
 use super::rounds;
-use crate::apply::Target;
+use crate::apply::{Target, WriteError};
 use crate::child::ChildKind;
 use crate::lower::PodProcess;
 use crate::names::{self, annotation};
@@ -20,7 +20,7 @@ use crate::world::{Entry, Item, Kind, PodFacts, StatefulSetFacts};
 /// How long a pod may take to start before it counts as one that does not.
 const ON_ITS_WAY: SignedDuration = SignedDuration::from_secs(60);
 
-/// When a deletion that failed is tried again.
+/// When the next node has its turn after a refused deletion.
 const RETRY: Duration = Duration::from_secs(2);
 
 /// A pod to delete, so that its StatefulSet makes it again.
@@ -161,9 +161,9 @@ async fn delete(look: &mut Look<'_>, picture: &Picture, pod: &Outdated<'_>) {
         }
         Err(error) => {
             look.context.metrics.failed("Pod", error.reason());
-            if error.is_for_people() {
+            if matches!(error, WriteError::Refused { .. } | WriteError::Forbidden { .. }) {
                 warn!(%namespace, %node, "{error}");
-                look.failures.refused(&ObjectRef::Node(node.clone()), &error);
+                look.dry_runs.refuse(node, &error);
                 look.context.queue.push_after(namespace, RETRY);
             } else {
                 look.context.queue.push(namespace);

@@ -41,7 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
 const NODES: usize = 32;
 
-/// Asks until `stop`: every 200 ms, every second or every five, by each namespace's [`Pace`].
+/// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`Pace`].
 pub async fn ask_in_rounds(context: Arc<Context>, stop: CancellationToken) {
     let due = |round: u32| {
         let mut namespaces = context.world.namespaces();

@@ -332,6 +332,26 @@ fn image_is_proven_when_it_runs_first_or_is_ready_for_long() {
 }
 
 #[test]
+fn answer_is_unconfirmed_when_its_pod_is_being_deleted() {
+    let heard = Heard {
+        pods: BTreeMap::from([(node("node-0"), "pod-1".to_owned())]),
+        ..Heard::default()
+    };
+    for is_leaving in [false, true] {
+        let mut scene = Scene::new();
+        let pod = serde_json::from_value(json!({"metadata": scene.metadata("node-0-0", "pod-1")})).unwrap();
+        let facts = PodFacts {
+            is_leaving,
+            is_running: true,
+            ..PodFacts::of(&pod)
+        };
+        scene.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+        let observed = scene.observed(&heard, &BTreeMap::new(), AFTER);
+        assert_eq!(observed.unconfirmed.contains(&node("node-0")), is_leaving);
+    }
+}
+
+#[test]
 fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
     let mut scene = Scene::new();
     scene.run(BEFORE);

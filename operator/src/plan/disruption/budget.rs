@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{Answer, DisruptionReason, GroupScene, Leases, Rule, Scene};
+use super::{Answer, DisruptionReason, GroupScene, Leases, Rule, Scene, Sealer};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
@@ -68,10 +68,12 @@ impl<'a> Budget<'a> {
                 return None;
             }
             let others = group.members.iter().filter(|other| *other != node);
-            let is_in_sync = |other| group.in_sync.contains(other) && !self.scene.unconfirmed.contains(other);
-            let mut late = others.filter(|other| !is_in_sync(*other) || self.is_coming_up(other));
+            let mut late = others.filter(|other| {
+                !group.in_sync.contains(*other) || self.scene.unanswered.contains(*other) || self.is_coming_up(other)
+            });
             let other = late.find(|other| self.holds_up(other, stands_still, request.reason))?;
-            let lacks = match is_in_sync(other) {
+            let lacks = match group.in_sync.contains(other) {
+                true if self.scene.unanswered.contains(other) => "answering the operator",
                 true => "ready",
                 false => "in sync",
             };
@@ -131,11 +133,16 @@ impl<'a> Budget<'a> {
         let mut groups = self
             .groups_touched(request)
             .filter(|(_, group)| group.seals(node) && !group.is_paused(now));
-        let (name, group) = groups.find(|(_, group)| group.live_without(node) < group.quorum())?;
+        let counts = |sealer: &Sealer| {
+            let is_doubtful = |name| name == node || self.scene.unanswered.contains(name);
+            sealer.is_live && !sealer.node.as_ref().is_some_and(is_doubtful)
+        };
+        let remaining = |group: &GroupScene| group.sealers.iter().filter(|sealer| counts(sealer)).count();
+        let (name, group) = groups.find(|(_, group)| remaining(group) < group.quorum())?;
         let others = group
             .sealers
             .iter()
-            .filter(|sealer| !sealer.is_live && sealer.node.as_ref() != Some(node));
+            .filter(|sealer| !counts(sealer) && sealer.node.as_ref() != Some(node));
         let down: Vec<_> = others
             .map(|sealer| match (&sealer.node, &sealer.id) {
                 (Some(name), _) => name.to_string(),
@@ -146,7 +153,7 @@ impl<'a> Budget<'a> {
         let why = format!(
             "group {name} needs {} live sealers and would have {} without {node}; bring back {}, or set spec.local.pauseUntil on the group to let it stand still",
             group.quorum(),
-            group.live_without(node),
+            remaining(group),
             down.join(", ")
         );
         Some((Rule::QuorumFirst, why))

@@ -20,7 +20,7 @@ pub struct Scene {
     /// Nodes that somebody else may disturb at this moment, because an earlier plan allowed it.
     pub opened: BTreeSet<NodeName>,
     /// Nodes without a present answer of their own. Statuses overlook one lost answer; a disruption does not.
-    pub unconfirmed: BTreeSet<NodeName>,
+    pub unanswered: BTreeSet<NodeName>,
 }
 
 /// One own node.
@@ -119,12 +119,6 @@ impl GroupScene {
     /// Whether the node seals in it.
     pub fn seals(&self, node: &NodeName) -> bool {
         self.sealers.iter().any(|sealer| sealer.node.as_ref() == Some(node))
-    }
-
-    /// How many sealers are live, this one not counted.
-    pub fn live_without(&self, node: &NodeName) -> usize {
-        let others = self.sealers.iter().filter(|sealer| sealer.node.as_ref() != Some(node));
-        others.filter(|sealer| sealer.is_live).count()
     }
 
     /// How many sealers are live.

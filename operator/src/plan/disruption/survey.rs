@@ -65,7 +65,7 @@ pub fn survey(
             .map(|group| (group.name.clone(), eye.group(group)))
             .collect(),
         opened: observed.opened.clone(),
-        unconfirmed: unanswered.chain(&observed.unconfirmed).cloned().collect(),
+        unanswered: unanswered.chain(&observed.unconfirmed).cloned().collect(),
     }
 }
 

@@ -100,3 +100,10 @@ fn receipt_has_no_output_when_gas_does_not_cover_it() {
         assert_eq!((kept([0, 8, 0]), kept([2, 0, 0])), (2048, 0));
     }
 }
+
+#[test]
+fn create_costs_the_search_of_its_code() {
+    let (_, used) = called(&hex!("6180005f5ff0"), place(1), &[], 1_000_000);
+    let memory = 1024 * 3 + 1024 * 1024 / 512;
+    assert_eq!(used, 7 + 32_000 + 48 * 1024 + memory);
+}

@@ -15,6 +15,12 @@ pub(super) fn finish(leases: ChainLeases<'_>) -> Taken {
         needed,
     } = leases;
     let mut held = vec![];
+    // One lost answer holds a disruption until the next round: its lease is kept for that.
+    let is_doubtful = ground
+        .scene
+        .groups
+        .values()
+        .any(|group| !group.in_sync.is_disjoint(&ground.scene.unanswered));
     for (name, chain) in &ground.chains {
         let Some(found) = own_lease(ground, *chain) else {
             continue;
@@ -25,7 +31,7 @@ pub(super) fn finish(leases: ChainLeases<'_>) -> Taken {
             granted: found.lease.granted,
         });
         let is_needed = needed.contains(&(name.clone(), found.node.clone()));
-        if !is_needed && !acts.contains_key(name) && is_back(ground, name, found.node) {
+        if !is_needed && !is_doubtful && !acts.contains_key(name) && is_back(ground, name, found.node) {
             acts.insert(name.clone(), give_back(ground, name, *chain, &found));
         }
     }
