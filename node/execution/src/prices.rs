@@ -12,7 +12,7 @@ use revm::primitives::hardfork::SpecId;
 /// Gas of `SELFBALANCE`, which Ethereum gives for 5.
 pub(crate) const SELF_BALANCE_GAS: u16 = 10;
 /// Gas of a hash whatever its length, which Ethereum gives for 30. Hashes are priced at half the usual time for a unit of gas:
-/// the same program was seen to take twice as long for them on a shared host.
+/// one run of the benchmark took twice as long for them, for a reason that is not known.
 pub(crate) const HASH_GAS: u16 = 100;
 /// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with.
 pub(crate) const WORD_GAS: u64 = 26;
