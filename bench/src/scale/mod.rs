@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use althing_e2e::operator::Audit;
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
+use futures::TryStreamExt;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::Api;
 use kube::api::ListParams;
@@ -30,7 +31,7 @@ use operator::Operator;
 use place::Place;
 use shape::Shape;
 
-/// How long between two looks at what is ready.
+/// The pause between two counts of the certificates.
 const GLANCE: Duration = Duration::from_secs(1);
 /// How long the converging, and the issuing of certificates, may take until the run is given up.
 const PATIENCE: Duration = Duration::from_secs(1800);
@@ -176,7 +177,7 @@ impl Run {
             .await?;
         self.figures
             .add("applying the manifests", begin.elapsed().as_secs_f64(), "s", "")?;
-        self.all_ready(&shape, begin).await?;
+        self.until_ready(&shape, shape.objects(), begin).await?;
         let took = begin.elapsed().as_secs_f64();
         self.figures
             .add("from the first manifest until all are Ready", took, "s", "under 300 s")?;
@@ -187,31 +188,21 @@ impl Run {
         self.figures.add("operator: writes until then", writes, "", "")
     }
 
-    async fn all_ready(&self, shape: &Shape, begin: Instant) -> anyhow::Result<()> {
-        let mut said = begin;
-        loop {
-            let ready = shape
-                .ready(&self.place.client, &["Consortium", "Agency", "Group", "Node"])
-                .await?;
-            if ready == shape.objects() {
-                return Ok(());
+    /// Waits until so many manifests of a shape are Ready.
+    async fn until_ready(&self, shape: &Shape, wanted: usize, begin: Instant) -> anyhow::Result<()> {
+        let (mut counts, mut ready) = (shape.watch_ready(&self.place.client), 0);
+        let mut progress = tokio::time::interval(Duration::from_secs(10));
+        while ready < wanted {
+            tokio::select! {
+                count = counts.try_next() => ready = count?.context("the watches have ended")?,
+                _ = progress.tick() => {
+                    let text = format!("{ready} of {wanted} Ready after {} s", begin.elapsed().as_secs());
+                    ensure!(begin.elapsed() < PATIENCE, text);
+                    report::line(&format!("    {text}"))?;
+                }
             }
-            let elapsed = begin.elapsed();
-            ensure!(
-                elapsed < PATIENCE,
-                "{ready} of {} Ready after {elapsed:?}",
-                shape.objects()
-            );
-            if said.elapsed() > Duration::from_secs(10) {
-                said = Instant::now();
-                report::line(&format!(
-                    "    {ready} of {} Ready after {} s",
-                    shape.objects(),
-                    elapsed.as_secs()
-                ))?;
-            }
-            tokio::time::sleep(GLANCE).await;
         }
+        Ok(())
     }
 
     /// From the change of a Node to that of its ConfigMap.
@@ -357,9 +348,7 @@ impl Run {
         shape.make_namespaces(&client).await?;
         let issuers = ["Consortium", "Agency"];
         shape.apply(&client, &issuers).await?;
-        while shape.ready(&client, &issuers).await? < 5 * 3 {
-            tokio::time::sleep(GLANCE).await;
-        }
+        self.until_ready(&shape, 5 * 3, Instant::now()).await?;
         self.settle().await?;
         let begin = Instant::now();
         shape.apply(&client, &["Node"]).await?;
@@ -376,7 +365,7 @@ impl Run {
         let took = begin.elapsed().as_secs_f64();
         self.figures
             .add("certificates: until the last is issued", took, "s", "under 40 s")?;
-        self.all_ready(&shape, begin).await?;
+        self.until_ready(&shape, shape.objects(), begin).await?;
         self.figures.add(
             "certificates: until all Nodes are Ready",
             begin.elapsed().as_secs_f64(),

@@ -1,11 +1,14 @@
 //! What is asked of the operator: namespaces that are alike, each a consortium of its own.
 
+use std::collections::BTreeSet;
+
 use anyhow::Context;
-use futures::{StreamExt, TryStreamExt, stream};
+use futures::{Stream, StreamExt, TryStreamExt, stream};
 use k8s_openapi::api::core::v1::Namespace;
-use kube::api::{ListParams, Patch, PatchParams};
+use kube::api::{Patch, PatchParams};
 use kube::core::{ApiResource, DynamicObject};
-use kube::{Api, Client};
+use kube::runtime::{WatchStreamExt, watcher};
+use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 
 use super::place::MANAGER;
@@ -152,21 +155,23 @@ impl Shape {
         (format!("group-{}", number + 1), spec)
     }
 
-    /// How many of its manifests of these kinds are Ready for their present generation.
-    pub(crate) async fn ready(&self, client: &Client, kinds: &[&str]) -> anyhow::Result<usize> {
-        let mut ready = 0;
-        for (kind, plural) in KINDS.into_iter().filter(|(kind, _)| kinds.contains(kind)) {
+    /// The number of its manifests that are Ready for their present generation, after each change.
+    ///
+    /// Watches, because repeated lists of all objects would load the API server within the measured time.
+    pub(crate) fn watch_ready(&self, client: &Client) -> impl Stream<Item = Result<usize, watcher::Error>> + use<> {
+        let watches = KINDS.map(|(kind, plural)| {
             let api: Api<DynamicObject> = Api::all_with(client.clone(), &resource(kind, plural));
-            let list = api.list(&ListParams::default().match_any()).await?;
-            let mine = |object: &&DynamicObject| {
-                let namespace = object.metadata.namespace.as_deref().unwrap_or_default();
-                namespace
-                    .strip_prefix(self.name)
-                    .is_some_and(|rest| rest.starts_with('-'))
-            };
-            ready += list.iter().filter(mine).filter(|object| is_ready(object)).count();
-        }
-        Ok(ready)
+            watcher(api, watcher::Config::default()).applied_objects().boxed()
+        });
+        let (prefix, mut ready) = (format!("{}-", self.name), BTreeSet::new());
+        stream::select_all(watches).map_ok(move |object| {
+            if object.namespace().is_some_and(|name| name.starts_with(&prefix)) && is_ready(&object) {
+                ready.insert(object.uid());
+            } else {
+                ready.remove(&object.uid());
+            }
+            ready.len()
+        })
     }
 }
 
@@ -209,7 +214,7 @@ mod tests {
         };
         assert_eq!((shape.nodes().len(), shape.objects()), (1000, 25 * 47));
         let sealers = |number| shape.group(number).1["genesis"]["sealers"].as_array().unwrap().clone();
-        let all: std::collections::BTreeSet<String> = (0..4)
+        let all: BTreeSet<String> = (0..4)
             .flat_map(sealers)
             .map(|name| name.as_str().unwrap().to_owned())
             .collect();

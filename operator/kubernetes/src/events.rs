@@ -109,7 +109,10 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
         .filter(changed);
     // A stalled object is told as stalled, not as unready too.
     let is_stalled = after.is(ConditionType::Stalled);
+    // A node that becomes ready and in sync at once gets one event.
+    let became_ready = after.is(ConditionType::Ready) && !before.is_some_and(|it| it.is(ConditionType::Ready));
     let told = told.filter(|condition| match condition.kind {
+        ConditionType::InSync => !(became_ready && condition.status == Truth::True),
         ConditionType::Ready => !is_stalled,
         ConditionType::Stalled => is_stalled,
         _ => true,
@@ -177,6 +180,23 @@ mod tests {
             .into_iter()
             .map(|event| event.reason)
             .collect()
+    }
+
+    #[test]
+    fn in_sync_gets_an_event_only_when_the_node_was_ready_before() {
+        let node = |progress: &Progress, in_sync| {
+            let mut node = status(progress);
+            let mut condition = node.conditions[0].clone();
+            (condition.kind, condition.status) = (ConditionType::InSync, in_sync);
+            node.conditions.push(condition);
+            node
+        };
+        let starting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
+        for (before, wanted) in [(starting, "Ready=True"), (Progress::Ready, "InSync=True")] {
+            let events = transitions(Some(&node(&before, Truth::False)), &node(&Progress::Ready, Truth::True));
+            assert_eq!(events.len(), 1);
+            assert!(events[0].note.as_ref().unwrap().starts_with(wanted));
+        }
     }
 
     #[test]

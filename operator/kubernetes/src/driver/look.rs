@@ -60,6 +60,7 @@ pub(super) struct Sight {
     pub(super) contents: Contents,
     places: BTreeMap<Identity, KeyPlace>,
     pub(super) observed: Observed,
+    live: LiveChildren,
     facts: LiveFacts,
     placement: Placement,
 }
@@ -215,7 +216,8 @@ impl Look<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
-        let mut facts = LiveFacts::of(&live_children(shelf, &contents));
+        let live = live_children(shelf, &contents);
+        let mut facts = LiveFacts::of(&live);
         let proven = proven_images(shelf, &facts.images, now);
         facts.images.extend(proven);
         let running = observed.processes.iter();
@@ -228,6 +230,7 @@ impl Look<'_> {
             contents,
             places,
             observed,
+            live,
             facts,
             placement,
         })
@@ -235,7 +238,7 @@ impl Look<'_> {
 
     /// Writes what is missing; returns how much was written.
     async fn write(&mut self, picture: &Picture) -> usize {
-        let live = live_children(&picture.shelf, &picture.sight.contents);
+        let live = &picture.sight.live;
         let mut open_budgets = open_budgets(&picture.plan);
         // A template that is about to be written has not been tried yet.
         open_budgets.retain(|node| self.withheld.contains_key(node) || pods::has_wanted_template(picture, node));
@@ -247,7 +250,7 @@ impl Look<'_> {
             live: &picture.sight.facts,
             open_budgets: &open_budgets,
         };
-        let made = self.steps(picture, &lowering, &live).await;
+        let made = self.steps(picture, &lowering).await;
         if made > 0 {
             return made;
         }
@@ -257,15 +260,15 @@ impl Look<'_> {
         }
         let mut children = lower(&lowering);
         children.retain(|child| !picture.gathered.leaving.contains(&child.owner.object));
-        let writes = diff::writes(&children, &live);
-        match self.children(picture, writes, &live).await {
+        let writes = diff::writes(&children, live);
+        match self.children(picture, writes).await {
             0 => keys::settle(self, picture).await,
             written => written,
         }
     }
 
     /// Keys, certificates, requests, records.
-    async fn steps(&mut self, picture: &Picture, lowering: &Lowering<'_>, live: &LiveChildren) -> usize {
+    async fn steps(&mut self, picture: &Picture, lowering: &Lowering<'_>) -> usize {
         // A step follows from several manifests: a change of any ends its pause.
         let manifests = picture
             .plan
@@ -278,7 +281,7 @@ impl Look<'_> {
         let carrier = Steps {
             writer: &self.context.writer,
             namespace: self.namespace.as_str(),
-            live,
+            live: &picture.sight.live,
             observed: &picture.sight.observed,
             places: &picture.sight.places,
             lowering,
@@ -296,7 +299,7 @@ impl Look<'_> {
         done
     }
 
-    async fn children(&mut self, picture: &Picture, writes: Writes, live: &LiveChildren) -> usize {
+    async fn children(&mut self, picture: &Picture, writes: Writes) -> usize {
         for conflict in &writes.conflicts {
             self.failures
                 .stalled(&conflict.owner.object, Reason::ApplyRefused, conflict.to_string());
@@ -313,7 +316,7 @@ impl Look<'_> {
                 .iter()
                 .filter(|apply| self.is_due(apply, &mut lacking, now))
                 .collect();
-            let context = self.context;
+            let (context, live) = (self.context, &picture.sight.live);
             let writes = due
                 .into_iter()
                 .map(|apply| async move { (apply, apply_one(context, namespace, apply, live).await) });
