@@ -18,7 +18,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 /// Publishes events.
 #[derive(Clone)]
 pub struct Events {
-    recorder: Recorder,
+    client: Client,
+    reporter: Reporter,
 }
 
 impl std::fmt::Debug for Events {
@@ -34,9 +35,7 @@ impl Events {
             controller: MANAGER.to_owned(),
             instance: Some(replica.to_owned()),
         };
-        Self {
-            recorder: Recorder::new(client, reporter),
-        }
+        Self { client, reporter }
     }
 
     /// Tells what has changed between two statuses of an object. An event that cannot be written is logged and forgotten:
@@ -50,7 +49,9 @@ impl Events {
 
     /// Within a bounded time: an API server that never answers holds no namespace up.
     async fn publish(&self, event: &Event, reference: &ObjectReference, object: &ObjectRef) {
-        match tokio::time::timeout(PATIENCE, self.recorder.publish(event, reference)).await {
+        // A recorder counts events of one reason as repetitions and keeps the first note, which may name another node.
+        let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
+        match tokio::time::timeout(PATIENCE, recorder.publish(event, reference)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => warn!(%object, "an event is lost: {error}"),
             Err(_) => warn!(%object, "an event is lost: no answer within {} s", PATIENCE.as_secs()),

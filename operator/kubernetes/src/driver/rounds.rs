@@ -222,11 +222,14 @@ pub(super) struct Asking<'a> {
 }
 
 impl<'a> Asking<'a> {
-    /// What the nodes say, and who was asked and does not answer. Without credentials nobody is asked.
+    /// The nodes' reports, and the nodes without one: they do not answer, or the credentials to ask them are missing.
     async fn reports(self) -> (BTreeMap<NodeName, NodeReport>, BTreeSet<NodeName>) {
         let asked = self.doors.keys().map(|node| async move {
-            let (tls, door) = self.heard(node, self.entrance(node).await)?;
-            Some((node.clone(), self.heard(node, ask(tls, door).await)))
+            let answer = match self.entrance(node).await {
+                Ok((tls, door)) => ask(tls, door).await,
+                Err(error) => Err(error),
+            };
+            Some((node.clone(), self.heard(node, answer)))
         });
         let answers: BTreeMap<_, _> = side_by_side(asked).await;
         let is_silent = |(node, answer): (&NodeName, &Option<NodeReport>)| answer.is_none().then(|| node.clone());

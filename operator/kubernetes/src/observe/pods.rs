@@ -179,18 +179,43 @@ impl Pods<'_> {
         } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
             (ObstructionKind::PodRefused, message)
         } else if let Some(why) = self.seen.withheld.get(node) {
-            let message = format!("its pod would come back as it was: {why}");
-            (ObstructionKind::NotAccepted, message)
+            match self.missing_mount(node) {
+                Some(name) => (
+                    ObstructionKind::PodRefused,
+                    format!("its next pod could not mount {name}: {why}"),
+                ),
+                None => (
+                    ObstructionKind::NotAccepted,
+                    format!("its pod would come back as it was: {why}"),
+                ),
+            }
         } else {
             (ObstructionKind::MachineClosed, self.machine_closed(node, pod)?)
         };
         Some(Obstruction { kind, message })
     }
 
+    /// The name of the node's ConfigMap or certificate, if it is not there. A dry run does not check mounts.
+    fn missing_mount(&self, node: &NodeName) -> Option<String> {
+        let config = (Kind::Child(ChildKind::ConfigMap), names::config(node));
+        let mounted = names::Mounted::of_node(self.seen.manifests, node).into_iter();
+        let certificates = mounted.filter_map(|it| Some((Kind::Secret, names::certificate_secret(&it.identity)?)));
+        let mut mounts = std::iter::once(config).chain(certificates);
+        mounts
+            .find(|key| !self.seen.shelf.contains_key(key))
+            .map(|(_, name)| name)
+    }
+
     /// How the pod would lose its volume, if it would.
     fn volume_lost(&self, node: &NodeName, pod: &PodFacts) -> Option<String> {
         let name = names::data(node);
-        let claim = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name)?;
+        let Some(claim) = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name) else {
+            return pod.is_running.then(|| {
+                format!(
+                    "PersistentVolumeClaim {name} is gone, or has lost its labels, while the pod still writes to its volume. Read docs/operations/lost.md before the pod is deleted"
+                )
+            });
+        };
         let time = |field| claim.pointer(field).and_then(Value::as_str);
         if time("/metadata/deletionTimestamp").is_some() {
             return Some(format!(

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::AgencyName;
+use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_operator::plan::{Identity, Observed, ObstructionKind, TroubleKind};
 use althing_types::genesis::Cryptography;
@@ -31,6 +31,7 @@ const AFTER: &str = "2026-06-01T12:00:05Z";
 struct Scene {
     world: World,
     manifests: NamespaceManifests,
+    withheld: BTreeMap<NodeName, String>,
     version: u64,
 }
 
@@ -40,6 +41,7 @@ impl Scene {
         let mut scene = Self {
             world: World::default(),
             manifests: Town::four_agencies().manifests,
+            withheld: BTreeMap::new(),
             version: 0,
         };
         scene.child(ChildKind::StatefulSet, "node-0", "set-1", &Value::Null);
@@ -112,7 +114,7 @@ impl Scene {
             contents: &Contents::default(),
             heard,
             machines,
-            withheld: &BTreeMap::new(),
+            withheld: &self.withheld,
             refused: &BTreeMap::new(),
             now: now.parse().unwrap(),
         })
@@ -266,6 +268,23 @@ fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
     };
     assert_eq!(claim(BEFORE), None);
     assert_eq!(claim(AFTER), Some(ObstructionKind::VolumeDeleted));
+}
+
+#[test]
+fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
+    let mut scene = Scene::new();
+    let pod = serde_json::from_value(json!({"metadata": scene.metadata("node-0-0", "pod-1")})).unwrap();
+    let facts = PodFacts {
+        is_running: true,
+        ..PodFacts::of(&pod)
+    };
+    scene.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+    scene.withheld.insert(node("node-0"), "no more ConfigMaps".to_owned());
+    let kind = || scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind;
+    assert_eq!(kind(), ObstructionKind::PodRefused);
+    let claim = Kind::Child(ChildKind::PersistentVolumeClaim);
+    scene.world.remove("trade", claim, "node-0-data", Some("claim-1"));
+    assert_eq!(kind(), ObstructionKind::VolumeDeleted);
 }
 
 #[test]

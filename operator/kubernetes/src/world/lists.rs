@@ -45,6 +45,7 @@ pub(super) struct Lists<K> {
     api: Api<K>,
     config: watcher::Config,
     stream: BoxStream<'static, watcher::Result<watcher::Event<K>>>,
+    every: Duration,
     next_list: Pin<Box<Sleep>>,
 }
 
@@ -53,11 +54,16 @@ where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
 {
     pub(super) fn new(api: Api<K>, config: watcher::Config) -> Self {
+        Self::with_period(api, config, EVERY)
+    }
+
+    fn with_period(api: Api<K>, config: watcher::Config, every: Duration) -> Self {
         Self {
             stream: begin(&api, &config),
             api,
             config,
-            next_list: Box::pin(tokio::time::sleep(EVERY)),
+            every,
+            next_list: Box::pin(tokio::time::sleep(every)),
         }
     }
 
@@ -73,7 +79,7 @@ where
                 }
                 () = &mut self.next_list => {
                     self.stream = begin(&self.api, &self.config);
-                    self.next_list.as_mut().reset(Instant::now() + EVERY);
+                    self.next_list.as_mut().reset(Instant::now() + self.every);
                 }
             }
         }
@@ -85,4 +91,27 @@ where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
 {
     watcher(api.clone(), config.clone()).default_backoff().boxed()
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use kube::{Client, Config};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn list_begins_anew_when_its_watch_stays_silent() {
+        let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
+        let mut lists = Lists::with_period(
+            Api::<ConfigMap>::all(client),
+            watcher::Config::default(),
+            Duration::from_millis(50),
+        );
+        for _ in 0..2 {
+            lists.stream = futures::stream::pending().boxed();
+            let event = tokio::time::timeout(Duration::from_secs(30), lists.next()).await;
+            assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
+        }
+    }
 }

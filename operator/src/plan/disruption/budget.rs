@@ -110,13 +110,18 @@ impl<'a> Budget<'a> {
     fn new_image_proven_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
         let node = request.node;
         let found = self.scene.nodes.get(node)?;
-        if request.reason != DisruptionReason::ContainerChanged || found.state == ProcessState::Stopped {
+        let wanted = found.wanted.as_ref()?.container.as_ref()?;
+        let is_new = match request.reason {
+            DisruptionReason::GroupHalted => found.container.as_ref() != Some(wanted),
+            reason => reason == DisruptionReason::ContainerChanged,
+        };
+        if !is_new || found.state == ProcessState::Stopped {
             return None;
         }
-        let wanted = found.wanted.as_ref()?.container.as_ref()?;
         let other = self.scene.first_to_run(wanted, node)?;
         let first = self.scene.nodes.get(other).map(|first| first.state);
-        if found.state == ProcessState::Running && first == Some(ProcessState::Running) {
+        let stands_still = found.state == ProcessState::Running || request.reason == DisruptionReason::GroupHalted;
+        if stands_still && first == Some(ProcessState::Running) {
             return None;
         }
         let image = wanted.image.as_deref().unwrap_or("the new image");

@@ -50,7 +50,7 @@ pub struct WantedScene {
 pub struct GroupScene {
     /// Its number.
     pub id: GroupId,
-    /// Its sealers: as the chain has them when a node told, else those of its genesis.
+    /// Its sealers: as the chain has them when a node told, else those known last, else those of its genesis.
     pub sealers: Vec<Sealer>,
     /// The observers that told so themselves.
     pub observers: Vec<NodeId>,
@@ -90,7 +90,7 @@ pub struct Sealer {
     pub is_own: bool,
     /// Whether it is known to be live and in sync.
     pub is_live: bool,
-    /// Whether it may be: it is known to be, or it runs and does not answer, and own nodes that are in sync hear it.
+    /// Whether it may be: it is known to be, or it runs without answering and shows another sign of life.
     pub may_be_live: bool,
 }
 

@@ -12,6 +12,7 @@ use super::scene::WantedScene;
 use super::{Apart, GroupScene, NodeScene, Scene, Sealer};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
+use crate::status::ObjectRef;
 
 /// A group as the manifests have it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -149,13 +150,15 @@ impl<'a> Eye<'a> {
         }
     }
 
-    /// Whether an own node runs and does not answer, while others hear it: nobody knows that it does not vote.
-    fn is_only_heard(&self, sealer: &Sealer, heard: &BTreeSet<NodeId>) -> bool {
-        let runs = |node| {
-            let found = self.observed.processes.get(node);
-            found.is_some_and(|found| found.state != ProcessState::Stopped) && self.report(node).is_none()
-        };
-        sealer.node.as_ref().is_some_and(runs) && sealer.id.is_some_and(|id| heard.contains(&id))
+    /// Whether an own node that does not answer may still vote: own nodes have `heard` it, or none takes part and its process is ready.
+    fn may_vote_unasked(&self, sealer: &Sealer, heard: Option<&BTreeSet<NodeId>>) -> bool {
+        let silent = sealer.node.as_ref().filter(|node| self.report(node).is_none());
+        let state = silent.and_then(|node| Some(self.observed.processes.get(node)?.state));
+        match (state, heard) {
+            (None | Some(ProcessState::Stopped), _) => false,
+            (Some(_), Some(heard)) => sealer.id.is_some_and(|id| heard.contains(&id)),
+            (Some(state), None) => state == ProcessState::Ready,
+        }
     }
 
     fn group(&self, group: &DeclaredGroup) -> GroupScene {
@@ -183,8 +186,9 @@ impl<'a> Eye<'a> {
             .filter(|node| self.is_in_sync(group, node))
             .cloned()
             .collect();
-        let sealers = match &newest {
-            Some(word) => self.seats(self.sealers(group, word).iter().map(|id| (self.name_of(id), Some(*id)))),
+        let told = newest.as_ref().map(|word| self.sealers(group, word));
+        let sealers = match told.or_else(|| self.last_sealers(group)) {
+            Some(ids) => self.seats(ids.iter().map(|id| (self.name_of(id), Some(*id)))),
             None => self.seats(
                 group
                     .sealers
@@ -219,7 +223,7 @@ impl<'a> Eye<'a> {
                 .into_iter()
                 .map(|sealer| Sealer {
                     is_live: is_live(&sealer),
-                    may_be_live: is_live(&sealer) || self.is_only_heard(&sealer, &heard),
+                    may_be_live: is_live(&sealer) || self.may_vote_unasked(&sealer, is_reported.then_some(&heard)),
                     ..sealer
                 })
                 .collect(),
@@ -241,6 +245,13 @@ impl<'a> Eye<'a> {
             }
             _ => newest.report.sealers.clone(),
         }
+    }
+
+    /// The sealers in the Group's status. They include those that were voted in, which the genesis lacks.
+    fn last_sealers(&self, group: &DeclaredGroup) -> Option<Vec<NodeId>> {
+        let object = ObjectRef::Group(group.name.clone());
+        let status = self.observed.statuses.iter().find(|status| status.object == object)?;
+        Some(status.facts.sealers.clone()).filter(|sealers| !sealers.is_empty())
     }
 
     fn observers(&self, words: impl Iterator<Item = Word<'a>>) -> Vec<NodeId> {

@@ -12,7 +12,7 @@ use crate::name::{AgencyName, GroupName, NodeName};
 pub(super) fn untold(group: &GroupName, node: &NodeName) -> String {
     format!(
         "other agencies seal in group {group} as well, and no own node that is in sync there tells whether {node} has its lease; \
-         bring an own node of the group back in sync and let the operator reach it"
+         bring an own node of the group back in sync and let the operator reach it, or agree with the other agencies and restart {node} by hand"
     )
 }
 
