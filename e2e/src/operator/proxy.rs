@@ -23,7 +23,7 @@ use hyper_util::rt::TokioIo;
 use kube::client::Body;
 use kube::config::{AuthInfo, KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
@@ -48,6 +48,8 @@ pub struct Call {
     pub method: Method,
     /// Path and query.
     pub path: String,
+    /// The name of the object that it creates, which the path of a POST lacks.
+    pub creates: Option<String>,
 }
 
 impl Call {
@@ -202,10 +204,16 @@ async fn serve(stream: TcpStream, shared: Arc<Shared>) {
 
 /// An error ends the connection without an answer.
 async fn call(shared: Arc<Shared>, request: Request<Incoming>) -> anyhow::Result<Answer> {
+    let (parts, body) = request.into_parts();
+    let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
+    let body = body.map_err(|error| anyhow::anyhow!("read a request: {error}"))?;
+    let request = Request::from_parts(parts, body.to_bytes());
+    let posted = (request.method() == Method::POST).then(|| serde_json::from_slice::<Value>(request.body()));
     let call = Call {
         number: shared.number(),
         method: request.method().clone(),
         path: request.uri().to_string(),
+        creates: posted.and_then(|object| Some(object.ok()?["metadata"]["name"].as_str()?.to_owned())),
     };
     let schedule = Arc::clone(&shared.schedule.lock().unwrap_or_else(PoisonError::into_inner));
     match schedule(&call) {
@@ -240,10 +248,8 @@ impl Shared {
     }
 }
 
-async fn forward(client: &Client, request: Request<Incoming>) -> anyhow::Result<Answer> {
+async fn forward(client: &Client, request: Request<Bytes>) -> anyhow::Result<Answer> {
     let (parts, body) = request.into_parts();
-    let body = Limited::new(body, REQUEST_BYTES_MAX).collect().await;
-    let body = body.map_err(|error| anyhow::anyhow!("read a request: {error}"))?;
     let mut forwarded = Request::builder().method(parts.method).uri(parts.uri);
     let of_this_connection: [HeaderName; 3] = [header::HOST, header::CONNECTION, header::CONTENT_LENGTH];
     for (name, value) in parts
@@ -253,7 +259,7 @@ async fn forward(client: &Client, request: Request<Incoming>) -> anyhow::Result<
     {
         forwarded = forwarded.header(name, value);
     }
-    let answer = client.send(forwarded.body(Body::from(body.to_bytes()))?).await?;
+    let answer = client.send(forwarded.body(Body::from(body))?).await?;
     let (mut parts, body) = answer.into_parts();
     parts.headers.remove(header::CONNECTION);
     parts.headers.remove(header::TRANSFER_ENCODING);
@@ -266,12 +272,12 @@ async fn forward(client: &Client, request: Request<Incoming>) -> anyhow::Result<
 }
 
 /// Forwards a call and throws its answer away, once there is one.
-async fn swallow(client: &Client, request: Request<Incoming>) -> anyhow::Result<()> {
+async fn swallow(client: &Client, request: Request<Bytes>) -> anyhow::Result<()> {
     forward(client, request).await?.into_body().collect().await.map(drop)
 }
 
 /// Asks, and answers what was answered the last time, if that went well.
-async fn old(shared: &Shared, request: Request<Incoming>, path: String) -> anyhow::Result<Answer> {
+async fn old(shared: &Shared, request: Request<Bytes>, path: String) -> anyhow::Result<Answer> {
     let (parts, body) = forward(&shared.client, request).await?.into_parts();
     let mut body = body.collect().await?.to_bytes();
     if parts.status.is_success() {

@@ -1,5 +1,7 @@
 //! The operator is interrupted at every one of its writes, in four ways: killed before it, killed after it and shown old lists, refused, and
 //! told of a conflict. A consortium is made, grows, changes its image, renews its certificates and shrinks all the same as if nothing had been.
+//!
+//! Writes are those to the API server. Votes go to a node and pass no proxy.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -187,7 +189,7 @@ pub(crate) async fn a_refusal_of_every_write_ends_where_an_undisturbed_run_ends(
 /// How it is interrupted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Way {
-    /// Killed before one write; after the next one, and shown the lists of before when it starts again; and so on.
+    /// In turn: killed before a write, after a write, and after a write that was planned from old lists.
     Killed,
     /// Each write is forbidden at first, and a conflict the second time.
     Refused,
@@ -228,6 +230,11 @@ async fn interrupt(case: &Case, way: Way) -> anyhow::Result<()> {
     audit.check(user, &[case.namespace()])?;
     let mut deleted = BTreeMap::<String, usize>::new();
     for write in audit.writes_of(user)? {
+        let is_counted = write.code() < 300 && !["events", "leases"].contains(&write.resource());
+        ensure!(
+            !is_counted || interrupted.has_hit(write.resource(), write.name()),
+            "never interrupted: {write}"
+        );
         if write.verb() == "delete" && write.resource() == "pods" && write.code() == 200 {
             *deleted.entry(write.name().to_owned()).or_default() += 1;
         }
@@ -244,7 +251,8 @@ async fn interrupt(case: &Case, way: Way) -> anyhow::Result<()> {
 fn note(writes: &Mutex<BTreeMap<String, usize>>, call: &Call) -> usize {
     let path = call.path.split('?').next().unwrap_or_default();
     let mut writes = writes.lock().unwrap_or_else(PoisonError::into_inner);
-    let count = writes.entry(format!("{} {path}", call.method)).or_default();
+    let name = call.creates.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
+    let count = writes.entry(format!("{} {path}/{name}", call.method)).or_default();
     *count += 1;
     *count
 }
@@ -255,7 +263,7 @@ struct Interrupted {
     way: Way,
     proxy: Proxy,
     operator: Operator,
-    /// How often each write was interrupted, by method and path.
+    /// How often each write was interrupted, by method and object.
     writes: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
@@ -295,6 +303,13 @@ impl Interrupted {
             Way::Killed => *tries,
         };
         writes.values().map(interrupted).sum()
+    }
+
+    fn has_hit(&self, resource: &str, name: &str) -> bool {
+        let writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
+        writes
+            .keys()
+            .any(|write| write.contains(&format!("/{resource}/{name}/")))
     }
 
     /// The writes that were interrupted most often.
@@ -352,18 +367,19 @@ impl Interrupted {
         }
     }
 
-    /// The first write is held, before it is forwarded or after it was answered; no later one gets through. After a kill that came after a
-    /// write, lists are those of before it.
+    /// The first write is held, before it is forwarded or after it was answered; no later one gets through. At every third start the
+    /// lists are those of three starts ago, and the write that follows from them reaches the API server.
     fn arm(&self) {
         let (armed, writes) = (AtomicBool::new(true), Arc::clone(&self.writes));
-        let is_before = self.count().is_multiple_of(2);
+        let turn = self.count() % 3;
+        let (is_before, is_old) = (turn == 0, turn == 2);
         self.proxy.schedule(move |call: &Call| match call.is_write() {
             true if !armed.swap(false, Ordering::Relaxed) => Fate::Hang,
             true => {
                 note(&writes, call);
                 if is_before { Fate::Hold } else { Fate::HoldAfter }
             }
-            false if !is_before => Fate::Pass,
+            false if !is_old => Fate::Pass,
             false if call.is_watch() => Fate::Late(LATE),
             // A question for a list has a limit, and one for an object has none.
             false if call.path.contains("limit=") => Fate::Old,

@@ -131,6 +131,9 @@ impl Park {
                 let risk = condition_of(&group, "QuorumAtRisk")?;
                 let text = risk["message"].as_str().unwrap_or_default();
                 ensure!(risk["status"] == "True" && text.contains(node), "{risk}");
+                let of_group = ["get", "events", "--field-selector=involvedObject.name=group-1"];
+                let events = self.case().kubectl(&of_group).await?;
+                ensure!(events.contains(&format!("down: {node}")), "{events}");
                 Ok(())
             })
             .await

@@ -144,7 +144,12 @@ spec: {policyName: NAME, validationActions: [Deny]}
 pub(crate) async fn pod_stays_when_a_write_for_its_restart_is_refused(case: Case) -> anyhow::Result<()> {
     let name = case.namespace();
     let provisioner = case
-        .kubectl(&["get", "storageclasses", "--output=jsonpath={.items[0].provisioner}"])
+        .kubectl(&[
+            "get",
+            "storageclasses",
+            "--sort-by=.metadata.creationTimestamp",
+            "--output=jsonpath={.items[0].provisioner}",
+        ])
         .await?;
     case.apply(
         &RESTRICTIONS

@@ -221,7 +221,9 @@ impl Year {
             let (pods, name) = (case.api::<Pod>(), format!("{node}-0"));
             let parameters = EvictParams::default();
             let evicted = tokio::time::timeout(TRY, pods.evict(&name, &parameters)).await;
-            if !matches!(evicted, Ok(Ok(_))) {
+            // The pod of a Node that the last event deleted may have ended meanwhile.
+            let is_gone = matches!(&evicted, Ok(Err(kube::Error::Api(status))) if status.is_not_found());
+            if !is_gone && !matches!(evicted, Ok(Ok(_))) {
                 left.insert(0, node.clone());
                 if Instant::now() > deadline {
                     // A node whose group cannot spare it says so; a person then opens the machine again.
