@@ -88,14 +88,14 @@ conform() {
 
 # module_folder TOOL MODULE prints where the source of a module is that a program of the cluster is built from.
 module_folder() {
-  (cd "e2e/cluster/tools/$1" && GOWORK=off go mod download "$2" && GOWORK=off go list -m -f '{{.Dir}}' "$2")
+  (cd "e2e/cluster/tools/$1" && go mod download "$2" && go list -m -f '{{.Dir}}' "$2")
 }
 
 manifests_conform() {
   local kubernetes flux
   kubernetes=$(module_folder kubernetes k8s.io/kubernetes)
   flux=$(module_folder flux github.com/fluxcd/kustomize-controller)
-  (cd deploy/checks && GOWORK=off go run ./cmd/schemas "$schemas" "$kubernetes/api/openapi-spec/swagger.json" \
+  (cd deploy/checks && go run ./cmd/schemas "$schemas" "$kubernetes/api/openapi-spec/swagger.json" \
     "$root/crds/manifests" "$flux/config/crd/bases")
   rendered | conform -
   conform crds deploy/gitops/argocd/applications.yaml deploy/gitops/flux deploy/monitoring/network-policy.yaml
@@ -120,7 +120,7 @@ alerts() {
 
 # Not from Go's cache of results: it does not see the files that the programs read.
 checks() {
-  (cd deploy/checks && GOWORK=off go vet ./... && GOWORK=off go test -count=1 "$@" ./...)
+  (cd deploy/checks && go vet ./... && go test -count=1 "$@" ./...)
 }
 
 case ${1:-all} in

@@ -10,6 +10,12 @@ tools=$cache/tools
 go_clients=$cache/bin/ethclient
 advisories=${ALTHING_ADVISORY_DB:-$root/../shared/advisory-db}
 
+# Go compiles a package again for each set of options, its standard library too, so all programs here get the same. Nobody debugs
+# them, and the compiler is faster when it collects garbage less often.
+go() {
+  CGO_ENABLED=0 GOWORK=off GOGC=400 GOFLAGS="${GOFLAGS:-} -trimpath -buildvcs=false -gcflags=all=-dwarf=false" command go "$@"
+}
+
 # Prints a heading, runs the command, prints how long it took; its failure ends the script.
 # The command stands alone, not in a condition: only so `set -e` reaches into functions.
 running=
@@ -56,7 +62,7 @@ ended() {
 trap ended EXIT
 
 has() {
-  command -v "$1" >/dev/null 2>&1
+  type -P "$1" >/dev/null
 }
 
 say() {

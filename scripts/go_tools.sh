@@ -11,7 +11,7 @@ go_tools() {
   for program in "$@"; do [ -x "$cluster_bin/${program%%=*}" ] || missing=yes; done
   local inputs=() file
   for file in "$folder"/{go.mod,go.sum,main.go}; do [ ! -f "$file" ] || inputs+=("$file"); done
-  if [ -z "$missing" ] && stamp_is_fresh "go-$module" "${inputs[@]}" <(echo "$flags" "$@"); then
+  if [ -z "$missing" ] && stamp_is_fresh "tool-$module" "${inputs[@]}" <(echo "$flags" "$@"); then
     say 'unchanged'
     return
   fi
@@ -19,15 +19,16 @@ go_tools() {
   for program in "$@"; do
     say "building ${program%%=*}"
     # A program that runs is replaced, never written into.
-    (cd "$folder" && eval "CGO_ENABLED=0 GOWORK=off nice -n 10 go build -trimpath -buildvcs=false $flags" \
+    (cd "$folder" && eval "go build $flags" \
       -o '"$cluster_bin/.${program%%=*}.$$"' "${program#*=}")
     mv "$cluster_bin/.${program%%=*}.$$" "$cluster_bin/${program%%=*}"
   done
-  write_stamp "go-$module" "${inputs[@]}" <(echo "$flags" "$@")
+  write_stamp "tool-$module" "${inputs[@]}" <(echo "$flags" "$@")
 }
 
 # The version is what `kubectl version` and the user agent tell; without it clients take the server for v0.0.0.
 kubernetes() {
+  ! conda_tool kubernetes || return 0
   local version=k8s.io/component-base/version package=k8s.io/kubernetes/cmd program programs=()
   for program in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl; do
     programs+=("$program=$package/$program")
@@ -47,9 +48,15 @@ cluster_programs() {
   for program in pause volumes lookup; do go_tools "$program" "$stripped" "$program=."; done
 }
 
-helm4() { go_tools helm4 "-ldflags '-s -w -X helm.sh/helm/v4/internal/version.version=v4.3.1'" helm4=helm.sh/helm/v4/cmd/helm; }
+helm4() {
+  ! conda_tool helm4 || return 0
+  go_tools helm4 "-ldflags '-s -w -X helm.sh/helm/v4/internal/version.version=v4.3.1'" helm4=helm.sh/helm/v4/cmd/helm
+}
 
-helm3() { go_tools helm3 "-ldflags '-s -w -X helm.sh/helm/v3/internal/version.version=v3.22.0'" helm3=helm.sh/helm/v3/cmd/helm; }
+helm3() {
+  ! conda_tool helm3 || return 0
+  go_tools helm3 "-ldflags '-s -w -X helm.sh/helm/v3/internal/version.version=v3.22.0'" helm3=helm.sh/helm/v3/cmd/helm
+}
 
 kubeconform() { go_tools kubeconform "$stripped" kubeconform=github.com/yannh/kubeconform/cmd/kubeconform; }
 

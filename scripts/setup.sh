@@ -20,6 +20,7 @@
 #   scripts/setup.sh peers     the peer of the benchmarks
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/conda.sh"
 source "$(dirname "$0")/go_tools.sh"
 source "$(dirname "$0")/rocksdb.sh"
 source "$(dirname "$0")/sm_peers.sh"
@@ -169,11 +170,10 @@ peers() {
   step 'geth with Clique, the peer of the benchmarks (the first time takes some minutes)' geth
 }
 
-# Kubernetes is built from Go modules.
 cluster() {
   step 'Debian packages of the cluster' debian_packages "${packages_of_cluster[@]}"
   step 'tool chains of the cluster' toolchains go
-  step 'Kubernetes (the first time takes some minutes)' kubernetes
+  step 'Kubernetes' kubernetes
   step 'etcd' etcd
   step 'CoreDNS' coredns
   step 'programs of our own for the cluster' cluster_programs
@@ -181,7 +181,7 @@ cluster() {
 
 kube_checks() {
   step 'tool chains of the checks' toolchains go
-  step 'Helm 4 (the first time takes some minutes)' helm4
+  step 'Helm 4' helm4
   step 'helm-unittest' helm_unittest
   step 'kubeconform' kubeconform
   step 'promtool' promtool
@@ -211,8 +211,8 @@ for part in "$@"; do
     cluster) cluster ;;
     kube-checks) kube_checks ;;
     sm-peers) sm_peers ;;
-    helm4) step 'Helm 4 (the first time takes some minutes)' helm4 ;;
-    helm3) step 'Helm 3 (the first time takes some minutes)' helm3 ;;
+    helm4) step 'Helm 4' helm4 ;;
+    helm3) step 'Helm 3' helm3 ;;
     images) step 'Debian packages of images' debian_packages buildah binutils curl ;;
     gitops) gitops ;;
     scale) scale ;;
