@@ -30,6 +30,8 @@ pub(crate) struct WholeMessages<S> {
     room: Vec<Place>,
     /// The time by which a message that holds room must be whole.
     deadline: Option<Pin<Box<Sleep>>>,
+    /// Whether a message was discarded: the bytes that follow are no frames.
+    is_refused: bool,
 }
 
 impl<S> WholeMessages<S> {
@@ -43,6 +45,7 @@ impl<S> WholeMessages<S> {
             whole: Bytes::new(),
             room: Vec::new(),
             deadline: None,
+            is_refused: false,
         }
     }
 
@@ -50,9 +53,13 @@ impl<S> WholeMessages<S> {
     fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.frames.push(bytes);
         while self.room.len() < places_for(self.frames.len()) {
-            let place = self.shared.bodies.try_enter(&self.asker);
-            self.room
-                .push(place.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
+            let Some(place) = self.shared.bodies.try_enter(&self.asker) else {
+                // The transport drops this stream later. Until then its room would be missing, and every other long message would fail too.
+                (self.frames, self.room) = Default::default();
+                self.is_refused = true;
+                return Err(io::Error::other("too many long requests are arriving"));
+            };
+            self.room.push(place);
         }
         Ok(())
     }
@@ -68,6 +75,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
                 .handshake
                 .record_read(buffer.filled().get(before..).unwrap_or_default());
             return Poll::Ready(Ok(()));
+        }
+        if this.is_refused {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
         while this.whole.is_empty() {
             if let Some(whole) = this.frames.pop(this.shared.limits.body_bytes as usize)? {

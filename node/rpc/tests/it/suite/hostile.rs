@@ -260,11 +260,12 @@ async fn web_socket_is_closed_when_unfinished_messages_fill_the_room() {
     })
     .await;
     let begun = [&b"\x81\xff\0\0\0\0\x01\0\0\0mask"[..], &vec![0; 15 << 20]].concat();
-    let mut held = Vec::new();
-    for _ in 0..5 {
-        let mut stream = upgraded(&server).await;
-        let _ = stream.write_all(&begun).await;
-        held.push(stream);
+    let mut held = futures::future::join_all((0..5).map(|_| upgraded(&server))).await;
+    // In turns, so that all five find the room full at the same moment. Four fit, so only one may be closed.
+    for piece in begun.chunks(16 << 10) {
+        for stream in &mut held {
+            let _ = stream.write_all(piece).await;
+        }
     }
     server.until("althing_rpc_connections", 4).await;
     still_serves(&server).await;
