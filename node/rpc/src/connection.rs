@@ -34,14 +34,12 @@ use crate::websocket::WholeMessages;
 
 /// Bytes of a request's head at most; every connection may hold an unfinished one.
 const HEAD_BYTES: usize = 32 << 10;
-/// How often it is seen whether a client takes its answers.
-const LISTENS_EVERY: Duration = Duration::from_secs(5);
 
-/// Ends a connection whose client took nothing of its answers between two looks: they fill the room of others at the same address.
-async fn end_when_deaf(gate: Weak<Gate>) {
+/// Closes a connection whose client read nothing of its answers for a whole `period`: they fill the room of others at the same address.
+async fn close_when_unread(gate: Weak<Gate>, period: Duration) {
     let mut before = None;
     loop {
-        tokio::time::sleep(LISTENS_EVERY).await;
+        tokio::time::sleep(period).await;
         let Some(gate) = gate.upgrade() else { return };
         gate.free_idle_room();
         let now = gate.unread.progress();
@@ -158,7 +156,10 @@ impl Connection {
 
     pub(crate) async fn serve(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, cors: CorsLayer) {
         let (shutdown, idle) = (self.shutdown.clone(), self.shared.limits.idle_timeout);
-        tokio::spawn(end_when_deaf(Arc::downgrade(&self.gate)));
+        tokio::spawn(close_when_unread(
+            Arc::downgrade(&self.gate),
+            self.shared.limits.unread_timeout,
+        ));
         let stream = WholeMessages::new(stream, Arc::clone(&self.shared), Arc::clone(&self.gate), self.asker());
         let stream = Gated::new(stream, Arc::clone(&self.gate));
         let service = tower::ServiceBuilder::new().layer(cors).service(self);

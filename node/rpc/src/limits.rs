@@ -50,6 +50,8 @@ pub struct Limits {
     pub request_timeout: Duration,
     /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
     pub arrival_timeout: Duration,
+    /// A connection is closed when its client has read nothing of its answers for one to two times this. Default 5 seconds.
+    pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,
     /// Calls, estimates, log searches and proofs that run at once; others wait. Default 4.
@@ -90,6 +92,7 @@ impl Default for Limits {
             nonce_memory: Duration::from_millis(300),
             request_timeout: Duration::from_secs(30),
             arrival_timeout: Duration::from_secs(10),
+            unread_timeout: Duration::from_secs(5),
             idle_timeout: Duration::from_secs(120),
             computations: 4,
             reads: 16,

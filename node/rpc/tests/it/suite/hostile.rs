@@ -286,7 +286,11 @@ async fn web_socket_is_closed_when_a_long_message_does_not_end() {
 
 #[tokio::test]
 async fn connection_is_closed_when_the_echo_of_a_long_id_is_not_read() {
-    let server = start(Limits::default()).await;
+    let server = start(Limits {
+        unread_timeout: Duration::from_millis(100),
+        ..Limits::default()
+    })
+    .await;
     let body = format!(r#"{{"id":"{}"}}"#, "a".repeat(15 << 20));
     let request = format!(
         "POST / HTTP/1.1\r\nhost: a\r\ncontent-length: {}\r\n\r\n{body}",

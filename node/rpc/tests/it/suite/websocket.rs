@@ -17,6 +17,8 @@ pub(crate) struct Socket(pub(crate) WebSocketStream<TcpStream>);
 impl Socket {
     pub(crate) async fn open(server: &TestServer) -> Self {
         let stream = TcpStream::connect(server.handle.local_addr).await.unwrap();
+        // The end of a long message would wait 40 ms for a delayed acknowledgement.
+        stream.set_nodelay(true).unwrap();
         let url = format!("ws://{}/group/1", server.handle.local_addr);
         Self(client_async(url, stream).await.unwrap().0)
     }
