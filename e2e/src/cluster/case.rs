@@ -227,13 +227,14 @@ impl Case {
         F: Future<Output = anyhow::Result<T>>,
     {
         let deadline = tokio::time::Instant::now() + patience;
+        let mut bad = anyhow::anyhow!("no answer");
         loop {
-            // A question that hangs is a bad answer too.
-            let bad = match tokio::time::timeout_at(deadline, look()).await {
+            // A question that the deadline cuts off says nothing: the answer before it is the error.
+            match tokio::time::timeout_at(deadline, look()).await {
                 Ok(Ok(found)) => return Ok(found),
-                Ok(Err(bad)) => bad,
-                Err(_) => anyhow::anyhow!("no answer"),
-            };
+                Ok(Err(answer)) => bad = answer,
+                Err(_) => {}
+            }
             if tokio::time::Instant::now() + GLANCE > deadline {
                 return Err(bad).with_context(|| format!("{what}: not within {patience:?}"));
             }

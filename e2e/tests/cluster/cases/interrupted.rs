@@ -281,19 +281,25 @@ impl Interrupted {
             proxy,
             writes: Arc::default(),
         };
-        if way == Way::Refused {
-            let writes = Arc::clone(&interrupted.writes);
-            interrupted.proxy.schedule(move |call: &Call| {
-                // Events are told once, and nobody waits for them.
-                let is_hit = call.is_write() && !call.path.contains("/events");
-                match if is_hit { note(&writes, call) % TRIES } else { 0 } {
-                    0 => Fate::Pass,
-                    1 => Fate::Answer(403),
-                    _ => Fate::Answer(409),
-                }
-            });
+        // Before the first manifest: the operator begins to write while the others are still being applied.
+        match way {
+            Way::Killed => interrupted.arm(),
+            Way::Refused => interrupted.refuse(),
         }
         Ok(interrupted)
+    }
+
+    fn refuse(&self) {
+        let writes = Arc::clone(&self.writes);
+        self.proxy.schedule(move |call: &Call| {
+            // Events are told once, and nobody waits for them.
+            let is_hit = call.is_write() && !call.path.contains("/events");
+            match if is_hit { note(&writes, call) % TRIES } else { 0 } {
+                0 => Fate::Pass,
+                1 => Fate::Answer(403),
+                _ => Fate::Answer(409),
+            }
+        });
     }
 
     fn count(&self) -> usize {

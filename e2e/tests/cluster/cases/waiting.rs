@@ -86,6 +86,19 @@ pub(crate) async fn what_is_not_there_yet_is_waited_for(case: Case) -> anyhow::R
     ends_well(&case, operator, audit).await
 }
 
+/// Waits until the kubelet reports that it cannot get this image. The operator's ten seconds begin then: binding, scheduling and pulling are
+/// the cluster's time.
+async fn kubelet_fails_on(case: &Case, image: &str) -> anyhow::Result<()> {
+    case.eventually(&format!("the kubelet to fail on {image}"), CONVERGED, || async {
+        let pod = case.get("pod/node-0-0").await?.context("no pod")?;
+        let container = &pod["status"]["containerStatuses"][0];
+        let reason = container["state"]["waiting"]["reason"].as_str().unwrap_or_default();
+        ensure!(container["image"] == image && reason.contains("Image"), "{container}");
+        Ok(())
+    })
+    .await
+}
+
 pub(crate) async fn an_image_that_cannot_be_pulled_is_named_and_replaced(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let audit = Audit::begin(&case)?;
@@ -93,9 +106,11 @@ pub(crate) async fn an_image_that_cannot_be_pulled_is_named_and_replaced(case: C
     case.apply(&(consortium() + &agency("agency-a") + &node + &group("node-0", "")))
         .await?;
     let node = Object::node(&case, "node-0");
+    kubelet_fails_on(&case, MISSING).await?;
     let message = node.says("Reconciling", "ImageCannotBePulled", TOLD).await?;
     speaks_of(&message, &[MISSING, "spec.image"])?;
     node.change(&json!({"spec": {"image": "Not An Image"}})).await?;
+    kubelet_fails_on(&case, "Not An Image").await?;
     case.eventually("the name that is none to be told", TOLD, || async {
         let message = node.says("Reconciling", "ImageCannotBePulled", TOLD).await?;
         speaks_of(&message, &["Not An Image", "spec.image"])
