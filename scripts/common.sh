@@ -29,32 +29,34 @@ step() {
   running=
 }
 
-# begin NAME COMMAND… runs it beside what follows, where it yields to everything else; `finish` waits for it and prints what it said.
-begun_pid=
+# begin NAME COMMAND… runs it beside what follows, where it yields to everything else; `finish` waits for the oldest of them and prints its output.
+begun_names=() begun_logs=() begun_pids=()
 begin() {
-  begun=$1 begun_log=$(mktemp)
+  begun_names+=("$1") begun_logs+=("$(mktemp)")
+  printf '\n=== %s: begins, beside what follows\n' "$1"
   shift
-  printf '\n=== %s: begins, beside what follows\n' "$begun"
   # Linux shares time between sessions first, by the niceness of each (sched(7), autogroup).
-  setsid nice -n 19 bash -c 'echo 19 >/proc/self/autogroup; exec "$@"' begun "$@" >"$begun_log" 2>&1 </dev/null &
-  begun_pid=$!
+  setsid nice -n 19 bash -c 'echo 19 >/proc/self/autogroup; exec "$@"' begun "$@" >"${begun_logs[-1]}" 2>&1 </dev/null &
+  begun_pids+=($!)
 }
 
 finish() {
-  local code=0 started=$SECONDS
-  wait "$begun_pid" || code=$?
-  begun_pid=
-  printf '\n=== %s: waited %d s for it\n' "$begun" $((SECONDS - started))
-  cat "$begun_log"
-  rm "$begun_log"
-  [ "$code" -eq 0 ] || running=$begun
+  local code=0 started=$SECONDS name=${begun_names[0]} log=${begun_logs[0]}
+  wait "${begun_pids[0]}" || code=$?
+  begun_names=("${begun_names[@]:1}") begun_logs=("${begun_logs[@]:1}") begun_pids=("${begun_pids[@]:1}")
+  printf '\n=== %s: waited %d s for it\n' "$name" $((SECONDS - started))
+  cat "$log"
+  rm "$log"
+  [ "$code" -eq 0 ] || running=$name
   return "$code"
 }
 
 # Tells which step failed, and ends what runs beside it. Under sudo it gives the checkout's folders back to the person.
 ended() {
   [ -z "$running" ] || printf '=== %s: FAILED (the whole run: %d s)\n' "$running" "$SECONDS" >&2
-  [ -z "$begun_pid" ] || kill -- -"$begun_pid" 2>/dev/null || true
+  local pid
+  for pid in "${begun_pids[@]}"; do kill -- -"$pid" 2>/dev/null || true; done
+  rm -f "${begun_logs[@]}"
   if [ "$(id -u)" -eq 0 ] && [ -n "${SUDO_UID:-}" ]; then
     chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/js/node_modules} 2>/dev/null || true
   fi

@@ -10,7 +10,7 @@ go_tools() {
   shift 2
   for program in "$@"; do [ -x "$cluster_bin/${program%%=*}" ] || missing=yes; done
   local inputs=() file
-  for file in "$folder"/{go.mod,go.sum,main.go}; do [ ! -f "$file" ] || inputs+=("$file"); done
+  for file in "$folder"/{go.mod,go.sum,main.go,*/main.go}; do [ ! -f "$file" ] || inputs+=("$file"); done
   if [ -z "$missing" ] && stamp_is_fresh "tool-$module" "${inputs[@]}" <(echo "$flags" "$@"); then
     say 'unchanged'
     return
@@ -41,11 +41,11 @@ stripped="-ldflags '-s -w'"
 
 etcd() { go_tools etcd "$stripped" etcd=go.etcd.io/etcd/server/v3; }
 
-coredns() { go_tools coredns "$stripped" coredns=.; }
+addons() { go_tools addons "$stripped" coredns=./coredns volumes=./volumes; }
 
 cluster_programs() {
   local program
-  for program in pause volumes lookup; do go_tools "$program" "$stripped" "$program=."; done
+  for program in pause lookup; do go_tools "$program" "$stripped" "$program=."; done
 }
 
 helm4() {

@@ -175,7 +175,7 @@ cluster() {
   step 'tool chains of the cluster' toolchains go
   step 'Kubernetes' kubernetes
   step 'etcd' etcd
-  step 'CoreDNS' coredns
+  step 'CoreDNS, volumes' addons
   step 'programs of our own for the cluster' cluster_programs
 }
 
@@ -199,7 +199,11 @@ scale() {
 
 # Without a part: what make test needs.
 [ $# -gt 0 ] || set -- build clients checks cluster kube-checks
+mkdir -p "$cache/locks"
 for part in "$@"; do
+  # A part that another run is installing is waited for.
+  exec 9>"$cache/locks/${part//[^a-z0-9]/-}"
+  flock --nonblock 9 || { say "waiting for another run that installs '$part'" && flock 9; }
   case $part in
     packages)
       step 'Debian packages' debian_packages "${packages_of_build[@]}" "${packages_of_clients[@]}" "${packages_of_cluster[@]}"

@@ -9,17 +9,25 @@ cd "$root"
 # The tests that need programs of others: peers.sh runs them.
 of_peers='sm_interop pki_peers'
 
-# Every integration test but the operator's, which run beside the first end-to-end cases, and these, which come last.
+# These compute for minutes, so they run beside the end-to-end cases, which mostly wait.
+computing_tests() {
+  cargo test --package althing-operator --package althing-sim --test it --test it_sm &&
+    "$programs/althing-sim" --seeds "0..${SEEDS:-2000}"
+}
+export -f computing_tests
+export programs
+
+# Every other integration test.
 integration_tests() {
   local name names=()
   for name in $(cargo metadata --no-deps --format-version 1 | python3 -c '
 import json, sys
 packages = json.load(sys.stdin)["packages"]
-print(*sorted({target["name"] for package in packages if package["name"] not in ("althing-e2e", "althing-operator")
-              for target in package["targets"] if "test" in target["kind"]} - set(sys.argv[1].split())))' "$of_peers"); do
+print(*sorted({target["name"] for package in packages if package["name"] != "althing-e2e"
+              for target in package["targets"] if "test" in target["kind"]} - set(sys.argv[1].split())))' "$of_peers it_sm"); do
     names+=(--test "$name")
   done
-  cargo test --workspace --exclude althing-operator "${names[@]}"
+  cargo test --workspace --exclude althing-operator --exclude althing-sim "${names[@]}"
 }
 
 scripts_of_python() {
@@ -38,17 +46,17 @@ step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
 step 'build' scripts/build.py --workspace
 step 'lints' cargo clippy --workspace --all-targets -- -D warnings
 step 'documentation' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+# All at once, so that no later step waits for Cargo's lock.
+step 'tests are compiled' cargo test --workspace --lib --bins --tests --no-run --quiet
 step 'unit tests' cargo test --workspace --lib --bins
-step 'integration tests' integration_tests
 step 'examples in the documentation' cargo test --workspace --doc
-step 'simulator' "$programs/althing-sim" --seeds "0..${SEEDS:-2000}"
-finish
-# They compute for minutes; the cases on processes mostly wait.
-begin 'integration tests of the operator' cargo test --package althing-operator --test it --test it_sm
+begin 'integration tests of operator and simulator, and its seeds' bash -c computing_tests
+step 'integration tests' integration_tests
 step 'end-to-end: clients and faults, on processes' scripts/e2e.sh local
 finish
 step 'charts, kustomizations, GitOps examples, alerts, dashboards' scripts/charts.sh
 step 'end-to-end: ways to install' scripts/e2e.sh install
+finish
 step 'end-to-end: on a cluster' scripts/e2e.sh cluster
 due=$(scripts/peers.sh due)
 for peer in $due; do

@@ -63,7 +63,7 @@ pub(super) fn api_server(network: Network) -> Program {
     )
 }
 
-/// The controllers, each with an account of its own, as a cloud runs them.
+/// The controllers, each with an account of its own, as a cloud runs them. Nothing here reads Endpoints, which EndpointSlices replace.
 pub(super) fn controller_manager(network: Network) -> Program {
     let (pods, services) = (network.pods(), network.services());
     Program::built(
@@ -72,6 +72,7 @@ pub(super) fn controller_manager(network: Network) -> Program {
             "--kubeconfig={ETC}/kube-controller-manager.kubeconfig
              --bind-address=127.0.0.1
              --leader-elect=false
+             --controllers=*,-endpoints-controller,-endpointslice-mirroring-controller
              --use-service-account-credentials=true
              --service-account-private-key-file={ETC}/pki/tokens.key
              --root-ca-file={ETC}/pki/ca.crt
