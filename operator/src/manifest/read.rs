@@ -6,7 +6,7 @@ use std::sync::OnceLock;
 use althing_crds::API_VERSION;
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-use kube_core::cel::{ValidationErrors, Validator};
+use kube_core::cel::{CompiledSchema, ValidationErrors, Validator, compile_schema};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -27,6 +27,7 @@ pub struct SourceFile {
 /// mistake of every document is returned.
 pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manifests, Vec<ManifestError>> {
     let mut reader = Reader {
+        validator: Validator::new(),
         default_namespace,
         manifests: Manifests::default(),
         seen: BTreeMap::new(),
@@ -97,19 +98,29 @@ struct Place<'a> {
 }
 
 /// The schema of every kind.
-fn schemas() -> &'static BTreeMap<String, Value> {
-    static SCHEMAS: OnceLock<BTreeMap<String, Value>> = OnceLock::new();
+fn schemas() -> &'static BTreeMap<String, Schema> {
+    static SCHEMAS: OnceLock<BTreeMap<String, Schema>> = OnceLock::new();
     SCHEMAS.get_or_init(|| {
         let schema = |crd: CustomResourceDefinition| {
             let version = crd.spec.versions.first().and_then(|version| version.schema.as_ref());
             let schema = serde_json::to_value(version.and_then(|schema| schema.open_api_v3_schema.as_ref()));
-            (crd.spec.names.kind, schema.unwrap_or_default())
+            let fields = schema.unwrap_or_default();
+            let rules = compile_schema(&fields);
+            (crd.spec.names.kind, Schema { fields, rules })
         };
         althing_crds::definitions().into_iter().map(schema).collect()
     })
 }
 
+/// The schema of one kind.
+struct Schema {
+    fields: Value,
+    /// Its CEL rules, compiled once: that takes longer than all else in reading a document.
+    rules: CompiledSchema,
+}
+
 struct Reader<'a> {
+    validator: Validator,
     default_namespace: &'a Namespace,
     manifests: Manifests,
     seen: BTreeMap<(Namespace, String), (String, usize)>,
@@ -151,12 +162,14 @@ impl Reader<'_> {
         }
         let faults: Vec<_> = check_metadata(&value)
             .into_iter()
-            .chain(check_body(&value, schema))
+            .chain(check_body(&value, &schema.fields))
             .collect();
         if !faults.is_empty() {
             return Err(faults.into_iter().map(ManifestFault::from).collect());
         }
-        Validator::new().validate(schema, &value, None).map_err(rule_faults)?;
+        self.validator
+            .validate_compiled(&schema.rules, &value, None)
+            .map_err(rule_faults)?;
         let key = (namespace.clone(), object.unwrap_or_default().to_owned());
         if let Some((first_file, first_document)) = self.seen.get(&key).cloned() {
             return Err(vec![ManifestFault::Twice {
@@ -260,7 +273,10 @@ fn rule_faults(errors: ValidationErrors) -> Vec<ManifestFault> {
         },
         rule: error.message.clone(),
     };
-    errors.as_slice().iter().map(fault).collect()
+    // The validator visits fields in the order of a hash map.
+    let mut errors = errors.into_vec();
+    errors.sort_by(|one, other| one.field_path.cmp(&other.field_path));
+    errors.iter().map(fault).collect()
 }
 
 fn name_fault(field: &str, error: &NameError) -> FieldError {
