@@ -31,7 +31,7 @@ pub(crate) struct WholeMessages<S> {
     /// The time by which a message that holds room must be whole.
     deadline: Option<Pin<Box<Sleep>>>,
     /// Whether a message was discarded: the bytes that follow are no frames.
-    is_refused: bool,
+    has_failed: bool,
 }
 
 impl<S> WholeMessages<S> {
@@ -45,7 +45,7 @@ impl<S> WholeMessages<S> {
             whole: Bytes::new(),
             room: Vec::new(),
             deadline: None,
-            is_refused: false,
+            has_failed: false,
         }
     }
 
@@ -53,15 +53,39 @@ impl<S> WholeMessages<S> {
     fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.frames.push(bytes);
         while self.room.len() < places_for(self.frames.len()) {
-            let Some(place) = self.shared.bodies.try_enter(&self.asker) else {
-                // The transport drops this stream later. Until then its room would be missing, and every other long message would fail too.
-                (self.frames, self.room) = Default::default();
-                self.is_refused = true;
-                return Err(io::Error::other("too many long requests are arriving"));
-            };
-            self.room.push(place);
+            let place = self.shared.bodies.try_enter(&self.asker);
+            self.room
+                .push(place.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
         }
         Ok(())
+    }
+}
+
+impl<S: AsyncRead + Unpin> WholeMessages<S> {
+    /// Reads until there is a whole message, or the stream ends.
+    fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while self.whole.is_empty() {
+            if let Some(whole) = self.frames.pop(self.shared.limits.body_bytes as usize)? {
+                (self.whole, self.deadline) = (whole, None);
+                break;
+            }
+            if !self.room.is_empty() {
+                let deadline = self
+                    .deadline
+                    .get_or_insert_with(|| Box::pin(sleep(self.shared.limits.arrival_timeout)));
+                if deadline.as_mut().poll(cx).is_ready() {
+                    return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
+                }
+            }
+            let mut chunk = [0; READ_BYTES];
+            let mut chunk = ReadBuf::new(&mut chunk);
+            ready!(Pin::new(&mut self.stream).poll_read(cx, &mut chunk))?;
+            if chunk.filled().is_empty() {
+                return Poll::Ready(Ok(()));
+            }
+            self.hold(chunk.filled())?;
+        }
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -76,29 +100,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
                 .record_read(buffer.filled().get(before..).unwrap_or_default());
             return Poll::Ready(Ok(()));
         }
-        if this.is_refused {
+        if this.has_failed {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
-        while this.whole.is_empty() {
-            if let Some(whole) = this.frames.pop(this.shared.limits.body_bytes as usize)? {
-                (this.whole, this.deadline) = (whole, None);
-                break;
-            }
-            if !this.room.is_empty() {
-                let deadline = this
-                    .deadline
-                    .get_or_insert_with(|| Box::pin(sleep(this.shared.limits.arrival_timeout)));
-                if deadline.as_mut().poll(cx).is_ready() {
-                    return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
-                }
-            }
-            let mut chunk = [0; READ_BYTES];
-            let mut chunk = ReadBuf::new(&mut chunk);
-            ready!(Pin::new(&mut this.stream).poll_read(cx, &mut chunk))?;
-            if chunk.filled().is_empty() {
-                return Poll::Ready(Ok(()));
-            }
-            this.hold(chunk.filled())?;
+        if let Err(error) = ready!(this.poll_message(cx)) {
+            // The transport drops this stream later. Until then its room would be missing, and other long messages would fail too.
+            this.room.clear();
+            (this.frames, this.has_failed) = (Frames::default(), true);
+            return Poll::Ready(Err(error));
         }
         buffer.put_slice(&this.whole.split_to(buffer.remaining().min(this.whole.len())));
         if this.whole.is_empty() {
