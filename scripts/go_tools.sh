@@ -1,5 +1,5 @@
 # Sourced by setup.sh: programs of the end-to-end cluster and of checks, each built from a Go module of its own that pins it.
-# Their dependency trees disagree, so e2e/cluster/tools holds one module a tool, with its go.mod and go.sum.
+# Their dependency trees disagree, so e2e/cluster/tools holds a module for nearly each tool, with its go.mod and go.sum.
 # shellcheck shell=bash
 
 cluster_bin=$cache/cluster/bin
@@ -16,6 +16,7 @@ go_tools() {
     return
   fi
   mkdir -p "$cluster_bin"
+  rm -f "$(stamp "tool-$module")"
   for program in "$@"; do
     say "building ${program%%=*}"
     # A program that runs is replaced, never written into.

@@ -26,10 +26,11 @@ subject() {
       files=(node/sm-tls node/crypto operator/src/pki operator/tests/peers e2e/peers e2e/clients/gmsm scripts/sm_peers.sh)
       crates='rustls|rustls-webpki|sm2|sm3|sm4|aes-gcm|elliptic-curve|x509-cert|x509-parser|der'
       ;;
-    helm3) files=(charts scripts/conda.txt e2e/cluster/tools/helm3 e2e/tests/install/cases/helm.rs) ;;
+    helm3) files=(charts e2e/cluster/tools/helm3 e2e/tests/install/cases/helm.rs) ;;
     flux) files=(deploy/kustomize deploy/gitops crds/manifests crds/policies e2e/cluster/tools/flux e2e/tests/install/cases/git.rs e2e/tests/install/flux.rs) ;;
   esac
   git ls-files -z --cached --others --exclude-standard -- "${files[@]}" | sort -z | xargs -0 sha256sum
+  grep "^$1 " scripts/conda.txt || true
   [ -z "$crates" ] || { grep -E -A 3 "^name = \"($crates)\"$" Cargo.lock && grep -A 99 '^\[patch' Cargo.toml; } || true
 }
 

@@ -132,7 +132,8 @@ geth() {
     say "geth $version is missing: there is no Go here to build it with; peers will say 'not run'"
     return
   fi
-  if ! said=$(GOBIN=$folder go install -ldflags=-checklinkname=0 \
+  # Not with the options of common.sh: without cgo it recovers senders by a slower library, which would flatter our ratio.
+  if ! said=$(GOBIN=$folder command go install -ldflags=-checklinkname=0 \
     "github.com/ethereum/go-ethereum/cmd/geth@v$version" 2>&1); then
     say "geth $version is missing: ${said##*$'\n'}; peers will say 'not run'"
   fi
@@ -145,12 +146,16 @@ build() {
   checkout
 }
 
+# `make test` begins this part in the background and asks for it again before the first case, so the second call waits for the first.
 clients() {
+  exec 9<"$root/e2e/clients"
+  flock --nonblock 9 || { say 'waiting for the clients, which another run is installing' && flock 9; }
   step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
   step 'tool chains of the clients' toolchains go node npm python3
   step 'npm packages (ethers, viem, web3.js, cast, contracts)' npm_packages
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
+  exec 9<&-
 }
 
 # Both are configured by Perl scripts that want more of Perl than a bare Debian has.
@@ -199,11 +204,7 @@ scale() {
 
 # Without a part: what make test needs.
 [ $# -gt 0 ] || set -- build clients checks cluster kube-checks
-mkdir -p "$cache/locks"
 for part in "$@"; do
-  # A part that another run is installing is waited for.
-  exec 9>"$cache/locks/${part//[^a-z0-9]/-}"
-  flock --nonblock 9 || { say "waiting for another run that installs '$part'" && flock 9; }
   case $part in
     packages)
       step 'Debian packages' debian_packages "${packages_of_build[@]}" "${packages_of_clients[@]}" "${packages_of_cluster[@]}"

@@ -23,8 +23,8 @@ integration_tests() {
   for name in $(cargo metadata --no-deps --format-version 1 | python3 -c '
 import json, sys
 packages = json.load(sys.stdin)["packages"]
-print(*sorted({target["name"] for package in packages if package["name"] != "althing-e2e"
-              for target in package["targets"] if "test" in target["kind"]} - set(sys.argv[1].split())))' "$of_peers it_sm"); do
+print(*sorted({target["name"] for package in packages if package["name"] not in ("althing-e2e", "althing-operator", "althing-sim")
+              for target in package["targets"] if "test" in target["kind"]} - set(sys.argv[1].split())))' "$of_peers"); do
     names+=(--test "$name")
   done
   cargo test --workspace --exclude althing-operator --exclude althing-sim "${names[@]}"
