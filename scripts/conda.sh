@@ -20,7 +20,7 @@ conda_download() {
 # program is not the pinned one.
 conda_tool() {
   local folder file name
-  [ -z "${ALTHING_FROM_SOURCE:-}" ] || return 1
+  [ -z "${ALTHING_FROM_SOURCE:-}" ] && conda_rows "$1" >/dev/null || return 1
   mkdir -p "$cluster_bin"
   if stamp_is_fresh "tool-$1" <(conda_rows "$1") && conda_rows "$1" | cut -d ' ' -f 4 | (cd "$cluster_bin" && xargs ls >/dev/null 2>&1); then
     say 'unchanged'

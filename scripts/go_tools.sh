@@ -4,10 +4,12 @@
 
 cluster_bin=$cache/cluster/bin
 
-# go_tools MODULE FLAGS NAME=PACKAGE… builds each package into $cluster_bin/NAME, unless that was done with these very pins.
+# go_tools MODULE FLAGS NAME=PACKAGE… builds each package into $cluster_bin/NAME, unless that was done with these very pins
+# or the programs come ready made (conda.sh).
 go_tools() {
   local module=$1 flags=$2 folder=$root/e2e/cluster/tools/$1 program missing=
   shift 2
+  ! conda_tool "$module" || return 0
   for program in "$@"; do [ -x "$cluster_bin/${program%%=*}" ] || missing=yes; done
   local inputs=() file
   for file in "$folder"/{go.mod,go.sum,main.go,*/main.go}; do [ ! -f "$file" ] || inputs+=("$file"); done
@@ -29,7 +31,6 @@ go_tools() {
 
 # The version is what `kubectl version` and the user agent tell; without it clients take the server for v0.0.0.
 kubernetes() {
-  ! conda_tool kubernetes || return 0
   local version=k8s.io/component-base/version package=k8s.io/kubernetes/cmd program programs=()
   for program in kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl; do
     programs+=("$program=$package/$program")
@@ -49,15 +50,9 @@ cluster_programs() {
   for program in pause lookup; do go_tools "$program" "$stripped" "$program=."; done
 }
 
-helm4() {
-  ! conda_tool helm4 || return 0
-  go_tools helm4 "-ldflags '-s -w -X helm.sh/helm/v4/internal/version.version=v4.3.1'" helm4=helm.sh/helm/v4/cmd/helm
-}
+helm4() { go_tools helm4 "-ldflags '-s -w -X helm.sh/helm/v4/internal/version.version=v4.3.1'" helm4=helm.sh/helm/v4/cmd/helm; }
 
-helm3() {
-  ! conda_tool helm3 || return 0
-  go_tools helm3 "-ldflags '-s -w -X helm.sh/helm/v3/internal/version.version=v3.22.0'" helm3=helm.sh/helm/v3/cmd/helm
-}
+helm3() { go_tools helm3 "-ldflags '-s -w -X helm.sh/helm/v3/internal/version.version=v3.22.0'" helm3=helm.sh/helm/v3/cmd/helm; }
 
 kubeconform() { go_tools kubeconform "$stripped" kubeconform=github.com/yannh/kubeconform/cmd/kubeconform; }
 
