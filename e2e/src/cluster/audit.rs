@@ -1,4 +1,4 @@
-//! What the API server's audit log holds: every write, with who, what, where, and the answer.
+//! What the API server's audit log holds: every write of people and operators, with who, what, where, and the answer.
 //!
 //! The log is what an oracle reads afterwards: nothing is written once all has converged, every delete has preconditions,
 //! nobody writes into another's namespace. A write that changed nothing is told by the object's resource version in the
@@ -22,8 +22,9 @@ pub(super) fn policy() -> Value {
                 {"group": "authentication.k8s.io", "resources": ["tokenreviews", "selfsubjectreviews"]},
                 {"group": "authorization.k8s.io"},
             ]},
-            // The pulse of the machine.
-            {"level": "None", "namespaces": ["kube-node-lease"]},
+            // Kubernetes' own programs make most writes, and no case reads them.
+            {"level": "None", "userGroups": ["system:nodes", "system:serviceaccounts:kube-system"]},
+            {"level": "None", "users": ["system:apiserver", "system:kube-controller-manager", "system:kube-scheduler"]},
             {"level": "Request", "verbs": deletes, "resources": [{"group": "", "resources": ["secrets"]}]},
             {"level": "Metadata", "resources": [
                 {"group": "", "resources": ["secrets", "serviceaccounts/token", "nodes/status"]},
@@ -56,7 +57,7 @@ mod tests {
                             .is_none_or(|names| names.iter().any(|name| name == resource))
                 })
             });
-            verbs && resources && rule["namespaces"].is_null()
+            verbs && resources && rule["users"].is_null() && rule["userGroups"].is_null()
         };
         let rule = policy["rules"]
             .as_array()

@@ -196,6 +196,8 @@ impl Case {
         let mut command = Command::new(kubectl()?);
         command
             .envs(self.target.environment())
+            // It lives for a moment, and would spend much of that collecting garbage.
+            .env("GOGC", "800")
             .args(["--namespace", &self.namespace])
             .args(args);
         crate::run(&mut command, KUBECTL).await
@@ -242,29 +244,38 @@ impl Case {
         }
     }
 
-    /// What a person would look at first when the case failed.
+    /// What a person would look at first when the case failed, in each of its namespaces.
     pub async fn evidence(&self) -> String {
         let mut evidence = String::new();
-        for question in [
-            "get all,persistentvolumeclaims,configmaps --output=wide",
-            "get events --sort-by=.lastTimestamp",
-            "describe pods",
-        ] {
-            let said = match self.kubectl(&question.split(' ').collect::<Vec<_>>()).await {
-                Ok(said) => said,
-                Err(error) => format!("{error:#}"),
-            };
-            evidence += &format!("--- kubectl {question}\n{said}\n");
+        let namespaces = self.namespaces().await;
+        for namespace in namespaces.unwrap_or_else(|_| vec![self.namespace.clone()]) {
+            for question in [
+                "get all,persistentvolumeclaims,configmaps --output=wide",
+                "get events --sort-by=.lastTimestamp",
+                "describe pods",
+                "logs --selector=app.kubernetes.io/name --prefix --tail=100 --ignore-errors",
+            ] {
+                let words: Vec<_> = question.split(' ').collect();
+                let said = self.within(&namespace).kubectl(&words).await;
+                let said = said.unwrap_or_else(|error| format!("{error:#}"));
+                evidence += &format!("--- kubectl --namespace {namespace} {question}\n{said}\n");
+            }
         }
         evidence
+    }
+
+    /// The names of the namespaces that the case has made.
+    async fn namespaces(&self) -> anyhow::Result<Vec<String>> {
+        let namespaces: Api<Namespace> = Api::all(self.client());
+        let mine = kube::api::ListParams::default().labels(&format!("althing.dev/e2e-case={}", self.namespace));
+        let found = namespaces.list(&mine).await.context("list the case's namespaces")?;
+        Ok(found.into_iter().filter_map(|it| it.metadata.name).collect())
     }
 
     /// Deletes the case's namespaces. The cluster removes what is in them in its own time.
     pub(super) async fn end(&self) -> anyhow::Result<()> {
         let namespaces: Api<Namespace> = Api::all(self.client());
-        let mine = kube::api::ListParams::default().labels(&format!("althing.dev/e2e-case={}", self.namespace));
-        for namespace in namespaces.list(&mine).await.context("list the case's namespaces")? {
-            let name = namespace.metadata.name.unwrap_or_default();
+        for name in self.namespaces().await? {
             // One that holds keys is asked about.
             let allowed = json!({"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}});
             namespaces

@@ -35,6 +35,7 @@ pub(super) async fn make(layout: &Layout) -> anyhow::Result<Process> {
     let pause = layout.program("pause")?;
     let mut command = Command::new("nsenter");
     command
+        .env_clear()
         .arg(format!("--net={}", network::namespace(layout.name()).display()))
         .args([
             "unshare",

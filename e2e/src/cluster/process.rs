@@ -88,12 +88,8 @@ pub(super) async fn start(command: &mut Command, log: &Path) -> anyhow::Result<P
     let file = open_log(log)?;
     let second = file.try_clone().with_context(|| format!("write {}", log.display()))?;
     command
-        .env_clear()
         .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .env("HOME", "/tmp")
-        // The cluster's programs are Go's: fewer garbage collections leave more of a small machine to the cases.
-        .env("GOGC", "400")
-        .env("GOMEMLIMIT", "1500MiB")
         .current_dir("/")
         // Not the terminal's: its Ctrl-C is for who started the cluster.
         .process_group(0)

@@ -32,4 +32,20 @@ impl Program {
             args: args.split_whitespace().map(str::to_owned).collect(),
         }
     }
+
+    /// Settings of Go's runtime that leave more of a small machine to the cases: fewer garbage collections, and fewer threads that
+    /// spin for work. The API server keeps all cores, because everything waits for it.
+    pub(super) fn environment(&self) -> [(&'static str, String); 3] {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        let threads = if self.name == "kube-apiserver" {
+            cores
+        } else {
+            cores.div_ceil(2)
+        };
+        [
+            ("GOGC", "400".to_owned()),
+            ("GOMEMLIMIT", "2GiB".to_owned()),
+            ("GOMAXPROCS", threads.to_string()),
+        ]
+    }
 }

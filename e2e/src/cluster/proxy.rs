@@ -19,6 +19,8 @@ pub(super) fn configuration(layout: &Layout, network: Network) -> Value {
         "clientConnection": {"kubeconfig": format!("{ETC}/kube-proxy.kubeconfig")},
         "hostnameOverride": layout.name(),
         "mode": "nftables",
+        // Each synchronisation runs `nft` several times, and pods come and go every second.
+        "nftables": {"minSyncPeriod": "3s"},
         "clusterCIDR": network.pods(),
         "healthzBindAddress": "127.0.0.1:10256",
         "metricsBindAddress": "127.0.0.1:10249",

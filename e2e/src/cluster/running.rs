@@ -142,7 +142,8 @@ impl Cluster {
     pub(super) async fn run(&self, program: &Program) -> anyhow::Result<Process> {
         let holder = namespaces::noted(&self.layout, HOLDER)?;
         let mut command = namespaces::enter(&self.layout, holder);
-        command.arg(&program.path).args(&program.args);
+        command.env_clear().arg(&program.path).args(&program.args);
+        command.envs(program.environment());
         let started = process::start(&mut command, &self.layout.log(program.name))
             .await
             .with_context(|| format!("start {}", program.name))?;

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use alloy_primitives::B256;
 use anyhow::{Context, bail, ensure};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -15,6 +16,7 @@ use rustls::{ClientConfig, RootCertStore};
 use serde_json::json;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 use tokio_rustls::TlsConnector;
 
 use crate::cluster::Case;
@@ -22,6 +24,8 @@ use crate::{Account, Edition, Rpc};
 
 /// The RPC port of a node in a pod.
 const PORT: u16 = 8545;
+/// How long a receipt is waited for at one member.
+const RECEIPT_PATIENCE: Duration = Duration::from_secs(8);
 
 /// One group.
 #[derive(Clone, Debug)]
@@ -48,6 +52,11 @@ impl Ledger {
     pub fn within(mut self, namespace: &str) -> Self {
         namespace.clone_into(&mut self.namespace);
         self
+    }
+
+    /// The group's id.
+    pub const fn group(&self) -> u32 {
+        self.group
     }
 
     /// The nodes.
@@ -122,43 +131,41 @@ impl Ledger {
 
     /// Commits one transaction through whichever member answers; its hash.
     pub async fn commit(&self, account: &Account, patience: Duration) -> anyhow::Result<B256> {
-        let deadline = tokio::time::Instant::now() + patience;
+        self.commit_logged(account, patience, &mut vec![]).await
+    }
+
+    /// As `commit`; `attempts` gets a line for each attempt, which tells a slow API server from a slow group.
+    pub(super) async fn commit_logged(
+        &self,
+        account: &Account,
+        patience: Duration,
+        attempts: &mut Vec<String>,
+    ) -> anyhow::Result<B256> {
+        let deadline = Instant::now() + patience;
         let mut last = anyhow::anyhow!("the group has no member");
         loop {
             for member in &self.members {
-                match self.commit_on(member, account).await {
+                let (at, begun) = (Timestamp::now(), Instant::now());
+                let rpc = self.rpc(member).await;
+                let lookup = begun.elapsed();
+                let result = async { commit_on(&rpc?, account).await }.await;
+                attempts.push(format!(
+                    "{at:.1} {member}, {lookup:.1?} for its address, {:.1?} in all: {}",
+                    begun.elapsed(),
+                    result
+                        .as_ref()
+                        .map_or_else(|error| format!("{error:#}"), |_| "committed".to_owned())
+                ));
+                match result {
                     Ok(hash) => return Ok(hash),
                     Err(error) => last = error.context(member.clone()),
                 }
-                if tokio::time::Instant::now() > deadline {
+                if Instant::now() > deadline {
                     return Err(last.context(format!("nothing was committed within {patience:?}")));
                 }
             }
             tokio::time::sleep(Duration::from_millis(200)).await;
         }
-    }
-
-    async fn commit_on(&self, member: &str, account: &Account) -> anyhow::Result<B256> {
-        let rpc = self.rpc(member).await?;
-        let (raw, hash) = match account.has_nonces() {
-            true => {
-                let params = json!([account.address(), "latest"]);
-                account.nothing(rpc.quantity("eth_getTransactionCount", params).await?)
-            }
-            // Any number that the account has not used lately.
-            false => account
-                .at(rpc.height().await?)
-                .nothing(RandomState::new().hash_one(member)),
-        };
-        match rpc.send_raw(&raw).await {
-            Ok(_) => {}
-            // An earlier try through another member got there first.
-            Err(crate::RpcError::Refused { message, .. }) if message.contains("known") => {}
-            Err(error) => return Err(error.into()),
-        }
-        let receipt = rpc.mined(hash, Duration::from_secs(8)).await?;
-        ensure!(receipt.status == "0x1", "{hash} failed");
-        Ok(hash)
     }
 
     /// The heights of all members; an error names the first that does not answer.
@@ -199,6 +206,29 @@ impl Ledger {
             })
             .await
     }
+}
+
+/// Sends one transaction and waits for its receipt.
+async fn commit_on(rpc: &Rpc, account: &Account) -> anyhow::Result<B256> {
+    let (raw, hash) = match account.has_nonces() {
+        true => {
+            let params = json!([account.address(), "latest"]);
+            account.nothing(rpc.quantity("eth_getTransactionCount", params).await?)
+        }
+        // Any number that the account has not used lately.
+        false => account
+            .at(rpc.height().await?)
+            .nothing(RandomState::new().hash_one(rpc.url())),
+    };
+    match rpc.send_raw(&raw).await {
+        Ok(_) => {}
+        // An earlier try through another member got there first.
+        Err(crate::RpcError::Refused { message, .. }) if message.contains("known") => {}
+        Err(error) => return Err(error.into()),
+    }
+    let receipt = rpc.mined(hash, RECEIPT_PATIENCE).await?;
+    ensure!(receipt.status == "0x1", "{hash} failed");
+    Ok(hash)
 }
 
 /// A port of this machine behind which the node is reached under TLS, for clients that need not speak it. It lives as long as

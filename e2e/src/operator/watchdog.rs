@@ -12,6 +12,8 @@ use super::Ledger;
 
 /// How long one transaction is tried before the group is said to stand still, whatever a case allows.
 const LONGEST: Duration = Duration::from_secs(120);
+/// The time between a receipt and the next transaction; it counts as part of a pause. Each transaction costs every member a block.
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Watches one group.
 #[derive(Debug)]
@@ -28,6 +30,8 @@ pub struct Watched {
     pub acknowledged: Vec<B256>,
     /// The longest time between two of them.
     pub longest_pause: Duration,
+    /// The attempts that ended that pause, a line each.
+    attempts: Vec<String>,
 }
 
 impl Watchdog {
@@ -38,17 +42,20 @@ impl Watchdog {
             .commit(&account, Duration::from_secs(60))
             .await
             .context("before anything happens")?;
-        let (stop, told) = watch::channel(false);
+        let (stop, mut told) = watch::channel(false);
         let watched = ledger.clone();
         let task = tokio::spawn(async move {
             let mut seen = Watched::default();
             let mut last = Instant::now();
-            while !*told.borrow() {
-                let hash = watched.commit(&account, LONGEST).await?;
+            while told.has_changed().is_ok() && !*told.borrow() {
+                let mut attempts = vec![];
+                let hash = watched.commit_logged(&account, LONGEST, &mut attempts).await?;
                 seen.acknowledged.push(hash);
-                seen.longest_pause = seen.longest_pause.max(last.elapsed());
+                if last.elapsed() > seen.longest_pause {
+                    (seen.longest_pause, seen.attempts) = (last.elapsed(), attempts);
+                }
                 last = Instant::now();
-                tokio::time::sleep(Duration::from_millis(300)).await;
+                let _ = tokio::time::timeout(INTERVAL, told.changed()).await;
             }
             Ok(seen)
         });
@@ -65,8 +72,10 @@ impl Watchdog {
         let watched = self.task.await.context("the watchdog")??;
         ensure!(
             watched.longest_pause <= pause,
-            "the group stood still for {:?}, {pause:?} are allowed",
-            watched.longest_pause
+            "group {} stood still for {:?}, {pause:?} are allowed; attempts: {}",
+            self.ledger.group(),
+            watched.longest_pause,
+            watched.attempts.join("; ")
         );
         self.ledger
             .holds(&watched.acknowledged, Duration::from_secs(60))

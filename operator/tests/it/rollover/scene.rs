@@ -1,5 +1,6 @@
 //! The consortium that rolls over, and what its nodes say.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::AgencyTrust;
@@ -32,8 +33,16 @@ impl TakenUp {
     }
 
     pub(super) fn lets_in(&self, other: &Self) -> bool {
-        let mut trusted = self.trusted.iter();
-        trusted.any(|root| inspect::verify_issued_by(&other.agency, root).is_ok())
+        thread_local! {
+            /// Every pair of nodes is checked after every event, with the same few certificates.
+            static VERIFIED: RefCell<BTreeMap<(String, String), bool>> = RefCell::default();
+        }
+        self.trusted.iter().any(|root| {
+            VERIFIED.with_borrow_mut(|verified| {
+                let entry = verified.entry((other.agency.clone(), root.clone()));
+                *entry.or_insert_with(|| inspect::verify_issued_by(&other.agency, root).is_ok())
+            })
+        })
     }
 }
 
