@@ -20,6 +20,8 @@ up: ## Build and start the sample consortium on this machine
 	@scripts/setup.sh build
 	@echo; echo '=== building althing and althing-node'
 	@scripts/build.py -p althing-cli -p althing-node
+	@# Nodes that run a program which has been replaced since are stopped, so that the new one starts.
+	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname '$(abspath $(BIN))/althing-node (deleted)' 2>/dev/null)" ]; then $(BIN)/althing down; fi
 	@$(BIN)/althing up -f $(SAMPLE)
 
 down: ## Stop it; keys and ledgers stay
@@ -41,10 +43,13 @@ e2e: ## The end-to-end cases; CASE=name runs those with that in their name, KIND
 	@scripts/e2e.sh $(KIND) $(CASE)
 
 cluster: ## A Kubernetes cluster on this machine, with the project's images; needs root
+	@[ "$$(id -u)" -eq 0 ] || { echo 'a cluster needs root: sudo --preserve-env=HOME,PATH make cluster' >&2; exit 1; }
 	@scripts/setup.sh build cluster
 	@scripts/images.sh
 	@$(BIN)/althing-cluster up
 	@$(BIN)/althing-cluster load
+	@echo; echo 'For kubectl and this cluster, in a shell of root:'
+	@echo "export KUBECONFIG=$$($(BIN)/althing-cluster kubeconfig) PATH=$(or $(ALTHING_CACHE),$(HOME)/.cache/althing)/cluster/bin:\$$PATH"
 
 cluster-down: ## Stop it; nothing of it stays
 	@if [ -x $(BIN)/althing-cluster ]; then $(BIN)/althing-cluster down; else echo 'nothing was built here, so nothing runs'; fi
@@ -56,6 +61,7 @@ dist: ## Programs for machines without a tool chain, images, charts, checksums a
 	@scripts/dist.sh
 
 sim: ## The consensus simulator over many seeds; SEEDS=20000
+	@scripts/setup.sh build
 	@cargo build --workspace --bins
 	@$(BIN)/althing-sim --seeds 0..$(or $(SEEDS),20000)
 
@@ -75,9 +81,11 @@ fmt: ## Formatting is as rustfmt wants it
 	@cargo fmt --all --check
 
 clippy: ## Lints, as errors
+	@scripts/setup.sh build
 	@cargo clippy --workspace --all-targets -- -D warnings
 
 docs: ## The documentation of every crate, broken links as errors
+	@scripts/setup.sh build
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
 deny: ## Licences, banned crates and sources of dependencies

@@ -21,6 +21,9 @@ TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "build_seconds.
 SMALL = 0.5
 # The reference machine's speed counts as if it had been seen for this long: the first crates alone say little.
 TRUST = 15.0
+# The table is of a build with the ready-made RocksDB, which scripts/rocksdb.sh puts here. Without it, its C++ takes so many seconds.
+ROCKSDB = os.path.join(os.path.dirname(TABLE), "..", ".cargo", "rocksdb")
+ROCKSDB_SECONDS = 1500.0
 
 
 def seconds_of(table, package):
@@ -57,7 +60,10 @@ def in_words(seconds):
 def read_table():
     with open(TABLE, encoding="utf-8") as lines:
         rows = (line.split("\t") for line in lines if not line.startswith("#"))
-        return {name: float(seconds) for name, seconds in rows}
+        table = {name: float(seconds) for name, seconds in rows}
+    if not os.path.isdir(ROCKSDB) and "ROCKSDB_LIB_DIR" not in os.environ:
+        table["librocksdb-sys"] = ROCKSDB_SECONDS
+    return table
 
 
 def write_table(report):
@@ -78,7 +84,10 @@ def packages(selection):
     """The names of all packages that these -p options need."""
     command = ["cargo", "tree", "--locked", "--edges=normal,build", "--prefix=none", "--format={p}", *selection]
     # It fetches what is missing first, with a line for each crate.
+    notice = threading.Timer(3, print, ["    fetching the tool chain and crates that are missing"], {"file": sys.stderr})
+    notice.start()
     ended = subprocess.run(command, capture_output=True, text=True, check=False)
+    notice.cancel()
     if ended.returncode != 0:
         sys.exit(ended.stderr)
     return {line.split()[0] for line in ended.stdout.splitlines() if line}

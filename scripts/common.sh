@@ -29,14 +29,13 @@ step() {
   running=
 }
 
-# begin NAME COMMAND… runs it beside what follows, where it yields to everything else; `finish` waits for the oldest of them and prints its output.
+# begin NAME NICENESS COMMAND… runs it beside what follows, to which it yields the more the nicer it is (0 to 19); `finish` waits for the oldest of them and prints its output.
 begun_names=() begun_logs=() begun_pids=()
 begin() {
   begun_names+=("$1") begun_logs+=("$(mktemp)")
   printf '\n=== %s: begins, beside what follows\n' "$1"
-  shift
   # Linux shares time between sessions first, by the niceness of each (sched(7), autogroup).
-  setsid nice -n 19 bash -c 'echo 19 >/proc/self/autogroup; exec "$@"' begun "$@" >"${begun_logs[-1]}" 2>&1 </dev/null &
+  setsid nice -n "$2" bash -c 'echo "$0" >/proc/self/autogroup; exec "$@"' "${@:2}" >"${begun_logs[-1]}" 2>&1 </dev/null &
   begun_pids+=($!)
 }
 
@@ -51,7 +50,7 @@ finish() {
   return "$code"
 }
 
-# Tells which step failed, and ends what runs beside it. Under sudo it gives the checkout's folders back to the person.
+# Tells which step failed, and ends what runs beside it. Under sudo it gives the checkout's folders and the caches back to the person.
 ended() {
   [ -z "$running" ] || printf '=== %s: FAILED (the whole run: %d s)\n' "$running" "$SECONDS" >&2
   local pid
@@ -59,9 +58,24 @@ ended() {
   rm -f "${begun_logs[@]}"
   if [ "$(id -u)" -eq 0 ] && [ -n "${SUDO_UID:-}" ]; then
     chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/js/node_modules} 2>/dev/null || true
+    # The files of a running cluster belong to its programs.
+    [ -O "$HOME" ] || find "$HOME"/{.cargo,.rustup,.npm,go,.cache/go-build,.cache/pip} "$cache" -path "$cache/cluster/state/*" -prune -o \
+      -user root -exec chown --no-dereference "$SUDO_UID:$SUDO_GID" {} + 2>/dev/null || true
   fi
 }
 trap ended EXIT
+
+has_cluster() {
+  [ "$(id -u)" -eq 0 ] || [ -n "${ALTHING_E2E_KUBECONFIG:-}" ]
+}
+
+# require_cluster TARGET ends the script where the cases of this target of make would skip themselves.
+require_cluster() {
+  has_cluster && return
+  say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`," >&2
+  say 'or name a cluster of yours in ALTHING_E2E_KUBECONFIG. `make e2e KIND=local` and `cargo test` need neither.' >&2
+  exit 1
+}
 
 has() {
   type -P "$1" >/dev/null

@@ -8,6 +8,11 @@ conda_rows() {
   grep "^$1 " "$root/scripts/conda.txt"
 }
 
+# Whether a tool comes ready made on this machine.
+conda_provides() {
+  [ -z "${ALTHING_FROM_SOURCE:-}" ] && [ "$(uname -sm)" = 'Linux x86_64' ] && has micromamba && conda_rows "$1" >/dev/null
+}
+
 # conda_download TOOL FOLDER unpacks the packages of a tool. Nothing of them is run: they are not verified yet.
 conda_download() {
   local packages
@@ -20,15 +25,11 @@ conda_download() {
 # program is not the pinned one.
 conda_tool() {
   local folder file name
-  [ -z "${ALTHING_FROM_SOURCE:-}" ] && conda_rows "$1" >/dev/null || return 1
+  conda_provides "$1" || return 1
   mkdir -p "$cluster_bin"
   if stamp_is_fresh "tool-$1" <(conda_rows "$1") && conda_rows "$1" | cut -d ' ' -f 4 | (cd "$cluster_bin" && xargs ls >/dev/null 2>&1); then
     say 'unchanged'
     return
-  fi
-  if [ "$(uname -sm)" != 'Linux x86_64' ] || ! has micromamba; then
-    say 'from source, which takes some minutes the first time; on amd64 it comes ready made with micromamba on PATH'
-    return 1
   fi
   folder=$(mktemp -d "$cache/conda.XXXXXX") || exit
   if ! conda_download "$1" "$folder"; then

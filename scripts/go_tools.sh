@@ -19,6 +19,7 @@ go_tools() {
   fi
   mkdir -p "$cluster_bin"
   rm -f "$(stamp "tool-$module")"
+  ! conda_rows "$module" >/dev/null || say 'from source, which takes some minutes; on amd64 it comes ready made with micromamba on PATH'
   for program in "$@"; do
     say "building ${program%%=*}"
     # A program that runs is replaced, never written into.

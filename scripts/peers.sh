@@ -13,6 +13,7 @@
 # spares time and proves nothing: before a release all of them run.
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
+source "$(dirname "$0")/conda.sh"
 cd "$root"
 
 noted=scripts/peers.txt
@@ -20,17 +21,20 @@ all=(sm helm3 flux)
 
 # The files that a peer tests, and the locked dependencies that do the same work.
 subject() {
-  local files=() crates=
+  local files=() crates= installed=(e2e/tests/install deploy/samples/four-agencies)
   case $1 in
     sm)
       files=(node/sm-tls node/crypto operator/src/pki operator/tests/peers e2e/peers e2e/clients/gmsm scripts/sm_peers.sh)
-      crates='rustls|rustls-webpki|sm2|sm3|sm4|aes-gcm|elliptic-curve|x509-cert|x509-parser|der'
+      crates='rustls|rustls-webpki|sm2|sm3|sm4|aes-gcm|elliptic-curve|x509-cert|x509-parser|der|hmac|ghash|ctr|primeorder|primefield|crypto-bigint|spki|pkcs8'
       ;;
-    helm3) files=(charts e2e/cluster/tools/helm3 e2e/tests/install/cases/helm.rs) ;;
-    flux) files=(deploy/kustomize deploy/gitops crds/manifests crds/policies e2e/cluster/tools/flux e2e/tests/install/cases/git.rs e2e/tests/install/flux.rs) ;;
+    helm3)
+      files=("${installed[@]}" charts deploy/checks scripts/charts.sh)
+      # Only the Helm that would run here can pass.
+      if conda_provides helm3; then conda_rows helm3; else files+=(e2e/cluster/tools/helm3); fi
+      ;;
+    flux) files=("${installed[@]}" deploy/kustomize deploy/gitops crds/manifests crds/policies e2e/cluster/tools/flux) ;;
   esac
-  git ls-files -z --cached --others --exclude-standard -- "${files[@]}" | sort -z | xargs -0 sha256sum
-  grep "^$1 " scripts/conda.txt || true
+  git ls-files -z --cached --others --exclude-standard -- "${files[@]}" | sort -z | xargs -0 sha256sum || return
   [ -z "$crates" ] || { grep -E -A 3 "^name = \"($crates)\"$" Cargo.lock && grep -A 99 '^\[patch' Cargo.toml; } || true
 }
 
@@ -43,9 +47,10 @@ state() {
 
 # Prints those whose subject is not the one they passed on.
 due() {
-  local peer
+  local peer found
   for peer in "${all[@]}"; do
-    grep -qxF "$peer $(state "$peer")" "$noted" || echo "$peer"
+    found=$(state "$peer") || exit
+    grep -qxF "$peer $found" "$noted" || echo "$peer"
   done
 }
 
@@ -82,10 +87,7 @@ for peer in "${wanted[@]:-nothing}"; do
   fi
 done
 # Without a cluster the cases would skip themselves, and be noted as passed.
-if [ "$(id -u)" -ne 0 ] && [ -z "${ALTHING_E2E_KUBECONFIG:-}" ] && [ "${wanted[*]}" != sm ]; then
-  say 'Helm 3 and Flux need a cluster: run this as root, or name a cluster in ALTHING_E2E_KUBECONFIG' >&2
-  exit 1
-fi
+[ "${wanted[*]}" = sm ] || require_cluster test-peers
 for peer in "${wanted[@]}"; do
   passed="$peer $(state "$peer")"
   run "$peer"

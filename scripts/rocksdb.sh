@@ -29,6 +29,11 @@ rocksdb_download() {
   return "$code"
 }
 
+# write_if_changed FILE TEXT. A cargo that starts meanwhile and finds its configuration empty would compile RocksDB.
+write_if_changed() {
+  [ "$(cat "$1" 2>/dev/null)" = "$2" ] || echo "$2" >"$1"
+}
+
 # The library lies in the checkout, beside the line that tells Cargo of it: programs load it from there, so it must neither go with a
 # cache nor be writable for those who share one. It is verified each time. `librocksdb.so` sends the linker to it, which then notes
 # the full path in a program: it starts without LD_LIBRARY_PATH.
@@ -46,18 +51,24 @@ rocksdb() {
   fi
   mkdir -p "$folder"
   is_verified() { echo "$sum  $folder/$file" | sha256sum --check --status 2>/dev/null; }
-  if ! is_verified && ! { rocksdb_download "$file" "$folder/$file" && is_verified; }; then
-    say 'RocksDB could not be had ready made: Cargo compiles it (10 to 25 minutes more)'
-    rm -r "$folder"
-    ! grep -qxF "$mark" "$config" 2>/dev/null || rm "$config"
-    return
+  if ! is_verified; then
+    if ! rocksdb_download "$file" "$folder/$file"; then
+      say 'RocksDB could not be had ready made: Cargo compiles it (10 to 25 minutes more)'
+      rm -r "$folder"
+      ! grep -qxF "$mark" "$config" 2>/dev/null || rm "$config"
+      return
+    elif ! is_verified; then
+      rm "$folder/$file"
+      say "$file of $rocksdb_artifact:$rocksdb_version is not what scripts/rocksdb.sh pins; check your Maven mirror" >&2
+      return 1
+    fi
   fi
-  echo "INPUT(\"$folder/$file\")" >"$folder/librocksdb.so"
+  write_if_changed "$folder/librocksdb.so" "INPUT(\"$folder/$file\")"
   if [ -f "$config" ] && ! grep -qxF "$mark" "$config"; then
     grep -q ROCKSDB_LIB_DIR "$config" ||
       say "$config is yours and stays. To spare Cargo compiling RocksDB, add below [env]: ROCKSDB_LIB_DIR = \"$folder\""
     return
   fi
-  printf '%s\n[env]\nROCKSDB_LIB_DIR = "%s"\n' "$mark" "$folder" >"$config"
+  write_if_changed "$config" "$(printf '%s\n[env]\nROCKSDB_LIB_DIR = "%s"' "$mark" "$folder")"
   say "$rocksdb_version, ready made"
 }

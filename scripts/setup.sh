@@ -26,7 +26,14 @@ source "$(dirname "$0")/rocksdb.sh"
 source "$(dirname "$0")/sm_peers.sh"
 
 as_root() {
-  if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi
+  if [ "$(id -u)" -eq 0 ]; then
+    "$@"
+  elif has sudo; then
+    sudo "$@"
+  else
+    say 'there is no sudo here: install these packages as root (apt-get install), and begin again' >&2
+    return 1
+  fi
 }
 
 # The Debian packages that compiling, clients and cluster need: the bindings to RocksDB libclang, other crates a C compiler,
@@ -39,6 +46,8 @@ packages_of_cluster=(containerd runc containernetworking-plugins nftables iptabl
 debian_packages() {
   local wanted=() package
   for package in "$@"; do
+    # Docker's packages bring these two as well, and conflict with Debian's.
+    case $package in containerd | runc) ! has "$package" || continue ;; esac
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' || wanted+=("$package")
   done
   if [ ${#wanted[@]} -eq 0 ]; then
@@ -57,9 +66,16 @@ debian_packages() {
 
 toolchains() {
   local missing=() tool
-  for tool in "$@"; do has "$tool" || missing+=("$tool"); done
+  for tool in "$@"; do
+    if ! has "$tool"; then
+      missing+=("$tool")
+    elif [ "$tool" = go ] && [ -z "$(go env GOTOOLCHAIN)" ]; then
+      # Since 1.21 Go has that setting, and fetches the release that a module asks for.
+      missing+=("a newer go than $(go env GOVERSION)")
+    fi
+  done
   [ ${#missing[@]} -gt 0 ] || return 0
-  say "missing: ${missing[*]}. Althing needs Rust (rustup), Go, Node.js with npm, and Python 3.11" >&2
+  say "missing: ${missing[*]}. Althing needs Rust (rustup), Go 1.26 (go.dev/dl), Node.js with npm, and Python 3.11" >&2
   return 1
 }
 
@@ -113,7 +129,7 @@ check_tools() {
   fi
   python3 -m venv --clear "$tools"
   if ! "$tools/bin/pip" install --quiet --disable-pip-version-check --no-deps --require-hashes -r "$wanted"; then
-    say 'no ready binaries for this machine: building both (several minutes)'
+    say 'no ready binaries with the pinned hashes for this machine (see above): building both (several minutes)'
     env -u CARGO_TARGET_DIR cargo install --locked --quiet --root "$tools" cargo-deny@0.20.2 cargo-audit@0.22.2
   fi
   write_stamp "$stamp" "$wanted"
@@ -207,6 +223,7 @@ scale() {
 for part in "$@"; do
   case $part in
     packages)
+      step 'tool chains' toolchains cargo go node npm python3
       step 'Debian packages' debian_packages "${packages_of_build[@]}" "${packages_of_clients[@]}" "${packages_of_cluster[@]}"
       step 'promtool' promtool
       ;;

@@ -9,13 +9,12 @@ case ${1:-} in
     "$tools/bin/cargo-deny" --workspace check licenses bans sources
     ;;
   audit)
-    if [ ! -d "$advisories/crates" ]; then
-      # Where changes are judged nothing is skipped in silence.
-      [ -z "${CI:-}" ] || code=1
-      say "skipped: no copy of the RustSec advisory database at $advisories (ALTHING_ADVISORY_DB names another)"
-      exit "${code:-0}"
+    if [ -d "$advisories/crates" ]; then
+      "$tools/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
+    else
+      say "no copy of the RustSec advisory database at $advisories (ALTHING_ADVISORY_DB names another): fetching it"
+      "$tools/bin/cargo-audit" audit --db "$cache/advisory-db"
     fi
-    "$tools/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
     ;;
   *)
     echo "supply_chain.sh: expected deny or audit, found '${1:-nothing}'" >&2
