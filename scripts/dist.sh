@@ -20,16 +20,17 @@ case $(uname -m) in
 esac
 dist=$root/dist
 name=althing-$version-linux-$arch
-# Package and program.
-released=(althing-cli=althing althing-node=althing-node althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
 
 compile() {
-  local program options=()
-  for program in "${released[@]}"; do options+=(--package "${program%%=*}"); done
-  build_release "${options[@]}" --bins
+  local program
+  build_programs "${released[@]}"
   for program in "${released[@]}"; do
     if readelf --dynamic "$release_programs/${program#*=}" | grep NEEDED; then
       say "${program#*=} is not static" >&2
+      return 1
+    fi
+    if ! grep --quiet use_built_in_lookups "$release_programs/${program#*=}"; then
+      say "${program#*=} lacks scripts/static_lookups.c, and would crash on some host names" >&2
       return 1
     fi
   done
@@ -51,7 +52,9 @@ archive() {
 # Megabytes at most: a pod starts when its image has come.
 images() {
   local image limit megabytes file
-  scripts/images.sh "$release_programs" "$dist/images"
+  mkdir -p "$dist/images"
+  scripts/licences.py althing-node althing-kubernetes >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
   for image in node=60 operator=30; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
@@ -79,6 +82,7 @@ materials() {
   for program in "${released[@]}"; do
     package=${program%%=*}
     folder=$(dirname "$(cargo pkgid --package "$package" | sed -E 's|^path\+file://([^#]*)#.*|\1/Cargo.toml|')")
+    scripts/sbom.py "$package" "$folder/$package.cdx.json"
     mv "$folder/$package.cdx.json" "$dist/${program#*=}-$version-linux-$arch.cdx.json"
   done
   git ls-files -z --others --exclude-standard -- '*.cdx.json' | xargs -0 --no-run-if-empty rm
@@ -122,7 +126,7 @@ sums() {
 scripts/setup.sh build images helm4
 rm -rf "$dist"
 mkdir -p "$dist"
-step 'programs (RocksDB is compiled: the first time takes 20 to 40 minutes on two cores)' compile
+step 'programs (RocksDB is compiled: the first time takes 30 to 60 minutes on two cores)' compile
 step 'archive' archive
 step 'the archive is tried: the sample and its first transaction' tried
 step 'images' images

@@ -2,8 +2,8 @@
 # The images of the node and of the operator, as archives that `ctr images import` and `docker load` read. No daemon, no
 # registry; they are named localhost/althing/{node,operator}:VERSION.
 #
-#   scripts/images.sh                    from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
-#   scripts/images.sh PROGRAMS ARCHIVES  from the programs of one folder into another: for releases (dist.sh)
+#   scripts/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
+#   scripts/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
 #
 # An image has one program and the shared libraries that it names; a program of a release is static and names none.
 set -euo pipefail
@@ -30,12 +30,14 @@ pack() {
   rm -f "$archive.new"
   "${buildah[@]}" push --quiet "$name" "docker-archive:$archive.new:$name" >/dev/null
   mv "$archive.new" "$archive"
+  # Layers are read-only, and only root could remove them.
+  chmod -R u+w "$storage"
 }
 
 build_image() {
   local image=$1 program=$from/althing-$1 archive=$archives/$1.tar context=$archives/$1.new
   local name=localhost/althing/$image:$version
-  local inputs=("$program" "deploy/container/$image.Containerfile" scripts/images.sh Cargo.toml)
+  local inputs=("$program" "deploy/container/$image.Containerfile" scripts/images.sh Cargo.toml "${licences[@]}")
   if [ -f "$archive" ] && stamp_is_fresh "image-$image" "${inputs[@]}"; then
     say "$name: unchanged"
     return
@@ -45,6 +47,7 @@ build_image() {
   strip --strip-all -o "$context/files/althing-$image" "$program"
   chmod 0555 "$context/files/althing-$image"
   add_libraries "$program" "$context/files"
+  [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"
   write_stamp "image-$image" "${inputs[@]}"
@@ -55,7 +58,7 @@ if ! has buildah; then
   say 'missing: buildah, which packs images without a daemon; on Debian: apt-get install --no-install-recommends buildah' >&2
   exit 1
 fi
-from=${1:-$programs} archives=${2:-$cache/images}
+from=${1:-$programs} archives=${2:-$cache/images} licences=("${@:3}")
 mkdir -p "$archives"
 # One run at a time: the second finds everything done.
 exec 9>"$archives/lock"

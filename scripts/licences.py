@@ -10,6 +10,13 @@ import re
 import subprocess
 import sys
 
+# The packages of the building machine that a static program contains, with their licences.
+RUNTIME = {
+    "libc6": "LGPL-2.1-or-later",
+    "libgcc-s1": "GPL-3.0-or-later WITH GCC-exception-3.1",
+    "libstdc++6": "GPL-3.0-or-later WITH GCC-exception-3.1",
+}
+
 
 def output(command):
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout
@@ -24,10 +31,29 @@ def licences_in(package):
     return sorted(files)
 
 
+def crates_of(packages):
+    """The crates that are linked into these packages, as {(name, "v" + version)}."""
+    tree = ["cargo", "tree", "--locked", "--edges=normal", "--prune=althing-features", "--prefix=none", "--format={p}"]
+    tree += [option for name in packages for option in ("--package", name)]
+    return {tuple(line.split()[:2]) for line in output(tree).splitlines() if line}
+
+
+def runtime_version(name):
+    return output(["dpkg-query", "--show", "--showformat=${Version}\\n", name]).split()[0]
+
+
+def runtime_notices():
+    """Yields title and text for each part of the runtime, and for the licence that glibc's notice only names."""
+    for name, licence in RUNTIME.items():
+        version = runtime_version(name)
+        with open(f"/usr/share/doc/{name}/copyright", encoding="utf-8") as file:
+            yield f"{name} {version} ({licence}); source: `apt-get source {name}={version}`", file.read().strip()
+    with open("/usr/share/common-licenses/LGPL-2.1", encoding="utf-8") as file:
+        yield "The licence of libc6. `make dist` in Althing's source links the programs with another glibc.", file.read().strip()
+
+
 def main(wanted):
-    tree = ["cargo", "tree", "--locked", "--edges=normal", "--prefix=none", "--format={p}"]
-    tree += [option for name in wanted for option in ("--package", name)]
-    compiled = {tuple(line.split()[:2]) for line in output(tree).splitlines() if line}
+    compiled = crates_of(wanted)
     metadata = json.loads(output(["cargo", "metadata", "--locked", "--format-version=1"]))
     packages = [package for package in metadata["packages"] if (package["name"], f"v{package['version']}") in compiled]
     texts, without = {}, []
@@ -41,10 +67,13 @@ def main(wanted):
         for name in files:
             with open(name, encoding="utf-8", errors="replace") as file:
                 texts.setdefault(file.read().strip(), []).append(title)
+    for title, text in runtime_notices():
+        texts.setdefault(text, []).append(title)
     for text, titles in texts.items():
         print(f"{'=' * 100}\n" + "\n".join(titles) + f"\n{'-' * 100}\n{text}\n")
     if without:
         print(f"{'=' * 100}\nPublished without a licence's text, under the licence named behind it:\n" + "\n".join(without))
 
 
-main(sys.argv[1:])
+if __name__ == "__main__":
+    main(sys.argv[1:])

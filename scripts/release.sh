@@ -7,10 +7,19 @@
 host=$(rustc --version --verbose | sed -n 's/^host: //p')
 release_programs=${CARGO_TARGET_DIR:-$root/target}/$host/release
 
-# build_release OPTION… hands the options to cargo build. Every amd64 processor since 2009 is x86-64-v2; it has the instructions
-# for RocksDB's checksums.
+# Package and program.
+released=(althing-node=althing-node althing-cli=althing althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
+
+# build_release OPTION… builds the one program that these options of cargo name. Every amd64 processor since 2009 is x86-64-v2; it has the
+# instructions for RocksDB's checksums.
 build_release() {
   local flags='-C target-feature=+crt-static'
   [ "$(uname -m)" != x86_64 ] || flags="$flags -C target-cpu=x86-64-v2"
-  RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo build --locked --release --target "$host" "$@"
+  RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo rustc --locked --release --target "$host" "$@" -- -C "link-arg=$root/scripts/static_lookups.c"
+}
+
+# build_programs PACKAGE=PROGRAM…
+build_programs() {
+  local program
+  for program in "$@"; do build_release --package "${program%%=*}" --bin "${program#*=}"; done
 }

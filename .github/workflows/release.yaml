@@ -1,9 +1,10 @@
 # A tag vX.Y.Z on a commit of main publishes what `make dist` makes on a machine of each architecture, once all tests have passed.
 #
-# The files of a release and the images in the registry are attested: `gh attestation verify FILE --repo OWNER/NAME`, or
-# `oci://IMAGE` for FILE, says from which commit and workflow they come. Images and charts go where the repository's settings say: the
-# variable IMAGE_REGISTRY (a host and a path, such as registry.example.com/althing), the variable REGISTRY_USER and the secret
-# REGISTRY_PASSWORD. Keep these three in the environment `release`, and let it be used only by tags that a second person approves.
+# The files of a release and the images in the registry are attested; the README says how they are verified. Images go to
+# IMAGE_REGISTRY/althing/{node,operator} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
+# the chart takes as `image.registry`, such as registry.example.com. The variable REGISTRY_USER and the secret REGISTRY_PASSWORD log in there.
+# Keep these three in the environment `release`, let it be used only by tags that a second person approves, protect the tags v* by a
+# ruleset, and turn immutable releases on.
 name: release
 on:
   push:
@@ -44,18 +45,44 @@ jobs:
           - {arch: arm64, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
+    # Any job of a run can upload an artifact of any name, so these are taken by their ids.
+    outputs:
+      amd64: ${{ steps.name.outputs.amd64 }}
+      arm64: ${{ steps.name.outputs.arm64 }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: make dist
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        id: upload
         with:
           name: dist-${{ matrix.arch }}
           path: dist
           if-no-files-found: error
-  publish:
+      - id: name
+        run: echo "${{ matrix.arch }}=${{ steps.upload.outputs.artifact-id }}" >>"$GITHUB_OUTPUT"
+  # The tests ran development builds; these are the static programs in their empty images.
+  try-images:
     needs: build
+    strategy:
+      matrix:
+        include:
+          - {arch: amd64, runner: ubuntu-24.04}
+          - {arch: arm64, runner: ubuntu-24.04-arm}
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8
+        with:
+          artifact-ids: ${{ needs.build.outputs[matrix.arch] }}
+          path: dist
+      - run: sudo --preserve-env=HOME,PATH scripts/try_images.sh dist/*.tar
+  publish:
+    needs: [build, try-images]
     runs-on: ubuntu-24.04
     environment: release
     permissions:
@@ -68,23 +95,26 @@ jobs:
     steps:
       - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8
         with:
-          pattern: dist-*
-          path: dist
-          merge-multiple: true
-      - name: One list of checksums for both architectures
-        working-directory: dist
+          artifact-ids: ${{ needs.build.outputs.amd64 }},${{ needs.build.outputs.arm64 }}
+          path: built
+      - name: One folder and one list of checksums for both architectures; the charts are those of the last
         run: |
-          rm SHA256SUMS
+          mkdir dist
+          for arch in arm64 amd64; do
+            (cd "built/dist-$arch" && sha256sum --check --strict SHA256SUMS && rm SHA256SUMS)
+            mv "built/dist-$arch"/* dist
+          done
+          cd dist
           sha256sum -- * >SHA256SUMS
-      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
-        with:
-          subject-checksums: dist/SHA256SUMS
       - name: The tag still names the commit that was tested, and nothing is published under it
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
           [ "$(gh api "repos/$GITHUB_REPOSITORY/commits/$VERSION" --jq .sha)" = "$GITHUB_SHA" ]
           ! gh release view "$VERSION" --repo "$GITHUB_REPOSITORY"
+      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        with:
+          subject-checksums: dist/SHA256SUMS
       - name: Images of both architectures under one name, and charts
         id: push
         if: vars.IMAGE_REGISTRY != ''
@@ -99,20 +129,20 @@ jobs:
             for arch in amd64 arm64; do
               buildah manifest add "$image" "docker-archive:dist/althing-$image-$version-linux-$arch.tar"
             done
-            buildah manifest push --all --digestfile "$RUNNER_TEMP/digest" "$image" "docker://$REGISTRY/$image:$version"
+            buildah manifest push --all --digestfile "$RUNNER_TEMP/digest" "$image" "docker://$REGISTRY/althing/$image:$version"
             echo "$image=$(cat "$RUNNER_TEMP/digest")" >>"$GITHUB_OUTPUT"
           done
           for chart in dist/*.tgz; do helm push "$chart" "oci://$REGISTRY/charts"; done
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
         if: vars.IMAGE_REGISTRY != ''
         with:
-          subject-name: ${{ vars.IMAGE_REGISTRY }}/node
+          subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/node
           subject-digest: ${{ steps.push.outputs.node }}
           push-to-registry: true
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
         if: vars.IMAGE_REGISTRY != ''
         with:
-          subject-name: ${{ vars.IMAGE_REGISTRY }}/operator
+          subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/operator
           subject-digest: ${{ steps.push.outputs.operator }}
           push-to-registry: true
       # Last, so that a release is whole when it shows.
