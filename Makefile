@@ -21,7 +21,7 @@ up: ## Build and start the sample consortium on this machine
 	@echo; echo '=== building althing and althing-node'
 	@scripts/build.py -p althing-cli -p althing-node
 	@# Nodes that run a program which has been replaced since are stopped, so that the new one starts.
-	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname '$(abspath $(BIN))/althing-node (deleted)' 2>/dev/null)" ]; then $(BIN)/althing down; fi
+	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$$(realpath $(BIN))/althing-node (deleted)" 2>/dev/null)" ]; then $(BIN)/althing down; fi
 	@$(BIN)/althing up -f $(SAMPLE)
 
 down: ## Stop it; keys and ledgers stay

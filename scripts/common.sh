@@ -65,15 +65,12 @@ ended() {
 }
 trap ended EXIT
 
-has_cluster() {
-  [ "$(id -u)" -eq 0 ] || [ -n "${ALTHING_E2E_KUBECONFIG:-}" ]
-}
-
-# require_cluster TARGET ends the script where the cases of this target of make would skip themselves.
-require_cluster() {
-  has_cluster && return
-  say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`," >&2
-  say 'or name a cluster of yours in ALTHING_E2E_KUBECONFIG. `make e2e KIND=local` and `cargo test` need neither.' >&2
+# require_root TARGET ends the script where cases of this target of make would skip themselves. A cluster of somebody else's is not enough: some
+# cases stop its programs or read its store.
+require_root() {
+  [ "$(id -u)" -ne 0 ] || return 0
+  say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
+  say '`make e2e KIND=local` and `cargo test` need none.' >&2
   exit 1
 }
 

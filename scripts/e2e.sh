@@ -18,6 +18,10 @@ case ${1:-} in
     ;;
 esac
 
+has_cluster() {
+  [ "$(id -u)" -eq 0 ] || [ -n "${ALTHING_E2E_KUBECONFIG:-}" ]
+}
+
 # The cases stop their clusters themselves, also when they fail; this is for those that were killed before they could.
 stop_cluster() {
   [ "$(id -u)" -eq 0 ] && [ -x "$programs/althing-cluster" ] || return 0

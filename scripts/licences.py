@@ -10,11 +10,11 @@ import re
 import subprocess
 import sys
 
-# The packages of the building machine that a static program contains, with their licences.
+# The libraries of the building machine that a static program contains, with their licences. RocksDB alone needs the last.
 RUNTIME = {
-    "libc6": "LGPL-2.1-or-later",
-    "libgcc-s1": "GPL-3.0-or-later WITH GCC-exception-3.1",
-    "libstdc++6": "GPL-3.0-or-later WITH GCC-exception-3.1",
+    "libc.a": "LGPL-2.1-or-later",
+    "libgcc_eh.a": "GPL-3.0-or-later WITH GCC-exception-3.1",
+    "libstdc++.a": "GPL-3.0-or-later WITH GCC-exception-3.1",
 }
 
 
@@ -38,18 +38,23 @@ def crates_of(packages):
     return {tuple(line.split()[:2]) for line in output(tree).splitlines() if line}
 
 
-def runtime_version(name):
-    return output(["dpkg-query", "--show", "--showformat=${Version}\\n", name]).split()[0]
+def runtime_of(crates):
+    """Yields name, version and licence of each Debian package that has a part of the runtime of these crates."""
+    has_rocksdb = any(name == "librocksdb-sys" for name, _ in crates)
+    for library, licence in RUNTIME.items():
+        if library != "libstdc++.a" or has_rocksdb:
+            path = os.path.realpath(output(["cc", f"-print-file-name={library}"]).strip())
+            package = output(["dpkg-query", "--search", path]).partition(": ")[0]
+            yield package.partition(":")[0], output(["dpkg-query", "--show", "--showformat=${Version}", package]), licence
 
 
-def runtime_notices():
+def runtime_notices(crates):
     """Yields title and text for each part of the runtime, and for the licence that glibc's notice only names."""
-    for name, licence in RUNTIME.items():
-        version = runtime_version(name)
+    for name, version, licence in runtime_of(crates):
         with open(f"/usr/share/doc/{name}/copyright", encoding="utf-8") as file:
             yield f"{name} {version} ({licence}); source: `apt-get source {name}={version}`", file.read().strip()
     with open("/usr/share/common-licenses/LGPL-2.1", encoding="utf-8") as file:
-        yield "The licence of libc6. `make dist` in Althing's source links the programs with another glibc.", file.read().strip()
+        yield "The licence of glibc. `make dist` in Althing's source links the programs with another glibc.", file.read().strip()
 
 
 def main(wanted):
@@ -67,7 +72,7 @@ def main(wanted):
         for name in files:
             with open(name, encoding="utf-8", errors="replace") as file:
                 texts.setdefault(file.read().strip(), []).append(title)
-    for title, text in runtime_notices():
+    for title, text in runtime_notices(compiled):
         texts.setdefault(text, []).append(title)
     for text, titles in texts.items():
         print(f"{'=' * 100}\n" + "\n".join(titles) + f"\n{'-' * 100}\n{text}\n")

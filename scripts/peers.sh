@@ -45,12 +45,17 @@ state() {
   sha256sum <<<"$found" | cut -d ' ' -f 1
 }
 
+# A peer that comes from two origins has a note for each.
+label() {
+  if conda_provides "$1"; then echo "$1-conda"; else echo "$1"; fi
+}
+
 # Prints those whose subject is not the one they passed on.
 due() {
   local peer found
   for peer in "${all[@]}"; do
     found=$(state "$peer") || exit
-    grep -qxF "$peer $found" "$noted" || echo "$peer"
+    grep -qxF "$(label "$peer") $found" "$noted" || echo "$peer"
   done
 }
 
@@ -87,10 +92,10 @@ for peer in "${wanted[@]:-nothing}"; do
   fi
 done
 # Without a cluster the cases would skip themselves, and be noted as passed.
-[ "${wanted[*]}" = sm ] || require_cluster test-peers
+[ "${wanted[*]}" = sm ] || require_root test-peers
 for peer in "${wanted[@]}"; do
-  passed="$peer $(state "$peer")"
+  passed="$(label "$peer") $(state "$peer")"
   run "$peer"
-  { grep -v "^$peer " "$noted" || true; echo "$passed"; } | sort >"$noted.new"
+  { grep -v "^$(label "$peer") " "$noted" || true; echo "$passed"; } | sort >"$noted.new"
   mv "$noted.new" "$noted"
 done

@@ -14,8 +14,11 @@ released=(althing-node=althing-node althing-cli=althing althing-kubectl=kubectl-
 # instructions for RocksDB's checksums.
 build_release() {
   local flags='-C target-feature=+crt-static'
+  # Cargo does not watch this file, so its sum is among the arguments.
+  local lookups=$root/scripts/static_lookups.c
   [ "$(uname -m)" != x86_64 ] || flags="$flags -C target-cpu=x86-64-v2"
-  RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo rustc --locked --release --target "$host" "$@" -- -C "link-arg=$root/scripts/static_lookups.c"
+  RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo rustc --locked --release --target "$host" "$@" -- \
+    -C "link-arg=$lookups" -C "link-arg=-DSUM=$(sha256sum <"$lookups" | cut -c 1-16)"
 }
 
 # build_programs PACKAGE=PROGRAM…

@@ -3,15 +3,15 @@
 
     scripts/sbom.py althing-node FILE
 
-It removes the crates that only `althing-features` depends on, which are compiled but not linked, and adds the C and C++ runtime that a
-static program contains.
+It removes the crates that only `althing-features` depends on, which are compiled but not linked, and adds the standard libraries of Rust, C and
+C++ that a static program contains.
 """
 
 import json
-import subprocess
 import sys
+from urllib.parse import quote
 
-from licences import RUNTIME, crates_of, runtime_version
+from licences import crates_of, output, runtime_of
 
 
 def main(package, path):
@@ -20,11 +20,12 @@ def main(package, path):
     linked = crates_of([package])
     document["components"] = [it for it in document["components"] if (it["name"], f"v{it['version']}") in linked]
     root = document["metadata"]["component"]["bom-ref"]
+    system = output(["sh", "-c", '. /etc/os-release && printf %s "$ID"'])
+    libraries = [(f"deb/{system}", *library) for library in runtime_of(linked)]
+    libraries.append(("generic", "rust-std", output(["rustc", "--version"]).split()[1], "MIT OR Apache-2.0"))
     runtime = []
-    system = subprocess.run(["sh", "-c", '. /etc/os-release && printf %s "$ID"'], stdout=subprocess.PIPE, text=True, check=True).stdout
-    for name, licence in RUNTIME.items():
-        version = runtime_version(name)
-        url = f"pkg:deb/{system}/{name}@{version}"
+    for kind, name, version, licence in libraries:
+        url = f"pkg:{kind}/{quote(name)}@{quote(version)}"
         runtime.append(url)
         component = {"type": "library", "bom-ref": url, "name": name, "version": version, "purl": url}
         document["components"].append(component | {"licenses": [{"expression": licence}]})

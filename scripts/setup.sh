@@ -47,7 +47,7 @@ debian_packages() {
   local wanted=() package
   for package in "$@"; do
     # Docker's packages bring these two as well, and conflict with Debian's.
-    case $package in containerd | runc) ! has "$package" || continue ;; esac
+    case $package in containerd | runc) ! PATH=/usr/sbin:/usr/bin:/sbin:/bin has "$package" || continue ;; esac
     dpkg-query -W -f '${Status}' "$package" 2>/dev/null | grep -q 'install ok installed' || wanted+=("$package")
   done
   if [ ${#wanted[@]} -eq 0 ]; then

@@ -4,7 +4,12 @@
 #   scripts/try_images.sh dist/*.tar
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
-mapfile -t images < <(realpath "${@:?name the archives of both images}")
+if [ $# -ne 2 ]; then
+  echo "try_images.sh: expected the archives of the node's and the operator's image, found $# names" >&2
+  exit 2
+fi
+first=$(realpath -e -- "$1")
+second=$(realpath -e -- "$2")
 cd "$root"
 
 cluster() { "$programs/althing-cluster" "$1" --name release "${@:2}"; }
@@ -18,9 +23,29 @@ sample() {
   kubectl -n trade wait --for=condition=Ready --timeout=180s ledgergroups,ledgernodes --all
 }
 
+# ask NODE CURL-OPTION… asks group 1 at the address of the node's pod.
+ask() {
+  local address
+  address=$(kubectl -n trade get pod "$1-0" -o 'jsonpath={.status.podIP}')
+  curl --fail --silent --show-error --noproxy '*' --resolve "$1:8545:$address" --header 'Content-Type: application/json' "${@:2}" \
+    --cacert <(kubectl -n trade get secret "$1-certificate" -o 'jsonpath={.data.ca\.crt}' | base64 -d) "https://$1:8545/group/1"
+}
+
+first_transaction() {
+  local hash
+  hash=$(ask node-0 --data @deploy/samples/first-transaction.json | grep -oE '0x[0-9a-f]{64}')
+  for _ in {1..50}; do
+    ask node-3 --data '{"jsonrpc":"2.0","id":1,"method":"eth_getTransactionReceipt","params":["'"$hash"'"]}' | grep -o '"status":"0x1"' && return
+    sleep 0.2
+  done
+  say "node-3 has no good receipt of $hash" >&2
+  return 1
+}
+
 scripts/setup.sh build cluster
 step 'build' cargo build --package althing-e2e --bins
 trap 'told=$?; ended; cluster down; exit $told' EXIT
 step 'cluster' cluster up
-step 'images' cluster load "${images[@]}"
+step 'images' cluster load "$first" "$second"
 step 'the sample' sample
+step 'its first transaction' first_transaction

@@ -247,8 +247,9 @@ impl Case {
     /// What a person would look at first when the case failed, in each of its namespaces.
     pub async fn evidence(&self) -> String {
         let mut evidence = String::new();
-        let namespaces = self.namespaces().await;
-        for namespace in namespaces.unwrap_or_else(|_| vec![self.namespace.clone()]) {
+        // A case `within` another namespace has made none.
+        let namespaces = self.namespaces().await.ok().filter(|made| !made.is_empty());
+        for namespace in namespaces.unwrap_or_else(|| vec![self.namespace.clone()]) {
             for question in [
                 "get all,persistentvolumeclaims,configmaps --output=wide",
                 "get events --sort-by=.lastTimestamp",

@@ -47,12 +47,17 @@ impl Watchdog {
         let task = tokio::spawn(async move {
             let mut seen = Watched::default();
             let mut last = Instant::now();
-            while told.has_changed().is_ok() && !*told.borrow() {
+            // The last transaction is sent after `finish` was called, so that a group that has just stopped is found.
+            while told.has_changed().is_ok() {
+                let is_last = *told.borrow();
                 let mut attempts = vec![];
                 let hash = watched.commit_logged(&account, LONGEST, &mut attempts).await?;
                 seen.acknowledged.push(hash);
                 if last.elapsed() > seen.longest_pause {
                     (seen.longest_pause, seen.attempts) = (last.elapsed(), attempts);
+                }
+                if is_last {
+                    break;
                 }
                 last = Instant::now();
                 let _ = tokio::time::timeout(INTERVAL, told.changed()).await;
