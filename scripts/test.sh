@@ -26,8 +26,9 @@ for name in sorted(names - {"sm_interop", "pki_peers"}):
   cargo test $options
 }
 
+# The simulator's own tests have run the seeds before these.
 computing_tests() {
-  integration_tests computing && "$programs/althing-sim" --seeds "0..${SEEDS:-2000}"
+  integration_tests computing && "$programs/althing-sim" --seeds 2000..2100
 }
 export -f integration_tests computing_tests
 export programs computing

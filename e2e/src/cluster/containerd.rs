@@ -58,7 +58,8 @@ SystemdCgroup = false
     )
 }
 
-/// The network of pods: a bridge, addresses from the node's range, ports of the host.
+/// The network of pods: a bridge, and addresses from the node's range. One rule of `Network` masquerades them all: the plugins would run
+/// `iptables` many times for each pod.
 pub(super) fn pod_network(network: Network) -> Value {
     json!({
         "cniVersion": "1.0.0",
@@ -68,7 +69,6 @@ pub(super) fn pod_network(network: Network) -> Value {
                 "type": "bridge",
                 "bridge": "cni0",
                 "isGateway": true,
-                "ipMasq": true,
                 "hairpinMode": true,
                 "ipam": {
                     "type": "host-local",
@@ -76,7 +76,6 @@ pub(super) fn pod_network(network: Network) -> Value {
                     "routes": [{"dst": "0.0.0.0/0"}],
                 },
             },
-            {"type": "portmap", "capabilities": {"portMappings": true}},
         ],
     })
 }

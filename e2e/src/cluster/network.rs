@@ -115,6 +115,15 @@ impl Network {
         ]
     }
 
+    /// The rules of nftables by which pods have their machine's address for everybody but each other.
+    fn masquerading(self) -> String {
+        let pods = self.pods();
+        format!(
+            "add table ip pods; add chain ip pods leaving {{ type nat hook postrouting priority srcnat; }}; \
+             add rule ip pods leaving ip saddr {pods} ip daddr != {pods} masquerade"
+        )
+    }
+
     /// What lays a wire to another cluster's machine: the two meet there and nowhere else, as those of two companies would.
     fn wiring(self, name: &str, other: Self, other_name: &str) -> Vec<String> {
         let end = |from: Self, from_name: &str, to: Self, to_name: &str| {
@@ -156,7 +165,8 @@ impl Network {
         for line in self.making(name) {
             run("ip", &line.split(' ').collect::<Vec<_>>()).await?;
         }
-        Ok(())
+        let inside = format!("--net={}", namespace(name).display());
+        run("nsenter", &[&inside, "nft", &self.masquerading()]).await.map(drop)
     }
 }
 
