@@ -29,7 +29,8 @@ step() {
   running=
 }
 
-# begin NAME NICENESS COMMAND… runs it beside what follows, to which it yields the more the nicer it is (0 to 19); `finish` waits for the oldest of them and prints its output.
+# begin NAME NICENESS COMMAND… runs the command in the background at this niceness (0 to 19).
+# `finish` waits for the oldest of them and prints its output.
 begun_names=() begun_logs=() begun_pids=()
 begin() {
   begun_names+=("$1") begun_logs+=("$(mktemp)")

@@ -30,7 +30,7 @@ compile() {
       return 1
     fi
     if ! grep --quiet use_built_in_lookups "$release_programs/${program#*=}"; then
-      say "${program#*=} lacks scripts/static_lookups.c, and would crash on some host names" >&2
+      say "${program#*=} lacks scripts/static_lookups.c, and would crash on some host names; check the link arguments in scripts/release.sh" >&2
       return 1
     fi
   done

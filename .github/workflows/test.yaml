@@ -1,4 +1,4 @@
-# What a person runs before a change lands, for every change. Nothing is cached, and Kubernetes and Helm are built from their newest pins.
+# Runs `make test` for every change. Nothing is cached, and Kubernetes and Helm are built from their newest pins.
 name: test
 on:
   pull_request:

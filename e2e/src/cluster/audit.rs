@@ -1,4 +1,4 @@
-//! What the API server's audit log holds: every write of people and operators, with who, what, where, and the answer.
+//! The API server's audit log records every write of people and operators, with its user, object and answer.
 //!
 //! The log is what an oracle reads afterwards: nothing is written once all has converged, every delete has preconditions,
 //! nobody writes into another's namespace. A write that changed nothing is told by the object's resource version in the

@@ -244,7 +244,7 @@ impl Case {
         }
     }
 
-    /// What a person would look at first when the case failed, in each of its namespaces.
+    /// Collects objects, events and pod logs from each of the case's namespaces, for the report of a failure.
     pub async fn evidence(&self) -> String {
         let mut evidence = String::new();
         // A case `within` another namespace has made none.

@@ -13,9 +13,8 @@ use std::fs;
 
 use anyhow::Context;
 
-use super::command::run;
 use super::layout::Layout;
-use super::network::{Network, namespace};
+use super::network::{Network, namespace, nft};
 use super::program::Program;
 use super::running::Cluster;
 use super::{containerd, images, kubelet, namespaces, process, proxy, storage, up};
@@ -126,18 +125,12 @@ impl Machine {
         };
         let (comes, goes) = (drop_all("prerouting", "iifname"), drop_all("output", "oifname"));
         let rules = format!("add table inet {CUT}; {comes}; {goes}");
-        self.nft(&rules).await
+        nft(self.name(), &rules).await
     }
 
     /// Joins it again.
     pub async fn join_again(&self) -> anyhow::Result<()> {
-        self.nft(&format!("add table inet {CUT}; delete table inet {CUT}"))
-            .await
-    }
-
-    async fn nft(&self, rules: &str) -> anyhow::Result<()> {
-        let network = format!("--net={}", namespace(self.name()).display());
-        run("nsenter", &[&network, "nft", rules]).await.map(drop)
+        nft(self.name(), &format!("add table inet {CUT}; delete table inet {CUT}")).await
     }
 
     /// The cluster's programs on it, as if it were one.

@@ -115,7 +115,7 @@ impl Network {
         ]
     }
 
-    /// The rules of nftables by which pods have their machine's address for everybody but each other.
+    /// The rules of nftables that masquerade all traffic that leaves the pods' subnet.
     fn masquerading(self) -> String {
         let pods = self.pods();
         format!(
@@ -165,9 +165,14 @@ impl Network {
         for line in self.making(name) {
             run("ip", &line.split(' ').collect::<Vec<_>>()).await?;
         }
-        let inside = format!("--net={}", namespace(name).display());
-        run("nsenter", &[&inside, "nft", &self.masquerading()]).await.map(drop)
+        nft(name, &self.masquerading()).await
     }
+}
+
+/// Applies rules of nftables in the network namespace with this name.
+pub(super) async fn nft(name: &str, rules: &str) -> anyhow::Result<()> {
+    let inside = format!("--net={}", namespace(name).display());
+    run("nsenter", &[&inside, "nft", rules]).await.map(drop)
 }
 
 /// Where the kernel shows the namespace of the cluster with this name.
