@@ -123,6 +123,11 @@ sums() {
   ls -l --block-size=K "$dist" | awk 'NR > 1 { printf "    %8s  %s\n", $5, $9 }'
 }
 
+if ! has dpkg-query; then
+  say 'make dist needs Debian or Ubuntu: it reads the versions and licences of the C runtime with dpkg-query, which is missing here.' >&2
+  say 'Run it in a container of Debian 12.' >&2
+  exit 1
+fi
 scripts/setup.sh build images helm4
 rm -rf "$dist"
 mkdir -p "$dist"

@@ -9,6 +9,7 @@ C++ that a static program contains.
 
 import json
 import sys
+from pathlib import Path
 from urllib.parse import quote
 
 from licences import crates_of, output, runtime_of
@@ -16,7 +17,8 @@ from licences import crates_of, output, runtime_of
 
 def main(package, path):
     with open(path, encoding="utf-8") as file:
-        document = json.load(file)
+        # The references of the workspace's own packages name the folder of the checkout, which is no part of the program.
+        document = json.loads(file.read().replace(Path(__file__).resolve().parents[1].as_uri(), "file://."))
     linked = crates_of([package])
     document["components"] = [it for it in document["components"] if (it["name"], f"v{it['version']}") in linked]
     root = document["metadata"]["component"]["bom-ref"]
