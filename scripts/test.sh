@@ -52,10 +52,10 @@ step 'lints' cargo clippy --workspace --all-targets -- -D warnings
 step 'documentation' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
 # All at once, so that no later step waits for Cargo's lock.
 step 'tests are compiled' cargo test --workspace --lib --bins --tests --no-run --quiet
-step 'examples in the documentation' cargo test --workspace --doc
 finish
 begin 'charts, GitOps examples, alerts, dashboards; end-to-end: ways to install' 3 bash -c 'scripts/charts.sh && scripts/e2e.sh install'
 step 'unit tests' cargo test --workspace --lib --bins
+step 'examples in the documentation' cargo test --workspace --doc
 begin 'integration tests of operator and simulator, and its seeds' 19 bash -c computing_tests
 step 'integration tests' integration_tests others
 step 'end-to-end: clients and faults, on processes' scripts/e2e.sh local
