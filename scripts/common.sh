@@ -1,6 +1,9 @@
 # Sourced by the scripts here: where caches are, and how progress is told.
 # shellcheck shell=bash
 
+# With job control, which an exported SHELLOPTS can bring, `setsid` in `begin` would fork, and the exit code of its command would be lost.
+set +m
+
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cache=${ALTHING_CACHE:-$HOME/.cache/althing}
 version=$(sed -n 's/^version = "\(.*\)"$/\1/p' "$root/Cargo.toml" | head -n 1)
@@ -66,9 +69,15 @@ ended() {
 }
 trap ended EXIT
 
-# require_root TARGET ends the script where cases of this target of make would skip themselves. A cluster of somebody else's is not enough: some
-# cases stop its programs or read its store.
-require_root() {
+# require_own_cluster TARGET ends the script where cases of this target of make would skip themselves, or would test other programs than this
+# checkout's. A cluster that is running already does not do: it has the images of an earlier build, and some cases stop its programs.
+require_own_cluster() {
+  local variable
+  for variable in ALTHING_E2E_KUBECONFIG ALTHING_E2E_PEER ALTHING_BIN; do
+    [ -n "${!variable+set}" ] || continue
+    say "make $1 tests this checkout's programs on a cluster of its own, and $variable chooses otherwise: unset it, or run \`make e2e\`." >&2
+    exit 1
+  done
   [ "$(id -u)" -ne 0 ] || return 0
   say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
   say '`make e2e KIND=local` and `cargo test` need none.' >&2

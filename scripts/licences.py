@@ -39,18 +39,19 @@ def crates_of(packages):
 
 
 def runtime_of(crates):
-    """Yields name, version and licence of each Debian package that has a part of the runtime of these crates."""
+    """Yields name, version, source package and licence of each Debian package that has a part of the runtime of these crates."""
     has_rocksdb = any(name == "librocksdb-sys" for name, _ in crates)
     for library, licence in RUNTIME.items():
         if library != "libstdc++.a" or has_rocksdb:
             path = os.path.realpath(output(["cc", f"-print-file-name={library}"]).strip())
             package = output(["dpkg-query", "--search", path]).partition(": ")[0]
-            yield package.partition(":")[0], output(["dpkg-query", "--show", "--showformat=${Version}", package]), licence
+            version, source = output(["dpkg-query", "--show", "--showformat=${Version} ${source:Package}", package]).split()
+            yield package.partition(":")[0], version, source, licence
 
 
 def runtime_notices(crates):
     """Yields title and text for each part of the runtime, and for the licence that glibc's notice only names."""
-    for name, version, licence in runtime_of(crates):
+    for name, version, _, licence in runtime_of(crates):
         with open(f"/usr/share/doc/{name}/copyright", encoding="utf-8") as file:
             yield f"{name} {version} ({licence}); source: `apt-get source {name}={version}`", file.read().strip()
     with open("/usr/share/common-licenses/LGPL-2.1", encoding="utf-8") as file:

@@ -10,6 +10,7 @@ C++ that a static program contains.
 import json
 import sys
 from pathlib import Path
+from platform import freedesktop_os_release
 from urllib.parse import quote
 
 from licences import crates_of, output, runtime_of
@@ -22,12 +23,17 @@ def main(package, path):
     linked = crates_of([package])
     document["components"] = [it for it in document["components"] if (it["name"], f"v{it['version']}") in linked]
     root = document["metadata"]["component"]["bom-ref"]
-    system = output(["sh", "-c", '. /etc/os-release && printf %s "$ID"'])
-    libraries = [(f"deb/{system}", *library) for library in runtime_of(linked)]
-    libraries.append(("generic", "rust-std", output(["rustc", "--version"]).split()[1], "MIT OR Apache-2.0"))
+    system = freedesktop_os_release()
+    distribution = f"{system['ID']}-{system.get('VERSION_ID', 'unstable')}"
+    # Debian's advisories name the source package and the release.
+    libraries = [
+        (name, version, f"pkg:deb/{system['ID']}/{quote(name)}@{quote(version)}?distro={distribution}&upstream={quote(source)}", licence)
+        for name, version, source, licence in runtime_of(linked)
+    ]
+    rust = output(["rustc", "--version"]).split()[1]
+    libraries.append(("rust-std", rust, f"pkg:generic/rust-std@{rust}", "MIT OR Apache-2.0"))
     runtime = []
-    for kind, name, version, licence in libraries:
-        url = f"pkg:{kind}/{quote(name)}@{quote(version)}"
+    for name, version, url, licence in libraries:
         runtime.append(url)
         component = {"type": "library", "bom-ref": url, "name": name, "version": version, "purl": url}
         document["components"].append(component | {"licenses": [{"expression": licence}]})

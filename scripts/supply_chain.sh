@@ -11,6 +11,8 @@ case ${1:-} in
   audit)
     if [ -d "$advisories/crates" ]; then
       "$tools/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
+      newest=$(grep -rhoP '^date = "\K[0-9-]+' "$advisories/crates" | sort | tail -n 1)
+      say "checked against the copy at $advisories; advisories after its newest, of $newest, are not known here"
     else
       say "no copy of the RustSec advisory database at $advisories (ALTHING_ADVISORY_DB names another): fetching it"
       "$tools/bin/cargo-audit" audit --db "$cache/advisory-db"

@@ -21,7 +21,7 @@ jobs:
           persist-credentials: false
       - name: The tag is on main, and is the version of the workspace
         run: |
-          git merge-base --is-ancestor HEAD origin/main
+          git merge-base --is-ancestor HEAD refs/remotes/origin/main
           grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
   test:
     needs: tag
