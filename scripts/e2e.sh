@@ -54,7 +54,8 @@ for kind in "${kinds[@]}"; do
     step 'images' scripts/images.sh
   fi
   case $kind in
-    local) step 'cases on processes' cases local -- --nocapture "$@" ;;
+    # As many as e2e/tests/local/room.rs admits.
+    local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;
     install | helm3 | flux)
       trap 'told=$?; ended; stop_cluster install; exit $told' EXIT
       step 'ways to install' cases install -- "$@"

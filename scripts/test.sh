@@ -43,7 +43,6 @@ step 'what compiling needs' scripts/setup.sh packages build
 begin 'clients, programs of the cluster and of its checks' 19 scripts/setup.sh clients cluster kube-checks
 step 'checks of dependencies' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
-step 'scripts, features' scripts_of_python
 step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
 step 'licences and sources of dependencies' scripts/supply_chain.sh deny
 step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
@@ -54,6 +53,7 @@ step 'documentation' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-d
 step 'tests are compiled' cargo test --workspace --lib --bins --tests --no-run --quiet
 finish
 begin 'charts, GitOps examples, alerts, dashboards; end-to-end: ways to install' 3 bash -c 'scripts/charts.sh && scripts/e2e.sh install'
+step 'scripts, features' scripts_of_python
 step 'unit tests' cargo test --workspace --lib --bins
 step 'examples in the documentation' cargo test --workspace --doc
 begin 'integration tests of operator and simulator, and its seeds' 19 bash -c computing_tests
