@@ -69,18 +69,25 @@ ended() {
 }
 trap ended EXIT
 
-# require_own_cluster TARGET ends the script where cases of this target of make would skip themselves, or would test other programs than this
+# require_full_run TARGET ends the script where cases of this target of make would skip themselves, do less, or test other programs than this
 # checkout's. A cluster that is running already does not do: it has the images of an earlier build, and some cases stop its programs.
-require_own_cluster() {
-  local variable
-  for variable in ALTHING_E2E_KUBECONFIG ALTHING_E2E_PEER ALTHING_BIN; do
+require_full_run() {
+  local variable built
+  if [ "$(id -u)" -ne 0 ]; then
+    say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
+    say '`make e2e KIND=local` and `cargo test` need none.' >&2
+    exit 1
+  fi
+  for variable in CARGO_BUILD_TARGET ALTHING_{BIN,E2E_KUBECONFIG,E2E_PEER,MISTAKES,MISTAKES_WORLDS,POINTS} ALTHING_{TORTURE,CHURN,SAMPLE}_ROUNDS; do
     [ -n "${!variable+set}" ] || continue
-    say "make $1 tests this checkout's programs on a cluster of its own, and $variable chooses otherwise: unset it, or run \`make e2e\`." >&2
+    say "make $1 runs whole cases on this checkout's programs and its own cluster, and $variable changes that: unset it." >&2
     exit 1
   done
-  [ "$(id -u)" -ne 0 ] || return 0
-  say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
-  say '`make e2e KIND=local` and `cargo test` need none.' >&2
+  # Without Cargo, setup.sh says what to install.
+  has cargo || return 0
+  built=$(cargo metadata --no-deps --format-version 1 | grep -oP '"target_directory":"\K[^"]+')
+  [ "$(realpath -m "$built/debug")" != "$(realpath -m "$programs")" ] || return 0
+  say "Cargo builds into $built, and the images would be made from $programs: export CARGO_TARGET_DIR=$built." >&2
   exit 1
 }
 

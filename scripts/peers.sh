@@ -92,7 +92,7 @@ for peer in "${wanted[@]:-nothing}"; do
   fi
 done
 # Without a cluster the cases would skip themselves, and be noted as passed.
-[ "${wanted[*]}" = sm ] || require_own_cluster test-peers
+[ "${wanted[*]}" = sm ] || require_full_run test-peers
 for peer in "${wanted[@]}"; do
   passed="$(label "$peer") $(state "$peer")"
   run "$peer"

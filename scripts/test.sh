@@ -38,7 +38,7 @@ scripts_of_python() {
   scripts/features.py
 }
 
-require_own_cluster test
+require_full_run test
 step 'what compiling needs' scripts/setup.sh packages build
 begin 'clients, programs of the cluster and of its checks' 19 scripts/setup.sh clients cluster kube-checks
 step 'checks of dependencies' scripts/setup.sh checks
