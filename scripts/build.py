@@ -4,7 +4,7 @@
     scripts/build.py -p althing-cli -p althing-node
 
 Cargo counts crates, but one takes 30 seconds and another a tenth of one. `build_seconds.tsv` has the processor seconds of each
-package that takes more than one, from `cargo build --timings` on one machine; `build.py --table FILE.html` writes it anew.
+package that takes more than one, from `cargo build --timings` on one machine; `build.py --table FILE.html…` writes it anew.
 The speed of this machine is what has been done so far divided by the time it took.
 """
 
@@ -15,33 +15,89 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 
-TABLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "build_seconds.tsv")
-# Seconds of a package that is not in the table.
-SMALL = 0.5
+ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+TABLE = os.path.join(ROOT, "scripts", "build_seconds.tsv")
+# The mean seconds of a package that is not in the table.
+SMALL = 0.35
 # The reference machine's speed counts as if it had been seen for this long: the first crates alone say little.
 TRUST = 15.0
 # The table is of a build with the ready-made RocksDB, which scripts/rocksdb.sh puts here. Without it, its C++ takes so many seconds.
-ROCKSDB = os.path.join(os.path.dirname(TABLE), "..", ".cargo", "rocksdb")
+ROCKSDB = os.path.join(ROOT, ".cargo", "rocksdb")
 ROCKSDB_SECONDS = 1500.0
 
 
-def seconds_of(table, package):
-    return table.get(package, SMALL)
+class Estimate:
+    """The work of a build in seconds of the table, and the time that its rest needs. Times are seconds since the build began.
 
+    The table gives a package's seconds and its units: one for each version, for macros and for programs, and for each program.
 
-def seconds_left(done, total, elapsed, cores):
-    """Seconds until `total` processor seconds of the table are done, after `done` of them took `elapsed` seconds.
+    >>> table = {"syn": (20, 2), "tokio": (40, 1), "ours": (140, 1)}
+    >>> build = Estimate(table, table, cores=1)
+    >>> build.at(0)
+    (0.0, 200.0)
 
-    >>> round(seconds_left(done=0, total=400, elapsed=0, cores=2))
-    200
-    >>> round(seconds_left(done=100, total=400, elapsed=200, cores=2))
-    496
-    >>> round(seconds_left(done=400, total=400, elapsed=200, cores=2))
-    0
+    One of two units is half a package, and a crate counts while it is compiled:
+
+    >>> build.finished("syn", 10, is_fresh=False)
+    >>> build.started("tokio", 10)
+    >>> build.at(30)
+    (0.15, 170.0)
+
+    A slow machine needs longer for the rest, and more cores do not shorten the longest crate:
+
+    >>> build.finished("tokio", 130, is_fresh=False)
+    >>> round(build.at(130)[1])
+    344
+    >>> build = Estimate(table, table, cores=16)
+    >>> for name in table: build.started(name, 0)
+    >>> build.at(0)
+    (0.0, 140.0)
     """
-    speed = (done + cores * TRUST) / (elapsed + TRUST)
-    return max(total - done, 0) / speed
+
+    def __init__(self, names, table, cores):
+        self.cores, self.done, self.running = cores, 0.0, {}
+        # A container's quota or CARGO_BUILD_JOBS can allow fewer than the machine has cores.
+        self.jobs = 1
+        self.unit_seconds, self.units_left = {}, {}
+        for name in names:
+            seconds, self.units_left[name] = table.get(name, (SMALL, 1))
+            self.unit_seconds[name] = seconds / self.units_left[name]
+        # Seconds of the crates that were timed here, and their seconds in the table.
+        self.timed_here = self.timed_there = TRUST
+
+    def started(self, package, now):
+        if self.units_left.get(package):
+            self.running[package] = now
+            self.jobs = min(max(self.jobs, len(self.running)), self.cores)
+
+    def paused(self, package):
+        """Its build script is compiled. Cargo does not say when the crate itself begins."""
+        self.running.pop(package, None)
+
+    def finished(self, package, now, is_fresh):
+        started = self.running.pop(package, None)
+        if not self.units_left.get(package):
+            return
+        self.units_left[package] -= 1
+        if not is_fresh:
+            self.done += self.unit_seconds[package]
+        if started is not None:
+            self.timed_here += now - started
+            self.timed_there += self.unit_seconds[package]
+
+    def at(self, now):
+        """The share of the work that is done, and the seconds that are left."""
+        slowness = self.timed_here / self.timed_there
+        begun = {name: min((now - started) / slowness, self.unit_seconds[name]) for name, started in self.running.items()}
+        rest = {name: units * self.unit_seconds[name] - begun.get(name, 0) for name, units in self.units_left.items()}
+        # RocksDB's C++ files are compiled on all cores.
+        longest = max(seconds for name, seconds in rest.items() if name != "librocksdb-sys")
+        done = self.done + sum(begun.values())
+        left = sum(rest.values())
+        speed = (done + self.jobs * TRUST) / (now + TRUST)
+        return done / max(done + left, 1), max(left / speed, longest * slowness)
 
 
 def in_words(seconds):
@@ -60,24 +116,26 @@ def in_words(seconds):
 def read_table():
     with open(TABLE, encoding="utf-8") as lines:
         rows = (line.split("\t") for line in lines if not line.startswith("#"))
-        table = {name: float(seconds) for name, seconds in rows}
+        table = {name: (float(seconds), int(units)) for name, seconds, units in rows}
     if not os.path.isdir(ROCKSDB) and "ROCKSDB_LIB_DIR" not in os.environ:
-        table["librocksdb-sys"] = ROCKSDB_SECONDS
+        table["librocksdb-sys"] = (ROCKSDB_SECONDS, 1)
     return table
 
 
-def write_table(report):
-    """Writes the table from the HTML report of `cargo build --timings`."""
-    with open(report, encoding="utf-8") as file:
-        units = json.loads(re.search(r"const UNIT_DATA = (\[.*?\]);\n", file.read(), re.DOTALL).group(1))
-    seconds = {}
-    for unit in units:
-        seconds[unit["name"]] = seconds.get(unit["name"], 0) + unit["duration"]
+def write_table(reports):
+    """Writes the table from HTML reports of `cargo build --timings` that together built everything once."""
+    seconds, units = Counter(), Counter()
+    for report in reports:
+        with open(report, encoding="utf-8") as file:
+            for unit in json.loads(re.search(r"const UNIT_DATA = (\[.*?\]);\n", file.read(), re.DOTALL).group(1)):
+                seconds[unit["name"]] += unit["duration"]
+                # A report also lists what an earlier build had compiled, with no duration.
+                units[unit["name"]] += unit["duration"] > 0 and "build-script" not in unit["target"]
     with open(TABLE, "w", encoding="utf-8") as file:
-        file.write("# Processor seconds of a package, where there are more than one. Written by build.py --table.\n")
+        file.write("# Package, processor seconds where there are more than one, units. Written by build.py --table.\n")
         for name, spent in sorted(seconds.items()):
             if spent >= 1:
-                file.write(f"{name}\t{spent:.1f}\n")
+                file.write(f"{name}\t{spent:.1f}\t{units[name]}\n")
 
 
 def packages(selection):
@@ -93,34 +151,34 @@ def packages(selection):
     return {line.split()[0] for line in ended.stdout.splitlines() if line}
 
 
+def compiled_before():
+    """The names of the project's crates of which the compiler has kept parts. Their next build takes an unknown fraction of the table's time."""
+    kept = os.path.join(os.environ.get("CARGO_TARGET_DIR", os.path.join(ROOT, "target")), "debug", "incremental")
+    return {name.rpartition("-")[0].replace("_", "-") for name in os.listdir(kept)} if os.path.isdir(kept) else set()
+
+
 class Progress:
     """Prints one line that changes on a terminal, and one line every half minute elsewhere."""
 
-    def __init__(self, names, table):
-        self.table, self.waiting = table, set(names)
-        self.total = sum(seconds_of(table, name) for name in names)
-        self.done, self.started, self.told = 0.0, time.monotonic(), 0.0
+    def __init__(self, estimate, compiled):
+        self.compiled = compiled
+        self.estimate, self.began, self.told = estimate, time.monotonic(), 0.0
         self.is_terminal = sys.stderr.isatty()
         self.lock = threading.Lock()
 
-    def finished(self, package, is_fresh):
-        if package not in self.waiting:
-            return
-        self.waiting.remove(package)
-        seconds = seconds_of(self.table, package)
-        if is_fresh:
-            self.total -= seconds
-        else:
-            self.done += seconds
+    def elapsed(self):
+        return time.monotonic() - self.began
 
     def show(self):
-        elapsed = time.monotonic() - self.started
+        elapsed = self.elapsed()
         if elapsed < 2 or elapsed - self.told < (1 if self.is_terminal else 30):
             return
         self.told = elapsed
-        left = in_words(seconds_left(self.done, self.total, elapsed, os.cpu_count() or 1))
-        text = f"    {100 * self.done / max(self.total, 1):3.0f} % built, about {left} left"
         with self.lock:
+            share, left = self.estimate.at(elapsed)
+            text = f"    {100 * share:3.0f} % built, about {in_words(left)} left"
+            if any(self.estimate.units_left.get(name) for name in self.compiled):
+                text = f"    building what has changed, for {elapsed:.0f} s now"
             print(f"\r\033[K{text}" if self.is_terminal else text, end="" if self.is_terminal else "\n", file=sys.stderr, flush=True)
 
     def clear(self):
@@ -130,14 +188,28 @@ class Progress:
     def pass_on(self, lines):
         """Cargo's own words, without a line for each crate."""
         for line in lines:
-            if not re.match(r" *(Compiling|Fresh|Downloaded|Downloading|Finished) ", line):
-                with self.lock:
+            with self.lock:
+                if compiling := re.match(r" *Compiling (\S+) ", line):
+                    self.estimate.started(compiling[1], self.elapsed())
+                elif not re.match(r" *(Fresh|Downloaded|Downloading|Finished) ", line):
                     self.clear()
                     print(line, end="", file=sys.stderr, flush=True)
 
+    def count(self, artifact):
+        # `…/crate#name@1.0.0`, or `…/name#1.0.0` where folder and package have the same name.
+        place, _, package = artifact["package_id"].partition("#")
+        name = package.partition("@")[0] if "@" in package else place.rpartition("/")[2]
+        with self.lock:
+            if artifact["target"]["kind"] == ["custom-build"]:
+                self.estimate.paused(name)
+            else:
+                self.estimate.finished(name, self.elapsed(), artifact["fresh"])
+                if artifact["fresh"]:
+                    self.compiled.discard(name)
+
 
 def build(arguments):
-    progress = Progress(packages(arguments), read_table())
+    progress = Progress(Estimate(packages(arguments), read_table(), os.cpu_count() or 1), compiled_before())
     command = ["cargo", "build", "--locked", "--message-format=json-render-diagnostics", *arguments]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as cargo:
         others = threading.Thread(target=progress.pass_on, args=(cargo.stderr,), daemon=True)
@@ -152,11 +224,8 @@ def build(arguments):
         clock.start()
         for line in cargo.stdout:
             message = json.loads(line)
-            if message["reason"] == "compiler-artifact" and message["target"]["kind"] != ["custom-build"]:
-                # `…/crate#name@1.0.0`, or `…/name#1.0.0` where folder and package have the same name.
-                place, _, package = message["package_id"].partition("#")
-                name = package.partition("@")[0] if "@" in package else place.rpartition("/")[2]
-                progress.finished(name, message["fresh"])
+            if message["reason"] == "compiler-artifact":
+                progress.count(message)
         ended.set()
         clock.join()
         others.join()
@@ -166,7 +235,7 @@ def build(arguments):
 
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--table"]:
-        write_table(sys.argv[2])
+        write_table(sys.argv[2:])
     else:
         try:
             sys.exit(build(sys.argv[1:]))
