@@ -15,6 +15,8 @@ use super::consortium::{self, API, PROMISED, Running, bare, delete_kept, group, 
 const TRIED: Duration = Duration::from_secs(30);
 /// The longest pause of a group of four that loses one: some rounds of view change.
 const PAUSE: Duration = Duration::from_secs(40);
+/// No misoperation deletes this Service, so the operator must not either: its clients would lose their address.
+const BYSTANDER: &str = "service/node-2";
 
 /// What is to be seen of a misoperation.
 enum Sight {
@@ -75,6 +77,7 @@ async fn happens(running: &Running, it: &Misoperation) -> anyhow::Result<()> {
         }
     }
     let mut before = before.into_iter();
+    let bystander = uid(case, BYSTANDER).await?;
     for deed in &it.done {
         carry_out(case, deed, &mut before).await?;
     }
@@ -83,6 +86,7 @@ async fn happens(running: &Running, it: &Misoperation) -> anyhow::Result<()> {
         carry_out(case, deed, &mut before).await?;
     }
     running.is_whole().await.context("after it was put right")?;
+    ensure!(uid(case, BYSTANDER).await? == bystander, "{BYSTANDER} was deleted");
     seen
 }
 

@@ -46,12 +46,14 @@ pub enum WriteError {
         after: Duration,
     },
     /// An object of that name is there, and is not the operator's to write.
-    #[error("{what} is there already, {by}; it is not touched: rename or remove one of the two")]
+    #[error("{what} is there already, {by}; it is not touched: {remedy}")]
     NameTaken {
         /// What was to be written.
         what: String,
         /// Whose it is.
         by: String,
+        /// What a person does about it.
+        remedy: String,
     },
     /// What a step needs is not there.
     #[error("{what}: {why}")]

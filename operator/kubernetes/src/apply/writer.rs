@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::WriteError;
 use crate::child::{Child, ChildKind};
-use crate::diff::{LiveChild, Standing, standing};
+use crate::diff::{LiveChild, Standing, remedy, standing};
 use crate::names::MANAGER;
 use crate::world::{Entry, Item, Kind, PodFacts, SecretFacts, StatefulSetFacts, World};
 
@@ -178,7 +178,11 @@ impl Writer {
             .map_or(Standing::Ours, |live| standing(child, live))
         {
             Standing::Ours => self.apply(namespace, &target, &child.name, &child.body).await,
-            Standing::Taken(by) => Err(WriteError::NameTaken { what: what(), by }),
+            Standing::Taken(by) => Err(WriteError::NameTaken {
+                what: what(),
+                by,
+                remedy: remedy(child),
+            }),
             Standing::Leaving => Err(WriteError::Conflict {
                 what: what(),
                 why: "it is being deleted".to_owned(),

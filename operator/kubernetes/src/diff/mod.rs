@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! children (crate::lower) ─┐        ┌─ apply      missing, or a field we want differs
-//! live ────────────────────┼─▶ writes ┼─ delete     ours, its owner was lowered, and no longer wanted
+//! live ────────────────────┼─▶ writes ┼─ delete     ours, its owner was lowered completely, and no longer wanted
 //!                          │        ├─ conflicts  what the API server would refuse for ever
 //!                          │        ├─ taken      somebody else's object of that name
 //!                          │        └─ leaving    being deleted: it is made again when it is gone
@@ -25,6 +25,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -32,7 +33,7 @@ pub use live::{LiveChild, LiveChildren};
 
 use crate::child::{Child, ChildKind, Owner};
 use crate::names::{annotation, label};
-pub use ownership::{Standing, standing};
+pub use ownership::{Standing, remedy, standing};
 
 /// What is to be done to children.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -119,7 +120,7 @@ pub struct Conflict {
 
 /// A name that is somebody else's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
-#[error("{kind} {name} is {by}; it is not touched: rename {}, or remove what is in the way", owner.object)]
+#[error("{kind} {name} is {by}; it is not touched: {remedy}")]
 pub struct NameTaken {
     /// The kind of child.
     pub kind: ChildKind,
@@ -129,6 +130,8 @@ pub struct NameTaken {
     pub owner: Owner,
     /// Who has it, in words.
     pub by: String,
+    /// What a person does about it.
+    pub remedy: String,
 }
 
 /// What must be written so that what is wanted is there.
@@ -162,6 +165,7 @@ fn taken(child: &Child, by: String) -> NameTaken {
         name: child.name.clone(),
         owner: child.owner.clone(),
         by,
+        remedy: remedy(child),
     }
 }
 
@@ -216,7 +220,11 @@ impl Writes {
     }
 
     fn prune(&mut self, children: &[Child], wanted: &BTreeMap<(ChildKind, &str), &Child>, live: &LiveChildren) {
-        let owners: BTreeSet<&str> = children.iter().map(|child| child.owner.uid.as_str()).collect();
+        // A held node is lowered to its closed budget alone, and its pod still needs everything else.
+        let is_complete =
+            |child: &&Child| child.kind == ChildKind::StatefulSet || !matches!(child.owner.object, ObjectRef::Node(_));
+        let complete = children.iter().filter(is_complete);
+        let owners: BTreeSet<&str> = complete.map(|child| child.owner.uid.as_str()).collect();
         let unwanted = live.values().filter(|child| {
             may_be_pruned(child.kind)
                 && !wanted.contains_key(&(child.kind, child.name.as_str()))

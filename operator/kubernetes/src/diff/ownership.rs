@@ -1,7 +1,7 @@
 //! Whose a live object is.
 
 use super::LiveChild;
-use crate::child::Child;
+use crate::child::{Child, ChildKind};
 use crate::names::label;
 
 /// How a live object stands to the child that should have its name.
@@ -35,4 +35,22 @@ pub fn standing(child: &Child, live: &LiveChild) -> Standing {
             _ => Standing::Taken(format!("not labelled as {kind}/{name}'s")),
         },
     }
+}
+
+/// Says what to do when the name of this child is taken. A claim may hold a restored ledger, so its removal is never advised.
+pub fn remedy(child: &Child) -> String {
+    let owner = &child.owner.object;
+    if child.kind != ChildKind::PersistentVolumeClaim {
+        return format!("rename {owner}, or remove what is in the way");
+    }
+    let labels = [
+        (label::MANAGED_BY, label::ALTHING),
+        (label::KIND, owner.kind()),
+        (label::OWNER, owner.name()),
+    ];
+    let labels = labels.map(|(key, value)| format!("{key}={value}")).join(" ");
+    format!(
+        "rename {owner} or, if the claim holds its ledger as after a restore, run kubectl label pvc {} {labels} --overwrite",
+        child.name
+    )
 }

@@ -178,6 +178,33 @@ fn rule_2_keys_data_records_and_pods_are_never_pruned_and_nothing_of_a_held_owne
 }
 
 #[test]
+fn held_node_keeps_its_children_when_only_its_budget_is_lowered() {
+    let mut case = Case::new();
+    let held = case.child(Service, "node-0").owner.clone();
+    case.children
+        .retain(|child| child.owner != held || child.kind == ChildKind::PodDisruptionBudget);
+    assert_eq!(case.writes(), Writes::default());
+}
+
+#[test]
+fn claim_is_adopted_by_the_labels_that_its_refusal_names_when_it_was_restored_without_them() {
+    let mut case = Case::new();
+    case.edit(PersistentVolumeClaim, "node-0-data", |body| {
+        body["metadata"]["labels"] = json!({});
+        body["metadata"]["ownerReferences"] = json!([]);
+    });
+    let refusal = case.writes().taken[0].to_string();
+    assert!(!refusal.contains("remove"), "{refusal}");
+    let (_, labels) = refusal.split_once("kubectl label pvc node-0-data ").unwrap();
+    case.edit(PersistentVolumeClaim, "node-0-data", |body| {
+        for (key, value) in labels.split(' ').filter_map(|label| label.split_once('=')) {
+            body["metadata"]["labels"][key] = json!(value);
+        }
+    });
+    assert!(case.writes().taken.is_empty());
+}
+
+#[test]
 fn an_object_that_only_looks_like_ours_is_not_pruned() {
     let mut case = Case::new();
     for (name, edit) in [
