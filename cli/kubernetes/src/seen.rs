@@ -39,6 +39,8 @@ pub(crate) struct PodSeen {
     pub waits: Option<String>,
     /// How often its container was started again.
     pub restarts: i32,
+    /// Events before this time are about an earlier pod of its name, or about a start that has succeeded since.
+    pub since: Option<jiff::Timestamp>,
 }
 
 /// Whether an object that is asked for by name is there.
@@ -163,12 +165,19 @@ fn pod_seen(pod: &Pod) -> PodSeen {
         let is_unplaced = found.type_ == "PodScheduled" && found.status == "False";
         is_unplaced.then(|| found.message.clone()).flatten()
     });
+    let restarts = container.map_or(0, |container| container.restart_count);
+    let started = state.and_then(|state| state.running.as_ref()?.started_at.as_ref());
+    // The cause of a container's restart lies before its start.
+    let since = started
+        .filter(|_| restarts == 0)
+        .or(pod.metadata.creation_timestamp.as_ref());
     PodSeen {
+        since: since.map(|time| time.0),
         phase: status.phase.clone().unwrap_or_default(),
         is_running: state.is_some_and(|state| state.running.is_some()) && pod.metadata.deletion_timestamp.is_none(),
         is_ready: holds("Ready"),
         waits: waiting.or(unplaced),
-        restarts: container.map_or(0, |container| container.restart_count),
+        restarts,
     }
 }
 
@@ -193,7 +202,13 @@ pub(crate) async fn claim(client: &Client, namespace: &str, name: &str) -> Prese
 }
 
 /// The newest warnings about the objects of these names, newest first, each with the object it is about.
-pub(crate) async fn warnings(client: &Client, namespace: &str, about: &[String], most: usize) -> Vec<String> {
+pub(crate) async fn warnings(
+    client: &Client,
+    namespace: &str,
+    about: &[String],
+    pod: Option<&PodSeen>,
+    most: usize,
+) -> Vec<String> {
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);
     // Whoever may not read events has the conditions still.
     let Ok(found) = api.list(&ListParams::default().fields("type=Warning")).await else {
@@ -203,7 +218,7 @@ pub(crate) async fn warnings(client: &Client, namespace: &str, about: &[String],
         let object = &event.involved_object;
         // What this operator tells is in the conditions already.
         let is_ours = object.api_version.as_deref() == Some(althing_crds::API_VERSION);
-        !is_ours && about.iter().any(|name| object.name.as_ref() == Some(name))
+        !is_ours && !is_outdated(event, pod) && about.iter().any(|name| object.name.as_ref() == Some(name))
     };
     let mut events: Vec<&Event> = found.items.iter().filter(is_about).collect();
     events.sort_by_key(|event| std::cmp::Reverse(moment(event)));
@@ -219,6 +234,11 @@ pub(crate) async fn warnings(client: &Client, namespace: &str, about: &[String],
     texts
 }
 
+fn is_outdated(event: &Event, pod: Option<&PodSeen>) -> bool {
+    let times = moment(event).zip(pod.and_then(|pod| pod.since));
+    event.involved_object.kind.as_deref() == Some("Pod") && times.is_some_and(|(at, since)| at < since)
+}
+
 fn moment(event: &Event) -> Option<jiff::Timestamp> {
     let series = event
         .series
@@ -226,4 +246,27 @@ fn moment(event: &Event) -> Option<jiff::Timestamp> {
         .and_then(|series| series.last_observed_time.as_ref());
     let newest = series.or(event.event_time.as_ref()).map(|time| time.0);
     newest.or_else(|| event.last_timestamp.as_ref().map(|time| time.0))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn event_is_outdated_when_it_precedes_the_pod_or_its_first_start() {
+        let time = |second: u8| format!("2026-06-01T12:00:{second}Z");
+        let outdated = |kind: &str, second: u8, restarts: i32| {
+            let container = json!({"restartCount": restarts, "state": {"running": {"startedAt": time(40)}}});
+            let pod =
+                json!({"metadata": {"creationTimestamp": time(20)}, "status": {"containerStatuses": [container]}});
+            let event = json!({"metadata": {}, "involvedObject": {"kind": kind}, "lastTimestamp": time(second)});
+            let pod = pod_seen(&serde_json::from_value(pod).unwrap());
+            is_outdated(&serde_json::from_value(event).unwrap(), Some(&pod))
+        };
+        assert_eq!([10, 30, 50].map(|at| outdated("Pod", at, 0)), [true, true, false]);
+        assert_eq!([10, 30, 50].map(|at| outdated("Pod", at, 1)), [true, false, false]);
+        assert!(!outdated("PersistentVolumeClaim", 10, 0));
+    }
 }

@@ -13,6 +13,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use kube::api::ListParams;
 use kube::{Api, Client};
 
+use crate::heard::{self, Heard};
 use crate::seen::Seen;
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
@@ -21,11 +22,16 @@ const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
 pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     let mut is_current = true;
-    for Seen { manifests, .. } in all {
+    for seen in all {
+        let manifests = &seen.manifests;
         let namespace = manifests.namespace.as_str();
-        let absence = absence(&leases(client, namespace).await.unwrap_or_default(), Timestamp::now());
-        is_current &= absence.is_none();
-        for warning in notes(manifests).into_iter().chain(absence) {
+        let outdated = match leases(client, namespace).await {
+            Some(leases) => absence(&leases, Timestamp::now()).into_iter().collect(),
+            // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
+            None => contradictions(manifests, &heard::ask(client, seen).await),
+        };
+        is_current &= outdated.is_empty();
+        for warning in notes(manifests).into_iter().chain(outdated) {
             output::line_to_stderr(&format!("warning: {namespace}: {warning}"));
         }
     }
@@ -64,6 +70,19 @@ fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
     ))
 }
 
+/// The nodes that are Ready by their conditions, and do not answer.
+fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Vec<String> {
+    let contradicted = heard.iter().filter_map(|(name, answer)| {
+        let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
+        conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
+        let why = answer.as_ref().err().filter(|why| *why != heard::NOT_ALLOWED)?;
+        Some(format!(
+            "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
+        ))
+    });
+    contradicted.collect()
+}
+
 /// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
 fn notes(manifests: &NamespaceManifests) -> Vec<String> {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
@@ -85,7 +104,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::testing::{condition, whole};
+    use crate::testing::{condition, node_name, whole};
 
     #[test]
     fn operator_is_missed_when_no_lease_was_renewed_lately() {
@@ -97,6 +116,19 @@ mod tests {
         assert!(absence(&[lease(None)], now).is_some());
         assert_eq!(absence(&[lease(old), lease(fresh)], now), None);
         assert_eq!(absence(&[], now), None);
+    }
+
+    #[test]
+    fn ready_condition_is_contradicted_when_its_node_is_silent() {
+        let (seen, mut heard) = whole();
+        assert!(contradictions(&seen.manifests, &heard).is_empty());
+        heard.insert(node_name(1), Err("no answer within 10 s".to_owned()));
+        heard.insert(node_name(2), Err(heard::NOT_ALLOWED.to_owned()));
+        let found = contradictions(&seen.manifests, &heard);
+        assert!(
+            matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
+            "{found:?}"
+        );
     }
 
     #[test]

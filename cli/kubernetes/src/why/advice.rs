@@ -26,7 +26,7 @@ impl Next {
             Self::Alone => "by itself: the operator looks again at every change and, while something waits, every 5 s",
             Self::Again => "by itself: the operator tries again, after 1 s at first, after 5 min at most",
             Self::Cluster => "by itself: Kubernetes tries again with growing pauses, after 17 min at most",
-            Self::AfterPerson => "as soon as it is put right, by itself within 10 s; nothing needs to be restarted",
+            Self::AfterPerson => "as soon as it is put right, by itself within 10 s",
             Self::Others => "by itself, as soon as the votes or the other agency's facts that are missing have arrived",
             Self::Nobody => "nothing waits",
         }

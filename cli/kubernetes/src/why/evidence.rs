@@ -51,7 +51,7 @@ pub(crate) async fn gather(client: &Client, seen: &Seen, subject: &Subject) -> A
         let claim = names::data(node);
         around.claim = Some((claim.clone(), seen::claim(client, namespace, &claim).await));
         let about = [names::node(node), names::pod(node), claim];
-        around.warnings = seen::warnings(client, namespace, &about, WARNINGS_MAX).await;
+        around.warnings = seen::warnings(client, namespace, &about, seen.pods.get(node), WARNINGS_MAX).await;
     }
     around
 }
