@@ -61,12 +61,15 @@ impl LiveChild {
             .unwrap_or_default()
     }
 
-    /// Whether it is a claim that has no volume and is getting none yet: it holds nothing.
+    /// Whether it is a claim that has no volume and is getting none yet: it holds nothing. One that names a snapshot, another claim or
+    /// certain volumes stands for their data, although it is Pending until a pod uses it.
     pub fn is_unbound_claim(&self) -> bool {
         let phase = self.body.pointer("/status/phase").and_then(Value::as_str);
         self.kind == ChildKind::PersistentVolumeClaim
             && phase == Some("Pending")
-            && self.body.pointer("/spec/volumeName").is_none()
+            && ["volumeName", "dataSource", "dataSourceRef", "selector"]
+                .iter()
+                .all(|field| self.body["spec"][field].is_null())
     }
 
     /// Whether it is being deleted.

@@ -49,8 +49,10 @@ pub fn remedy(child: &Child) -> String {
         (label::OWNER, owner.name()),
     ];
     let labels = labels.map(|(key, value)| format!("{key}={value}")).join(" ");
+    let namespace = child.body["metadata"]["namespace"].as_str().unwrap_or_default();
     format!(
-        "rename {owner} or, if the claim holds its ledger as after a restore, run kubectl label pvc {} {labels} --overwrite",
+        "rename {owner} or, if the claim holds its ledger and has no controller, as after a restore, run \
+         kubectl -n {namespace} label pvc {} {labels} --overwrite",
         child.name
     )
 }

@@ -195,7 +195,7 @@ fn claim_is_adopted_by_the_labels_that_its_refusal_names_when_it_was_restored_wi
     });
     let refusal = case.writes().taken[0].to_string();
     assert!(!refusal.contains("remove"), "{refusal}");
-    let (_, labels) = refusal.split_once("kubectl label pvc node-0-data ").unwrap();
+    let (_, labels) = refusal.split_once("kubectl -n trade label pvc node-0-data ").unwrap();
     case.edit(PersistentVolumeClaim, "node-0-data", |body| {
         for (key, value) in labels.split(' ').filter_map(|label| label.split_once('=')) {
             body["metadata"]["labels"][key] = json!(value);
@@ -247,6 +247,20 @@ fn a_newcomer_takes_no_name_from_its_owner() {
     assert_eq!(taken.owner.object.to_string(), "Node/node-0");
     assert_eq!(taken.by, "wanted by Node/node-3 as well");
     assert!(writes.apply.is_empty());
+}
+
+#[test]
+fn pending_claim_is_kept_when_it_names_the_source_of_its_data() {
+    for field in ["dataSource", "dataSourceRef", "selector"] {
+        let mut case = Case::new();
+        case.edit(PersistentVolumeClaim, "node-0-data", |body| {
+            body["status"] = json!({"phase": "Pending"});
+            body["spec"].as_object_mut().unwrap().remove("volumeName");
+            body["spec"]["resources"]["requests"]["storage"] = json!("77Gi");
+            body["spec"][field] = json!({"name": "last-night"});
+        });
+        assert_eq!(case.writes().delete, [], "{field}");
+    }
 }
 
 #[test]
