@@ -29,8 +29,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes asked at the same time.
 const SIDE_BY_SIDE: usize = 16;
 /// What is said to whoever may not port-forward.
-pub(crate) const NOT_ALLOWED: &str =
-    "nodes are asked by port-forward, and you may not get and create pods/portforward here";
+const NOT_ALLOWED: &str = "nodes are asked by port-forward, and you may not get and create pods/portforward here";
 /// Bytes an answer may have.
 const ANSWER_MAX: usize = 16 * 1024 * 1024;
 

@@ -27,6 +27,8 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
         let namespace = manifests.namespace.as_str();
         let outdated = match leases(client, namespace).await {
             Some(leases) => absence(&leases, Timestamp::now()).into_iter().collect(),
+            // Without the pods, no node can be asked.
+            None if !seen.gaps.is_empty() => vec![],
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
             None => contradictions(manifests, &heard::ask(client, seen).await),
         };
@@ -72,10 +74,12 @@ fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
 
 /// The nodes that are Ready by their conditions, and do not answer.
 fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Vec<String> {
+    // A port-forward that fails for every node says nothing about any of them.
+    let can_forward = heard.values().any(Result::is_ok);
     let contradicted = heard.iter().filter_map(|(name, answer)| {
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
-        let why = answer.as_ref().err().filter(|why| *why != heard::NOT_ALLOWED)?;
+        let why = answer.as_ref().err().filter(|why| can_forward || !why.contains("port-forward"))?;
         Some(format!(
             "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
         ))
@@ -123,12 +127,15 @@ mod tests {
         let (seen, mut heard) = whole();
         assert!(contradictions(&seen.manifests, &heard).is_empty());
         heard.insert(node_name(1), Err("no answer within 10 s".to_owned()));
-        heard.insert(node_name(2), Err(heard::NOT_ALLOWED.to_owned()));
         let found = contradictions(&seen.manifests, &heard);
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
             "{found:?}"
         );
+        heard
+            .values_mut()
+            .for_each(|answer| *answer = Err("port-forward: 401".to_owned()));
+        assert!(contradictions(&seen.manifests, &heard).is_empty());
     }
 
     #[test]
