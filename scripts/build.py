@@ -26,6 +26,8 @@ TRUST = 15.0
 # The table is of a build with the ready-made RocksDB, which scripts/rocksdb.sh puts here. Without it, its C++ takes so many seconds.
 ROCKSDB = os.path.join(ROOT, ".cargo", "rocksdb")
 ROCKSDB_SECONDS = 1500.0
+# Its build script compiles the C++ files on all cores that nothing else uses.
+ROCKSDB_PACKAGE = "librocksdb-sys"
 
 
 class Estimate:
@@ -54,6 +56,16 @@ class Estimate:
     >>> for name in table: build.started(name, 0)
     >>> build.at(0)
     (0.0, 140.0)
+
+    RocksDB from source takes the time that the others leave:
+
+    >>> table = {"tokio": (100, 1), ROCKSDB_PACKAGE: (1500, 1)}
+    >>> build = Estimate(table, table, cores=2)
+    >>> for name in table: build.started(name, 0)
+    >>> build.paused(ROCKSDB_PACKAGE)
+    >>> build.finished("tokio", 100, is_fresh=False)
+    >>> build.at(600)
+    (0.75, 200.0)
     """
 
     def __init__(self, names, table, cores):
@@ -74,7 +86,8 @@ class Estimate:
 
     def paused(self, package):
         """Its build script is compiled. Cargo does not say when the crate itself begins."""
-        self.running.pop(package, None)
+        if package != ROCKSDB_PACKAGE:
+            self.running.pop(package, None)
 
     def finished(self, package, now, is_fresh):
         started = self.running.pop(package, None)
@@ -83,7 +96,7 @@ class Estimate:
         self.units_left[package] -= 1
         if not is_fresh:
             self.done += self.unit_seconds[package]
-        if started is not None:
+        if started is not None and package != ROCKSDB_PACKAGE:
             self.timed_here += now - started
             self.timed_there += self.unit_seconds[package]
 
@@ -91,9 +104,11 @@ class Estimate:
         """The share of the work that is done, and the seconds that are left."""
         slowness = self.timed_here / self.timed_there
         begun = {name: min((now - started) / slowness, self.unit_seconds[name]) for name, started in self.running.items()}
+        if ROCKSDB_PACKAGE in begun:
+            unexplained = now * self.jobs / slowness - self.done - sum(begun.values())
+            begun[ROCKSDB_PACKAGE] = min(begun[ROCKSDB_PACKAGE] + max(unexplained, 0), self.unit_seconds[ROCKSDB_PACKAGE])
         rest = {name: units * self.unit_seconds[name] - begun.get(name, 0) for name, units in self.units_left.items()}
-        # RocksDB's C++ files are compiled on all cores.
-        longest = max(seconds for name, seconds in rest.items() if name != "librocksdb-sys")
+        longest = max((seconds for name, seconds in rest.items() if name != ROCKSDB_PACKAGE), default=0)
         done = self.done + sum(begun.values())
         left = sum(rest.values())
         speed = (done + self.jobs * TRUST) / (now + TRUST)
@@ -118,7 +133,7 @@ def read_table():
         rows = (line.split("\t") for line in lines if not line.startswith("#"))
         table = {name: (float(seconds), int(units)) for name, seconds, units in rows}
     if not os.path.isdir(ROCKSDB) and "ROCKSDB_LIB_DIR" not in os.environ:
-        table["librocksdb-sys"] = (ROCKSDB_SECONDS, 1)
+        table[ROCKSDB_PACKAGE] = (ROCKSDB_SECONDS, 1)
     return table
 
 
@@ -134,7 +149,7 @@ def write_table(reports):
     with open(TABLE, "w", encoding="utf-8") as file:
         file.write("# Package, processor seconds where there are more than one, units. Written by build.py --table.\n")
         for name, spent in sorted(seconds.items()):
-            if spent >= 1:
+            if spent >= 1 and units[name]:
                 file.write(f"{name}\t{spent:.1f}\t{units[name]}\n")
 
 
@@ -188,10 +203,12 @@ class Progress:
     def pass_on(self, lines):
         """Cargo's own words, without a line for each crate."""
         for line in lines:
+            # CARGO_TERM_COLOR=always colours them.
+            plain = re.sub(r"\033\[[0-9;]*m", "", line)
             with self.lock:
-                if compiling := re.match(r" *Compiling (\S+) ", line):
+                if compiling := re.match(r" *Compiling (\S+) ", plain):
                     self.estimate.started(compiling[1], self.elapsed())
-                elif not re.match(r" *(Fresh|Downloaded|Downloading|Finished) ", line):
+                elif not re.match(r" *(Fresh|Downloaded|Downloading|Finished) ", plain):
                     self.clear()
                     print(line, end="", file=sys.stderr, flush=True)
 

@@ -78,7 +78,8 @@ require_full_run() {
     say '`make e2e KIND=local` and `cargo test` need none.' >&2
     exit 1
   fi
-  for variable in CARGO_BUILD_TARGET ALTHING_{BIN,E2E_KUBECONFIG,E2E_PEER,MISTAKES,MISTAKES_WORLDS,POINTS} ALTHING_{TORTURE,CHURN,SAMPLE}_ROUNDS; do
+  for variable in CARGO_BUILD_TARGET PROPTEST_CASES INSTA_{FORCE_PASS,UPDATE} ALTHING_{TORTURE,CHURN,SAMPLE}_ROUNDS \
+    ALTHING_{BIN,NODE_BINARY,E2E_KUBECONFIG,E2E_PEER,MISTAKES,MISTAKES_WORLDS,POINTS}; do
     [ -n "${!variable+set}" ] || continue
     say "make $1 runs whole cases on this checkout's programs and its own cluster, and $variable changes that: unset it." >&2
     exit 1
