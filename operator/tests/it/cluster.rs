@@ -265,6 +265,23 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
 }
 
 #[test]
+fn group_names_the_missing_agency_when_its_sealers_cannot_be_asked() {
+    let (all, mut edge) = running_in_cluster();
+    edge.observed.asks = true;
+    for name in ["node-0", "node-1"] {
+        edge.observed.reports.remove(&node(name));
+        edge.observed.silent.insert(node(name));
+    }
+    let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
+    let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
+    assert_eq!(
+        ready.message,
+        "it is not known whether blocks are made: node-0, node-1 cannot be asked without Agency agency-a"
+    );
+    assert_eq!((ready.status, ready.reason), (Truth::False, Reason::ReferenceMissing));
+}
+
+#[test]
 fn who_does_not_answer_is_not_counted_as_live() {
     let (all, mut edge) = running_in_cluster();
     edge.observed.reports.remove(&node("node-1"));

@@ -135,6 +135,32 @@ impl Report<'_> {
         }
     }
 
+    /// Nodes are asked with their agency's credentials, so the silence of those whose Agency is gone proves nothing.
+    fn lack_of_quorum(&self, scene: &GroupScene) -> Obstacle {
+        let manifests = self.ctx.manifests;
+        let missing_agency = |sealer: &Sealer| {
+            let agency = manifests.nodes.get(sealer.node.as_ref()?)?.spec.agency.as_str();
+            (sealer.is_own && !manifests.agencies.contains_key(agency)).then_some(agency)
+        };
+        let unasked: Vec<_> = down(scene).filter(|sealer| missing_agency(sealer).is_some()).collect();
+        if up(scene) + unasked.len() >= scene.quorum() {
+            let agencies: BTreeSet<_> = down(scene).filter_map(missing_agency).collect();
+            let text = format!(
+                "it is not known whether blocks are made: {} cannot be asked without Agency {}",
+                names(unasked),
+                Vec::from_iter(agencies).join(", ")
+            );
+            return Obstacle::new(Reason::ReferenceMissing, text);
+        }
+        let text = format!(
+            "no block can be made: {} sealers must be live and {} are; bring back {}",
+            scene.quorum(),
+            up(scene),
+            self.to_bring_back(scene)
+        );
+        Obstacle::new(Reason::NoQuorum, text)
+    }
+
     fn group_progress(&self, group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
         let progress = group_progress(group, scene);
         let lacking = scene.filter(|scene| self.ctx.observed.asks && up(scene) < scene.quorum());
@@ -148,15 +174,7 @@ impl Report<'_> {
                     ..
                 }),
                 Some(scene),
-            ) if !is_new => {
-                let text = format!(
-                    "no block can be made: {} sealers must be live and {} are; bring back {}",
-                    scene.quorum(),
-                    up(scene),
-                    self.to_bring_back(scene)
-                );
-                Progress::Reconciling(Obstacle::new(Reason::NoQuorum, text))
-            }
+            ) if !is_new => Progress::Reconciling(self.lack_of_quorum(scene)),
             (Progress::Ready, None) => match scene.and_then(|scene| scene.apart.as_ref()) {
                 Some(apart) if self.ctx.observed.asks => {
                     let text = format!("no own node takes part in it: {}", apart.why);
