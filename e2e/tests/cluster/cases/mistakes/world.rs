@@ -301,7 +301,10 @@ fn is_under_way(look: &Look) -> bool {
     ours(look).any(|object| {
         let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
         let mut conditions = conditions.filter(|it| it["type"] == "Reconciling" && it["status"] == "True");
-        conditions.any(|it| ["Progressing", "NoQuorum"].contains(&it["reason"].as_str().unwrap_or_default()))
+        // A kubelet can be refused a claim until the API server's authorizer knows of its new pod, and tries again by itself.
+        conditions.any(|it| {
+            ["Progressing", "NoQuorum", "PodCannotStart"].contains(&it["reason"].as_str().unwrap_or_default())
+        })
     })
 }
 
