@@ -176,7 +176,7 @@ class Progress:
     """Prints one line that changes on a terminal, and one line every half minute elsewhere."""
 
     def __init__(self, estimate, compiled):
-        self.compiled = compiled
+        self.compiled, self.is_again = compiled, False
         self.estimate, self.began, self.told = estimate, time.monotonic(), 0.0
         self.is_terminal = sys.stderr.isatty()
         self.lock = threading.Lock()
@@ -192,7 +192,7 @@ class Progress:
         with self.lock:
             share, left = self.estimate.at(elapsed)
             text = f"    {100 * share:3.0f} % built, about {in_words(left)} left"
-            if any(self.estimate.units_left.get(name) for name in self.compiled):
+            if self.is_again:
                 text = f"    building what has changed, for {elapsed:.0f} s now"
             print(f"\r\033[K{text}" if self.is_terminal else text, end="" if self.is_terminal else "\n", file=sys.stderr, flush=True)
 
@@ -208,6 +208,7 @@ class Progress:
             with self.lock:
                 if compiling := re.match(r" *Compiling (\S+) ", plain):
                     self.estimate.started(compiling[1], self.elapsed())
+                    self.is_again |= compiling[1] in self.compiled
                 elif not re.match(r" *(Fresh|Downloaded|Downloading|Finished) ", plain):
                     self.clear()
                     print(line, end="", file=sys.stderr, flush=True)
