@@ -279,6 +279,11 @@ fn group_names_the_missing_agency_when_its_sealers_cannot_be_asked() {
         "it is not known whether blocks are made: node-0, node-1 cannot be asked without Agency agency-a"
     );
     assert_eq!((ready.status, ready.reason), (Truth::False, Reason::ReferenceMissing));
+    for name in ["node-0", "node-1"] {
+        edge.observed.processes.remove(&node(name));
+    }
+    let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
+    assert_eq!(ready.reason, Reason::NoQuorum, "without pods it is known");
 }
 
 #[test]

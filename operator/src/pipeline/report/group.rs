@@ -10,6 +10,7 @@ use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
 use crate::governance::Agreement;
 use crate::name::{GroupName, NodeName};
+use crate::plan::ProcessState;
 use crate::plan::disruption::{Apart, GroupScene, Sealer};
 use crate::status::{
     ConditionType, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
@@ -139,8 +140,10 @@ impl Report<'_> {
     fn lack_of_quorum(&self, scene: &GroupScene) -> Obstacle {
         let manifests = self.ctx.manifests;
         let missing_agency = |sealer: &Sealer| {
-            let agency = manifests.nodes.get(sealer.node.as_ref()?)?.spec.agency.as_str();
-            (sealer.is_own && !manifests.agencies.contains_key(agency)).then_some(agency)
+            let node = sealer.node.as_ref()?;
+            let runs = self.scene.nodes.get(node)?.state != ProcessState::Stopped;
+            let agency = manifests.nodes.get(node)?.spec.agency.as_str();
+            (runs && !manifests.agencies.contains_key(agency)).then_some(agency)
         };
         let unasked: Vec<_> = down(scene).filter(|sealer| missing_agency(sealer).is_some()).collect();
         if up(scene) + unasked.len() >= scene.quorum() {
