@@ -47,6 +47,7 @@ pub fn remedy(child: &Child) -> String {
         (label::MANAGED_BY, label::ALTHING),
         (label::KIND, owner.kind()),
         (label::OWNER, owner.name()),
+        (label::KEEP, "true"),
     ];
     let labels = labels.map(|(key, value)| format!("{key}={value}")).join(" ");
     let namespace = child.body["metadata"]["namespace"].as_str().unwrap_or_default();

@@ -53,7 +53,10 @@ fn size(storage: Option<&NodeStorage>, live: Option<&Volume>) -> String {
     let Some(live) = live else {
         return wished.to_owned();
     };
-    let has = live.capacity.as_ref().unwrap_or(&live.request);
+    // Only a bound claim can grow, and a restored one may be bound only when its pod is there.
+    let Some(has) = &live.capacity else {
+        return live.request.clone();
+    };
     let is_more = |size: &str| quantity::compare(size, has) == Some(Ordering::Greater);
     match is_more(wished) {
         true => wished.to_owned(),

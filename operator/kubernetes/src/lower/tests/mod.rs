@@ -390,6 +390,9 @@ fn a_volume_grows_never_shrinks_and_a_size_that_never_came_true_can_be_taken_bac
     assert_eq!(size(&town).0, "30Gi");
     wish(&mut town, "20Gi");
     assert_eq!(size(&town), ("20Ti".to_owned(), String::new()), "as good as it gets");
+    has(&mut town, "1Gi", "1Gi");
+    town.facts.volumes.get_mut(&node("node-0")).unwrap().capacity = None;
+    assert_eq!(size(&town).0, "1Gi", "not bound yet");
 }
 
 #[test]
