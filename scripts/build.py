@@ -33,7 +33,7 @@ ROCKSDB_PACKAGE = "librocksdb-sys"
 class Estimate:
     """The work of a build in seconds of the table, and the time that its rest needs. Times are seconds since the build began.
 
-    The table gives a package's seconds and its units: one for each version, for macros and for programs, and for each program.
+    The table gives a package's seconds and the number of its units: Cargo reports each compiled library and each program as one.
 
     >>> table = {"syn": (20, 2), "tokio": (40, 1), "ours": (140, 1)}
     >>> build = Estimate(table, table, cores=1)

@@ -255,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn event_is_outdated_when_it_precedes_the_pod_or_its_first_start() {
+    fn event_is_outdated_when_it_precedes_its_pod() {
         let time = |second: u8| format!("2026-06-01T12:00:{second}Z");
         let outdated = |kind: &str, second: u8, restarts: i32| {
             let container = json!({"restartCount": restarts, "state": {"running": {"startedAt": time(40)}}});

@@ -265,7 +265,7 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
 }
 
 #[test]
-fn group_names_the_missing_agency_when_its_sealers_cannot_be_asked() {
+fn group_names_the_agency_when_it_is_missing() {
     let (all, mut edge) = running_in_cluster();
     edge.observed.asks = true;
     for name in ["node-0", "node-1"] {

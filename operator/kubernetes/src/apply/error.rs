@@ -52,7 +52,7 @@ pub enum WriteError {
         what: String,
         /// Whose it is.
         by: String,
-        /// What a person does about it.
+        /// The next step for a person.
         remedy: String,
     },
     /// What a step needs is not there.

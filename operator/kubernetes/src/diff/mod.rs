@@ -114,7 +114,7 @@ pub struct Conflict {
     pub owner: Owner,
     /// The field.
     pub field: String,
-    /// What a person does about it.
+    /// The next step for a person.
     pub remedy: &'static str,
 }
 
@@ -130,7 +130,7 @@ pub struct NameTaken {
     pub owner: Owner,
     /// Who has it, in words.
     pub by: String,
-    /// What a person does about it.
+    /// The next step for a person.
     pub remedy: String,
 }
 

@@ -178,7 +178,7 @@ fn rule_2_keys_data_records_and_pods_are_never_pruned_and_nothing_of_a_held_owne
 }
 
 #[test]
-fn held_node_keeps_its_children_when_only_its_budget_is_lowered() {
+fn held_node_keeps_its_children_when_its_budget_closes() {
     let mut case = Case::new();
     let held = case.child(Service, "node-0").owner.clone();
     case.children
@@ -187,7 +187,7 @@ fn held_node_keeps_its_children_when_only_its_budget_is_lowered() {
 }
 
 #[test]
-fn claim_is_adopted_by_the_labels_that_its_refusal_names_when_it_was_restored_without_them() {
+fn restored_claim_is_adopted_when_labelled_as_advised() {
     let mut case = Case::new();
     case.edit(PersistentVolumeClaim, "node-0-data", |body| {
         body["metadata"]["labels"] = json!({});
