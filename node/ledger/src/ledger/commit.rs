@@ -78,9 +78,10 @@ impl Ledger {
             return Err(error).during("commit a block");
         }
         self.inner.cache.advance(&layer);
-        self.inner.recent.write().push(recent);
         let head = Arc::new(head);
         *self.inner.head.write() = head.clone();
+        // After the head, because readers take a recent block without looking at the head.
+        self.inner.recent.write().push(recent);
         Ok(head)
     }
 }

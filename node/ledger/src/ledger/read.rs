@@ -55,7 +55,8 @@ impl Ledger {
             .storage
             .get(Column::BlockHashes, hash.as_slice())
             .during("read a block hash")?;
-        stored.map(|bytes| records::decode_height(hash, &bytes)).transpose()
+        let height = stored.map(|bytes| records::decode_height(hash, &bytes)).transpose()?;
+        Ok(height.filter(|height| self.inner.is_committed(*height)))
     }
 
     /// The block of a height; none above the head.
@@ -99,7 +100,8 @@ impl Ledger {
             .storage
             .get(Column::Transactions, hash.as_slice())
             .during("find a transaction")?;
-        stored.map(|bytes| records::decode_position(hash, &bytes)).transpose()
+        let position = stored.map(|bytes| records::decode_position(hash, &bytes)).transpose()?;
+        Ok(position.filter(|(height, _)| self.inner.is_committed(*height)))
     }
 
     /// A transaction with its sender; none when there is no such block or index.
@@ -115,7 +117,7 @@ impl Ledger {
                 .zip(stored.senders.get(at))
                 .map(|(t, sender)| recovered(t, sender)));
         }
-        if height > self.head().height {
+        if !self.inner.is_committed(height) {
             return Ok(None);
         }
         let body = self.body(height)?;
@@ -154,6 +156,9 @@ impl Ledger {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
         }
+        if !self.inner.is_committed(height) {
+            return Ok(None);
+        }
         let stored = self
             .inner
             .storage
@@ -166,22 +171,18 @@ impl Ledger {
 
     /// The commit certificate of a height; none for block 0 and above the head.
     pub fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, LedgerError> {
+        if height == 0 || !self.inner.is_committed(height) {
+            return Ok(None);
+        }
         let stored = self
             .inner
             .storage
             .get(Column::Certificates, &keys::height(height))
             .during("read a certificate")?;
-        let decode = |bytes: Vec<u8>| {
-            CommitCertificate::decode(&bytes)
-                .map_err(|e| LedgerError::corrupt(format!("certificate of block {height}"), e))
-        };
-        match stored.map(decode).transpose()? {
-            None if (1..=self.head().height).contains(&height) => Err(LedgerError::corrupt(
-                format!("certificate of block {height}"),
-                "it is missing",
-            )),
-            certificate => Ok(certificate),
-        }
+        let what = || format!("certificate of block {height}");
+        let stored = stored.ok_or_else(|| LedgerError::corrupt(what(), "it is missing"))?;
+        let certificate = CommitCertificate::decode(&stored).map_err(|e| LedgerError::corrupt(what(), e))?;
+        Ok(Some(certificate))
     }
 
     /// The sealers valid for a height, from 1 up to the one after the head; none elsewhere.
@@ -217,22 +218,24 @@ impl Ledger {
 }
 
 impl Inner {
+    /// Whether the head has reached a height. A block is in the storage a moment earlier, and must not be read then: a client with its
+    /// receipt would find the state before it.
+    fn is_committed(&self, height: u64) -> bool {
+        height <= self.head.read().height
+    }
+
     /// The stored header of a height, unverified; none above the head, an error where one is missing below it.
     pub(crate) fn header_record(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
-        if let Some(stored) = self
+        if !self.is_committed(height) {
+            return Ok(None);
+        }
+        let stored = self
             .storage
             .get(Column::Headers, &keys::height(height))
-            .during("read a header")?
-        {
-            return StoredHeader::read(height, &stored).map(Some);
-        }
-        match self.head.read().height {
-            head if height <= head => Err(LedgerError::corrupt(
-                format!("header of block {height}"),
-                "it is missing",
-            )),
-            _ => Ok(None),
-        }
+            .during("read a header")?;
+        let stored =
+            stored.ok_or_else(|| LedgerError::corrupt(format!("header of block {height}"), "it is missing"))?;
+        StoredHeader::read(height, &stored).map(Some)
     }
 
     pub(super) fn read_body(&self, height: u64) -> Result<BodyRecord, LedgerError> {
