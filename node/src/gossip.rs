@@ -91,9 +91,10 @@ impl Intake {
                 return self.outlet.punish(peer);
             }
         };
-        let state = self.ledger.state_latest();
         for OfClient { client, transactions } in clients {
-            let taken = self.pool.submit(transactions, Origin::of_peer(*peer, client), &state);
+            let taken = self
+                .pool
+                .submit(transactions, Origin::of_peer(*peer, client), &self.ledger);
             for refused in taken.into_iter().filter_map(Result::err) {
                 self.metrics.pool_refused(refused.reason());
             }

@@ -18,8 +18,9 @@ pub(super) fn submit(
 ) -> BoxFuture<'static, Vec<Result<B256, SubmitError>>> {
     let count = transactions.len();
     let submitted = tokio::task::spawn_blocking(move || {
-        let state = group.ledger().state_latest();
-        let answers = group.pool().submit(transactions, Origin::client(client), &state);
+        let answers = group
+            .pool()
+            .submit(transactions, Origin::client(client), group.ledger());
         answers
             .into_iter()
             .map(|answer| {

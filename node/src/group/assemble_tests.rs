@@ -51,15 +51,15 @@ fn genesis() -> Genesis {
 }
 
 /// A group of one, which writes what it builds.
-struct Scene {
+pub(super) struct Scene {
     folder: tempfile::TempDir,
-    ledger: Ledger,
-    assembler: Assembler,
+    pub(super) ledger: Ledger,
+    pub(super) assembler: Assembler,
     nonce: u64,
 }
 
 impl Scene {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self::of(&genesis())
     }
 
@@ -93,11 +93,11 @@ impl Scene {
             .collect()
     }
 
-    fn transfers(&self, count: usize) -> Vec<Recovered> {
+    pub(super) fn transfers(&self, count: usize) -> Vec<Recovered> {
         self.transactions(&vec![(Address::ZERO, vec![]); count])
     }
 
-    fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> Sealed {
+    pub(super) fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> Sealed {
         let built = assembler.build(&self.ledger, &self.parent(), None, offered, &sealer(), 0);
         built.unwrap().0
     }
@@ -115,7 +115,7 @@ impl Scene {
     }
 
     /// As the executor writes a block.
-    fn write(&mut self, sealed: Sealed) {
+    pub(super) fn write(&mut self, sealed: Sealed) {
         self.nonce += sealed.block.transactions.len() as u64;
         let next = sealed.next_config;
         let used = self.assembler.used();
@@ -367,7 +367,7 @@ fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> Recovered
     }
 }
 
-fn call(random_id: u64, data: &[u8]) -> Recovered {
+pub(super) fn call(random_id: u64, data: &[u8]) -> Recovered {
     fisco(random_id, 500, TxKind::Call(Address::ZERO), data)
 }
 

@@ -134,7 +134,7 @@ impl Liveness {
         };
         // A block above that limit would take no proof that was made now.
         let raw = self.account.call(to, input, &head.hash, head.height + PROOF_BLOCKS);
-        let answers = self.pool.submit(vec![raw], Origin::OWN, &self.ledger.state_latest());
+        let answers = self.pool.submit(vec![raw], Origin::OWN, &self.ledger);
         for refused in answers.into_iter().filter_map(Result::err) {
             debug!("the pool takes no proof of life: {refused}");
         }

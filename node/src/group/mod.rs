@@ -24,6 +24,8 @@ mod own_account;
 mod progress;
 mod recovery;
 mod status;
+#[cfg(test)]
+mod submit_tests;
 mod taking_up;
 #[cfg(test)]
 mod testing;

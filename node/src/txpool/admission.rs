@@ -122,9 +122,7 @@ impl Admission {
             }
             Envelope::Fisco(fisco) => self.used.check_limit(fisco, 0)?,
         }
-        let recovered = self.sender(Arc::new(transaction))?;
-        self.used.check_id(&recovered)?;
-        Ok(recovered)
+        Ok(self.sender(Arc::new(transaction))?)
     }
 
     /// The sender of a transaction, whose signature is verified once.

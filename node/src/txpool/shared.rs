@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use althing_execution::{InvalidReason, SenderError};
+use althing_ledger::Ledger;
 use althing_types::{Address, B256, Bytes, Recovered, StateReader, Transaction, U256};
 use parking_lot::{Mutex, MutexGuard};
 use rayon::prelude::*;
@@ -55,8 +56,8 @@ impl TxPool {
 
     /// Takes raw transactions in, decoding and recovering them in parallel; the answers are in the order given.
     /// Runs on the caller's thread and the parallel pool: not for an asynchronous thread.
-    pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, state: &dyn StateReader) -> Vec<Result<B256, PoolError>> {
-        let admitted: Vec<_> = match raw.len() {
+    pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
+        let admitted = match raw.len() {
             0..=2 => raw.into_iter().map(|bytes| self.admit(bytes)).collect(),
             _ => raw
                 .into_par_iter()
@@ -64,17 +65,30 @@ impl TxPool {
                 .map(|bytes| self.admit(bytes))
                 .collect(),
         };
+        self.insert(admitted, origin, ledger)
+    }
+
+    /// Inserts admitted transactions. Nonces and randomids are read under the lock, so that a block is either in them or still to be
+    /// reported by [`Self::included`]. The pool never corrects a nonce that was read before such a report.
+    pub(crate) fn insert(
+        &self,
+        admitted: Vec<Result<Recovered, PoolError>>,
+        origin: Origin,
+        ledger: &Ledger,
+    ) -> Vec<Result<B256, PoolError>> {
         let mut entered = Vec::with_capacity(admitted.len());
         let now_ms = self.clock.monotonic_ms();
         let mut pool = self.lock();
+        let state = ledger.state_latest();
         let answers = admitted
             .into_iter()
             .map(|admitted| {
                 let recovered = admitted?;
                 let hash = recovered.transaction.hash();
+                self.admission.used.check_id(&recovered)?;
                 self.admission
                     .check_room(&recovered.transaction, pool.size().executable)?;
-                let nonce = self.account_nonce(&pool, &recovered, state)?;
+                let nonce = self.account_nonce(&pool, &recovered, &state)?;
                 pool.insert(recovered.clone(), origin, nonce, now_ms)?;
                 entered.push(recovered);
                 Ok(hash)

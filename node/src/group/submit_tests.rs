@@ -1,0 +1,56 @@
+//! A block is committed between the admission of a transaction and its insertion into the pool.
+
+use althing_execution::InvalidReason;
+use althing_types::{Recovered, U256};
+use prometheus_client::registry::Registry;
+
+use super::standard::{Scene, call};
+use super::testing::Edition;
+use crate::clock::Clock;
+use crate::metrics::NodeMetrics;
+use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
+
+/// The errors of inserting `admitted` after a block with `committed`, and how many transactions are executable then.
+fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered]) -> (Vec<PoolError>, usize) {
+    let admission = Admission {
+        suite: Edition::Standard.suite(),
+        rules: scene.assembler.rules().clone(),
+        in_force: scene.assembler.in_force().clone(),
+        used: scene.assembler.used().clone(),
+        ids: *scene.assembler.ids(),
+        senders: Senders::default(),
+    };
+    let metrics = NodeMetrics::register(&mut Registry::default()).group(scene.ledger.genesis().group_id);
+    let pool = TxPool::new(
+        admission,
+        PoolLimits::default(),
+        Clock::start(),
+        metrics,
+        Box::new(|_, _| {}),
+    );
+    let block = scene.build(&scene.assembler, committed);
+    scene.write(block);
+    let answers = pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &scene.ledger);
+    (
+        answers.into_iter().filter_map(Result::err).collect(),
+        pool.size().executable,
+    )
+}
+
+#[test]
+fn pool_takes_the_next_nonce_when_a_block_just_used_one() {
+    let scene = Scene::new();
+    let transfers = scene.transfers(2);
+    let used = InvalidReason::NonceTooLow {
+        transaction: 0,
+        account: 1,
+    };
+    assert_eq!(insert_after(scene, &transfers[..1], &transfers), (vec![used.into()], 1));
+}
+
+#[test]
+fn pool_refuses_a_randomid_when_a_block_just_used_it() {
+    let calls = [call(1, b"one"), call(2, b"two")];
+    let used = InvalidReason::RandomIdUsed(U256::from(1));
+    assert_eq!(insert_after(Scene::new(), &calls[..1], &calls), (vec![used.into()], 1));
+}
