@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, B256};
 use serde::Deserialize;
@@ -166,10 +166,29 @@ impl Rpc {
         self.call("eth_getTransactionReceipt", json!([hash])).await
     }
 
-    /// The receipt, waited for.
+    /// The receipt, waited for. The error says where the transaction is instead.
     pub async fn mined(&self, hash: B256, patience: Duration) -> anyhow::Result<Receipt> {
         let what = format!("the receipt of {hash} at {}", self.url);
-        crate::until_some(&what, patience, || async { self.receipt(hash).await.ok().flatten() }).await
+        match crate::until_some(&what, patience, || async { self.receipt(hash).await.ok().flatten() }).await {
+            Ok(receipt) => Ok(receipt),
+            Err(late) => Err(anyhow::anyhow!("{late}; {}", self.describe_wait(hash).await)),
+        }
+    }
+
+    /// The node's answers about a transaction, its pool and its height, and the time they took.
+    async fn describe_wait(&self, hash: B256) -> String {
+        let begun = Instant::now();
+        let (transaction, pool, height) = tokio::join!(
+            self.call::<Value>("eth_getTransactionByHash", json!([hash])),
+            self.call::<Value>("txpool_status", json!([])),
+            self.height()
+        );
+        let place = transaction.map(|found| format!("nonce {}, block {}", found["nonce"], found["blockNumber"]));
+        let pool = pool.map(|pool| pool.to_string());
+        format!(
+            "transaction {place:?}, pool {pool:?}, height {height:?}, answered in {:?}",
+            begun.elapsed()
+        )
     }
 }
 

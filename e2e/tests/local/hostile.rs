@@ -1,7 +1,7 @@
 //! Every attack of `althing_e2e::hostile` on one group. `make bench PART=attacks` measures how long honest clients wait meanwhile.
 
 use std::sync::atomic::Ordering;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use althing_e2e::hostile::{Attack, Attacker, LyingSealer, MEMORY_MAX};
 use althing_e2e::{Account, Consortium, Manifests, Member, until};
@@ -32,7 +32,10 @@ async fn honest_clients_are_served_during_every_attack() {
         let name = format!("{attack:?}");
         let account = consortium.account(&name, &rpc).await.unwrap();
         attacker.start(*attack).await.unwrap();
-        is_served(&account, attacker.honest()).await.context(name).unwrap();
+        let begun = Instant::now();
+        let served = is_served(&account, attacker.honest()).await;
+        println!("{name}: {} ms for {BLOCKS} blocks", begun.elapsed().as_millis());
+        served.context(name).unwrap();
         attacker.goes_on().await.unwrap();
         for sealer in attacker.honest() {
             consortium.ready(sealer, PATIENCE).await.unwrap();

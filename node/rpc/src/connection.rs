@@ -160,6 +160,7 @@ impl Connection {
             Arc::downgrade(&self.gate),
             self.shared.limits.unread_timeout,
         ));
+        let stream = self.shared.read_turns.pace(stream, &self.asker());
         let stream = WholeMessages::new(stream, Arc::clone(&self.shared), Arc::clone(&self.gate), self.asker());
         let stream = Gated::new(stream, Arc::clone(&self.gate));
         let service = tower::ServiceBuilder::new().layer(cors).service(self);

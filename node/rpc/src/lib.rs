@@ -32,6 +32,7 @@ mod gate;
 mod limits;
 mod methods;
 mod metrics;
+mod pace;
 mod path;
 mod request;
 mod server;

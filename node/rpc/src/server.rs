@@ -29,6 +29,7 @@ use crate::eth::{FilterStore, HexIds, ReceiptWaits, ToldNonces, subscriptions};
 use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::{Metrics, Refusal};
+use crate::pace::ReadTurns;
 use crate::request::error_json;
 use crate::session::Shared;
 use crate::shares::{Asker, Shares};
@@ -154,6 +155,7 @@ pub async fn serve(
         bodies: Shares::new(ROOMS),
         subscriptions: Shares::new(limits.subscriptions),
         unread: UnreadAnswers::default(),
+        read_turns: ReadTurns::default(),
         numbers: std::hash::RandomState::new(),
         metrics,
         token: config.token,

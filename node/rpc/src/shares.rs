@@ -32,6 +32,28 @@ impl Asker {
     }
 }
 
+/// A value for each client, kept while somebody holds it.
+#[derive(Debug)]
+pub(crate) struct PerClient<T>(Mutex<HashMap<Asker, Weak<T>>>);
+
+impl<T> Default for PerClient<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<T> PerClient<T> {
+    pub(crate) fn get_or_insert_with(&self, asker: &Asker, create: impl FnOnce() -> T) -> Arc<T> {
+        let mut clients = self.0.lock();
+        clients.get(asker).and_then(Weak::upgrade).unwrap_or_else(|| {
+            clients.retain(|_, value| value.strong_count() > 0);
+            let value = Arc::new(create());
+            clients.insert(asker.clone(), Arc::downgrade(&value));
+            value
+        })
+    }
+}
+
 /// A client that holds so many places gets none of the reserve.
 const FEW: usize = 2;
 
@@ -42,7 +64,7 @@ pub(crate) struct Shares {
     each: usize,
     /// The last places, kept for clients that hold few: the operator still connects when two addresses hold all that they may.
     reserve: usize,
-    clients: Mutex<HashMap<Asker, Weak<Semaphore>>>,
+    clients: PerClient<Semaphore>,
 }
 
 /// A place, until it is dropped.
@@ -58,7 +80,7 @@ impl Shares {
             all: Arc::new(Semaphore::new(places.max(1))),
             each: (places - places / 4).max(1),
             reserve: places / 8,
-            clients: Mutex::default(),
+            clients: PerClient::default(),
         }
     }
 
@@ -69,17 +91,7 @@ impl Shares {
 
     /// The places that are left to this client; none where it has no share of its own.
     fn left_to(&self, asker: &Asker) -> Option<Arc<Semaphore>> {
-        if *asker == Asker::Local {
-            return None;
-        }
-        let mut clients = self.clients.lock();
-        if let Some(left) = clients.get(asker).and_then(Weak::upgrade) {
-            return Some(left);
-        }
-        clients.retain(|_, left| left.strong_count() > 0);
-        let left = Arc::new(Semaphore::new(self.each));
-        clients.insert(asker.clone(), Arc::downgrade(&left));
-        Some(left)
+        (*asker != Asker::Local).then(|| self.clients.get_or_insert_with(asker, || Semaphore::new(self.each)))
     }
 
     /// Waits for a place. None when the listener is closed.
@@ -136,7 +148,7 @@ mod tests {
         assert!(shares.try_enter(&at("10.0.0.3")).is_none(), "there are four");
         drop(held);
         assert!(shares.try_enter(&at("10.0.0.1")).is_some());
-        assert_eq!(shares.clients.lock().len(), 2, "who holds nothing is forgotten");
+        assert_eq!(shares.clients.0.lock().len(), 2, "who holds nothing is forgotten");
     }
 
     #[test]

@@ -1,13 +1,11 @@
 //! Answers that a client has not taken yet. They lie in this node's memory, so that a client with many of them waits for the next.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 
-use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::shares::Asker;
+use crate::shares::{Asker, PerClient};
 
 /// Bytes of answers that may wait for one connection before it is answered again.
 const OF_CONNECTION: usize = 4 << 20;
@@ -18,7 +16,7 @@ const FRAMING: usize = 16 << 10;
 
 /// What waits for each client.
 #[derive(Debug, Default)]
-pub(crate) struct UnreadAnswers(Mutex<HashMap<Asker, Weak<OfClient>>>);
+pub(crate) struct UnreadAnswers(PerClient<OfClient>);
 
 #[derive(Debug, Default)]
 struct OfClient {
@@ -35,23 +33,11 @@ pub(crate) struct Unread {
     client: OnceLock<Arc<OfClient>>,
 }
 
-impl UnreadAnswers {
-    fn of(&self, asker: &Asker) -> Arc<OfClient> {
-        let mut clients = self.0.lock();
-        let known = clients.get(asker).and_then(Weak::upgrade);
-        known.unwrap_or_else(|| {
-            clients.retain(|_, client| client.strong_count() > 0);
-            let client = Arc::default();
-            clients.insert(asker.clone(), Arc::downgrade(&client));
-            client
-        })
-    }
-}
-
 impl Unread {
     /// Says whose connection it is; before any answer, and once.
     pub(crate) fn is_of(&self, asker: &Asker, answers: &UnreadAnswers) {
-        self.client.get_or_init(|| answers.of(asker));
+        self.client
+            .get_or_init(|| answers.0.get_or_insert_with(asker, OfClient::default));
     }
 
     fn client(&self) -> &OfClient {
