@@ -63,7 +63,7 @@ impl LiveChild {
 
     /// Whether it is a claim that has no volume and is getting none yet: it holds nothing. One that names a snapshot, another claim or
     /// certain volumes stands for their data, although it is Pending until a pod uses it.
-    pub fn is_unbound_claim(&self) -> bool {
+    pub fn is_empty_claim(&self) -> bool {
         let phase = self.body.pointer("/status/phase").and_then(Value::as_str);
         self.kind == ChildKind::PersistentVolumeClaim
             && phase == Some("Pending")

@@ -189,7 +189,7 @@ impl Writes {
     fn compare(&mut self, child: &Child, live: &LiveChild) {
         let fixed = fixed::conflicts(child, live.body());
         let differs = compare::differences(child, live.body());
-        if live.is_unbound_claim() && differs.iter().any(|field| is_of_the_volume(field)) {
+        if live.is_empty_claim() && differs.iter().any(|field| is_of_the_volume(field)) {
             self.delete.push(Delete::of(live));
             return;
         }

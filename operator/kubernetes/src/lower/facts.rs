@@ -68,7 +68,7 @@ impl LiveFacts {
 
 /// The volume of a claim; none while it has none and can be made again as the manifest says.
 fn volume(claim: &LiveChild) -> Option<Volume> {
-    (!claim.is_unbound_claim()).then(|| Volume {
+    (!claim.is_empty_claim()).then(|| Volume {
         class: text(claim, &["spec", "storageClassName"]),
         request: text(claim, &["spec", "resources", "requests", "storage"]).unwrap_or_default(),
         capacity: text(claim, &["status", "capacity", "storage"]),
