@@ -1,28 +1,33 @@
 //! Transactions and receipts.
 
-use althing_types::{B256, Bytes};
+use althing_types::{B256, Bytes, Recovered};
 
+use crate::backend::TransactionLocation;
+use crate::error::RpcError;
 use crate::eth::block::named;
 use crate::eth::objects::{ReceiptObject, TransactionObject};
 use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
-/// `eth_getTransactionByHash`: also what still waits in the pool.
-pub(super) fn by_hash(call: &Call<'_>) -> Answer {
+/// The transaction that a call names by its hash, with its place in a block; without one while it waits in the pool.
+fn find(call: &Call<'_>) -> Result<Option<(Recovered, Option<TransactionLocation>)>, RpcError> {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
-    if let Some(mined) = group.transaction(&hash)? {
-        return call.answer(&TransactionObject::new(&mined.recovered, Some(mined.location)));
-    }
-    if let Some(pending) = group.pending_transaction(&hash) {
-        return call.answer(&TransactionObject::new(&pending, None));
-    }
-    // It may have left the pool for a block between the two looks.
-    let mined = group.transaction(&hash)?;
+    // The pool first: a transaction leaves it only after its block can be read.
+    let pending = group.pending_transaction(&hash);
+    let mined = group
+        .transaction(&hash)?
+        .map(|mined| (mined.recovered, Some(mined.location)));
+    Ok(mined.or_else(|| pending.map(|pending| (pending, None))))
+}
+
+/// `eth_getTransactionByHash`: also what still waits in the pool.
+pub(super) fn by_hash(call: &Call<'_>) -> Answer {
+    let found = find(call)?;
     call.answer(
-        &mined
+        &found
             .as_ref()
-            .map(|mined| TransactionObject::new(&mined.recovered, Some(mined.location))),
+            .map(|(recovered, location)| TransactionObject::new(recovered, *location)),
     )
 }
 
@@ -36,13 +41,8 @@ pub(super) fn by_index(call: &Call<'_>) -> Answer {
 
 /// `eth_getRawTransactionByHash`.
 pub(super) fn raw_by_hash(call: &Call<'_>) -> Answer {
-    let hash: B256 = call.arguments.required(0, "transaction hash")?;
-    let group = call.group()?;
-    let found = match group.transaction(&hash)? {
-        Some(mined) => Some(mined.recovered),
-        None => group.pending_transaction(&hash),
-    };
-    call.answer(&found.as_ref().map(|recovered| recovered.transaction.raw()))
+    let found = find(call)?;
+    call.answer(&found.as_ref().map(|(recovered, _)| recovered.transaction.raw()))
 }
 
 /// `eth_getRawTransactionByBlockHashAndIndex`, `eth_getRawTransactionByBlockNumberAndIndex`.
