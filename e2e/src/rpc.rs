@@ -183,7 +183,10 @@ impl Rpc {
             self.call::<Value>("txpool_status", json!([])),
             self.height()
         );
-        let place = transaction.map(|found| format!("nonce {}, block {}", found["nonce"], found["blockNumber"]));
+        let place = transaction.map(|found| match found {
+            Value::Null => "unknown to this node".to_owned(),
+            found => format!("nonce {}, block {}", found["nonce"], found["blockNumber"]),
+        });
         let pool = pool.map(|pool| pool.to_string());
         format!(
             "transaction {place:?}, pool {pool:?}, height {height:?}, answered in {:?}",

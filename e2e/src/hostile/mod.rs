@@ -30,7 +30,7 @@ const BYTES_PER_SECOND: usize = 10 << 20;
 /// Resident bytes that a node stays below under any attack (docs/security.md).
 pub const MEMORY_MAX: u64 = 512 << 20;
 
-/// An attack. Those that get their peer cut off, or leave transactions in the pool, come after the others of their kind.
+/// An attack. Those that get their peer cut off, or leave transactions in the pool or bytes in sockets, come after the others of their kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Attack {
     /// False heights and clocks, and transactions of random senders, from a node outside the group.
@@ -63,6 +63,8 @@ pub enum Attack {
     LogSearches,
     /// Transactions that compute for as long as they may.
     SlowTransactions,
+    /// WebSocket frames without a payload, as many as fit into the attacker's bytes.
+    EmptyFrames,
     /// Blocks with a true header and another body, from a [`LyingSealer`].
     FalseBodies,
 }

@@ -160,7 +160,6 @@ impl Connection {
             Arc::downgrade(&self.gate),
             self.shared.limits.unread_timeout,
         ));
-        let stream = self.shared.read_turns.pace(stream, &self.asker());
         let stream = WholeMessages::new(stream, Arc::clone(&self.shared), Arc::clone(&self.gate), self.asker());
         let stream = Gated::new(stream, Arc::clone(&self.gate));
         let service = tower::ServiceBuilder::new().layer(cors).service(self);
@@ -210,6 +209,11 @@ impl Connection {
                 return refusal(StatusCode::REQUEST_TIMEOUT, &error);
             }
         };
+        let bytes = request.body().size_hint().lower() as usize;
+        if let Some(turn) = self.shared.read_turns.queue(&self.asker()).enter(bytes, 1) {
+            // It fails only when the runtime ends.
+            let _ = turn.await;
+        }
         let response = self.service.call(request).await.unwrap_or_else(|error| {
             let error = RpcError::new(UNAVAILABLE, error.to_string());
             refusal(StatusCode::INTERNAL_SERVER_ERROR, &error)

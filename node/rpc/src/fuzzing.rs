@@ -29,8 +29,8 @@ pub fn frames(data: &[u8]) {
     let (mut frames, mut out) = (crate::websocket::Frames::default(), Vec::new());
     for piece in data.chunks(7) {
         frames.push(piece);
-        while let Ok(Some(whole)) = frames.pop(200) {
-            out.extend_from_slice(&whole);
+        while let Ok(Some(message)) = frames.pop(200) {
+            out.extend_from_slice(&message.bytes);
         }
     }
     assert!(data.starts_with(&out));

@@ -29,7 +29,7 @@ use crate::eth::{FilterStore, HexIds, ReceiptWaits, ToldNonces, subscriptions};
 use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::{Metrics, Refusal};
-use crate::pace::ReadTurns;
+use crate::read_turns::ReadTurns;
 use crate::request::error_json;
 use crate::session::Shared;
 use crate::shares::{Asker, Shares};

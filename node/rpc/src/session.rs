@@ -14,7 +14,7 @@ use crate::eth::{FilterStore, MissedHeads, ReceiptWaits, ToldNonces};
 use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
-use crate::pace::ReadTurns;
+use crate::read_turns::ReadTurns;
 use crate::server::Origins;
 use crate::shares::{Asker, Place, Shares};
 use crate::token::AdminToken;
@@ -52,7 +52,7 @@ pub(crate) struct Shared {
     pub(crate) subscriptions: Shares,
     /// Answers that clients have not taken yet.
     pub(crate) unread: UnreadAnswers,
-    /// The order in which connections are read.
+    /// The order in which requests are decoded.
     pub(crate) read_turns: ReadTurns,
     /// By what clients are numbered for the pool, and through it for peers, who learn nobody's address.
     pub(crate) numbers: RandomState,

@@ -10,7 +10,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// A client, as far as clients can be told apart.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Asker {
-    /// Programs of this machine, or of a proxy on it: they are all one to the listener, and not held to a share.
+    /// Programs of this machine, or of a proxy on it: they are all one to the listener, and not held to a share of places.
     Local,
     /// All programs at this address; of IPv6, in this network of 64 bits, which one customer has.
     Address(IpAddr),

@@ -6,12 +6,24 @@ use bytes::{Buf, Bytes, BytesMut};
 
 use crate::body::COMMAS_MAX;
 
+/// Frames of one message at most, since the transport decodes them all without a pause. Fragments of 256 bytes make 16 MiB.
+const FRAMES_MAX: usize = 1 << 16;
+
+/// A whole message, or a piece of an over-long frame.
+pub(crate) struct Message {
+    pub(crate) bytes: Bytes,
+    /// The number of frames that end in `bytes`.
+    pub(crate) frames: usize,
+}
+
 /// The bytes of a client that the transport does not have yet.
 #[derive(Debug, Default)]
 pub(crate) struct Frames {
     bytes: BytesMut,
     /// The length of the whole frames at the start of `bytes`.
     scanned: usize,
+    /// The number of those frames.
+    frames: usize,
     /// The payload of the fragments among them; none between messages.
     fragments: Option<usize>,
     /// The commas in them.
@@ -64,8 +76,8 @@ impl Frames {
         self.bytes.len()
     }
 
-    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload, or a message has too many values.
-    pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Bytes>> {
+    /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload, or a message has too many values or frames.
+    pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Message>> {
         while self.passing == 0 {
             let rest = self.bytes.get(self.scanned..).unwrap_or_default();
             let Some(header) = Header::read(rest) else {
@@ -91,6 +103,10 @@ impl Frames {
                 return Err(io::Error::other(format!("a message has more than {COMMAS_MAX} values")));
             }
             self.scanned += header.length;
+            self.frames += 1;
+            if self.frames > FRAMES_MAX {
+                return Err(io::Error::other(format!("a message has more than {FRAMES_MAX} frames")));
+            }
             if !header.is_control {
                 self.fragments = (!header.is_final).then_some(payload);
             }
@@ -105,13 +121,14 @@ impl Frames {
         Ok((length > 0).then(|| self.take(length)))
     }
 
-    fn take(&mut self, length: usize) -> Bytes {
-        let taken = self.bytes.split_to(length).freeze();
+    fn take(&mut self, length: usize) -> Message {
+        let bytes = self.bytes.split_to(length).freeze();
         if length > self.bytes.len() {
             // The rest would keep the allocation of a long message.
             self.bytes = BytesMut::from(self.bytes.as_ref());
         }
-        taken
+        let frames = std::mem::take(&mut self.frames);
+        Message { bytes, frames }
     }
 }
 
@@ -124,7 +141,7 @@ mod tests {
         let (mut frames, mut pieces) = (Frames::default(), vec![]);
         for byte in bytes.chunks(1) {
             frames.push(byte);
-            pieces.extend(frames.pop(limit)?.map(|piece| piece.len()));
+            pieces.extend(frames.pop(limit)?.map(|piece| piece.bytes.len()));
         }
         Ok(pieces)
     }
@@ -141,6 +158,13 @@ mod tests {
             "a ping between fragments"
         );
         assert!(pieces(b"\x81\xff\0\0\0\0\x01\0\0\0mask", 1 << 24).unwrap().is_empty());
+    }
+
+    #[test]
+    fn message_fails_when_it_has_too_many_frames() {
+        let message = |pongs| [b"\x01\x01{", &b"\x8a\x00".repeat(pongs)[..], b"\x80\x01}"].concat();
+        assert_eq!(pieces(&message(FRAMES_MAX - 2).repeat(2), 9).unwrap().len(), 2);
+        assert!(pieces(&message(FRAMES_MAX - 1), 9).is_err());
     }
 
     #[test]

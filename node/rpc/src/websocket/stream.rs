@@ -8,10 +8,12 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
+use tokio_util::task::AbortOnDropHandle;
 
-use super::frames::Frames;
+use super::frames::{Frames, Message};
 use crate::body::places_for;
 use crate::gate::Gate;
+use crate::read_turns::Queue;
 use crate::session::Shared;
 use crate::shares::{Asker, Place};
 
@@ -27,6 +29,9 @@ pub(crate) struct WholeMessages<S> {
     frames: Frames,
     /// The rest of the message that the transport is reading.
     whole: Bytes,
+    queue: Queue,
+    /// Ends when the transport may have that message.
+    turn: Option<AbortOnDropHandle<()>>,
     room: Vec<Place>,
     /// The time by which a message that holds room must be whole.
     deadline: Option<Pin<Box<Sleep>>>,
@@ -37,6 +42,8 @@ pub(crate) struct WholeMessages<S> {
 impl<S> WholeMessages<S> {
     pub(crate) fn new(stream: S, shared: Arc<Shared>, gate: Arc<Gate>, asker: Asker) -> Self {
         Self {
+            queue: shared.read_turns.queue(&asker),
+            turn: None,
             stream,
             shared,
             gate,
@@ -62,11 +69,12 @@ impl<S> WholeMessages<S> {
 }
 
 impl<S: AsyncRead + Unpin> WholeMessages<S> {
-    /// Reads until there is a whole message, or the stream ends.
+    /// Reads until there is a whole message and its turn has come, or the stream ends.
     fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.whole.is_empty() {
-            if let Some(whole) = self.frames.pop(self.shared.limits.body_bytes as usize)? {
-                (self.whole, self.deadline) = (whole, None);
+            if let Some(Message { bytes, frames }) = self.frames.pop(self.shared.limits.body_bytes as usize)? {
+                self.turn = self.queue.enter(bytes.len(), frames);
+                (self.whole, self.deadline) = (bytes, None);
                 break;
             }
             if !self.room.is_empty() {
@@ -84,6 +92,11 @@ impl<S: AsyncRead + Unpin> WholeMessages<S> {
                 return Poll::Ready(Ok(()));
             }
             self.hold(chunk.filled())?;
+        }
+        if let Some(turn) = &mut self.turn {
+            let ended = ready!(Pin::new(turn).poll(cx));
+            self.turn = None;
+            ended?;
         }
         Poll::Ready(Ok(()))
     }
