@@ -28,9 +28,18 @@ fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered
         metrics,
         Box::new(|_, _| {}),
     );
-    let block = scene.build(&scene.assembler, committed);
-    scene.write(block);
-    let answers = pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &scene.ledger);
+    let ledger = scene.ledger.clone();
+    let answers = std::thread::scope(|scope| {
+        // The insertion begins before the block, and gets the lock after it.
+        let inserting = pool.with(|_| {
+            let inserting =
+                scope.spawn(|| pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &ledger));
+            let block = scene.build(&scene.assembler, committed);
+            scene.write(block);
+            inserting
+        });
+        inserting.join().unwrap()
+    });
     (
         answers.into_iter().filter_map(Result::err).collect(),
         pool.size().executable,

@@ -56,7 +56,7 @@ impl Ledger {
             .get(Column::BlockHashes, hash.as_slice())
             .during("read a block hash")?;
         let height = stored.map(|bytes| records::decode_height(hash, &bytes)).transpose()?;
-        Ok(height.filter(|height| self.inner.is_committed(*height)))
+        Ok(height.filter(|height| self.inner.head_has_reached(*height)))
     }
 
     /// The block of a height; none above the head.
@@ -101,7 +101,7 @@ impl Ledger {
             .get(Column::Transactions, hash.as_slice())
             .during("find a transaction")?;
         let position = stored.map(|bytes| records::decode_position(hash, &bytes)).transpose()?;
-        Ok(position.filter(|(height, _)| self.inner.is_committed(*height)))
+        Ok(position.filter(|(height, _)| self.inner.head_has_reached(*height)))
     }
 
     /// A transaction with its sender; none when there is no such block or index.
@@ -117,7 +117,7 @@ impl Ledger {
                 .zip(stored.senders.get(at))
                 .map(|(t, sender)| recovered(t, sender)));
         }
-        if !self.inner.is_committed(height) {
+        if !self.inner.head_has_reached(height) {
             return Ok(None);
         }
         let body = self.body(height)?;
@@ -156,7 +156,7 @@ impl Ledger {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
         }
-        if !self.inner.is_committed(height) {
+        if !self.inner.head_has_reached(height) {
             return Ok(None);
         }
         let stored = self
@@ -171,7 +171,7 @@ impl Ledger {
 
     /// The commit certificate of a height; none for block 0 and above the head.
     pub fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, LedgerError> {
-        if height == 0 || !self.inner.is_committed(height) {
+        if height == 0 || !self.inner.head_has_reached(height) {
             return Ok(None);
         }
         let stored = self
@@ -218,15 +218,15 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Whether the head has reached a height. A block is in the storage a moment earlier, and must not be read then: a client with its
+    /// A block is in the storage a moment before it is the head, and must not be read then: a client with its
     /// receipt would find the state before it.
-    fn is_committed(&self, height: u64) -> bool {
+    fn head_has_reached(&self, height: u64) -> bool {
         height <= self.head.read().height
     }
 
     /// The stored header of a height, unverified; none above the head, an error where one is missing below it.
     pub(crate) fn header_record(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
-        if !self.is_committed(height) {
+        if !self.head_has_reached(height) {
             return Ok(None);
         }
         let stored = self

@@ -1,6 +1,6 @@
 //! Committing and reading blocks.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
 use althing_ledger::{Ledger, LedgerError};
@@ -159,14 +159,16 @@ fn candidates_coexist_and_a_chain_of_them_commits_in_order() {
     }
 }
 
-/// An engine whose writes fail from some moment on.
+/// An engine whose writes can be made to fail, or be watched.
 #[derive(Debug, Default)]
-struct FullDisk {
+struct TestDisk {
     inner: InMemory,
     full: std::sync::atomic::AtomicBool,
+    /// A ledger that must not show its next block when that has just been written.
+    watched: Mutex<Option<Ledger>>,
 }
 
-impl Storage for FullDisk {
+impl Storage for TestDisk {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         self.inner.get(column, key)
     }
@@ -180,16 +182,54 @@ impl Storage for FullDisk {
         self.inner.seek(column, from, prefix)
     }
     fn write(&self, batch: Batch) -> Result<(), StorageError> {
-        match self.full.load(std::sync::atomic::Ordering::SeqCst) {
-            true => Err(StorageError::Full("No space left on device".into())),
-            false => self.inner.write(batch),
+        if self.full.load(std::sync::atomic::Ordering::SeqCst) {
+            return Err(StorageError::Full("No space left on device".into()));
         }
+        self.inner.write(batch)?;
+        if let Some(ledger) = self.watched.lock().unwrap().take() {
+            assert_eq!(reads_of_block_1(&ledger), [false; 7]);
+        }
+        Ok(())
     }
+}
+
+/// Whether each read finds the first block of [`pay`].
+fn reads_of_block_1(ledger: &Ledger) -> [bool; 7] {
+    [
+        ledger.header(1).unwrap().is_some(),
+        ledger.block(1).unwrap().is_some(),
+        ledger.certificate(1).unwrap().is_some(),
+        ledger.transaction(1, 0).unwrap().is_some(),
+        ledger.transaction_position(&transaction(0).hash()).unwrap().is_some(),
+        ledger.receipt(1, 0).unwrap().is_some(),
+        ledger.receipts(1).unwrap().is_some(),
+    ]
+}
+
+/// A client that has a receipt sends its next transaction, which is held to the state after the head.
+#[test]
+fn block_is_not_readable_before_it_is_the_head() {
+    let disk = Arc::new(TestDisk::default());
+    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let opened = Ledger::open_storage(
+        disk.clone(),
+        "watched".as_ref(),
+        &genesis,
+        &changes,
+        node(1),
+        suite(),
+        Default::default(),
+    );
+    let ledger = opened.unwrap().ledger;
+    *disk.watched.lock().unwrap() = Some(ledger.clone());
+    pay(&ledger, 1);
+    assert!(disk.watched.lock().unwrap().is_none(), "nothing was written");
+    assert_eq!(reads_of_block_1(&ledger), [true; 7]);
 }
 
 #[test]
 fn after_a_failed_write_no_block_is_taken_until_the_ledger_is_opened_again() {
-    let disk = Arc::new(FullDisk::default());
+    let disk = Arc::new(TestDisk::default());
     let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
     let open = || {
         let suite = suite();

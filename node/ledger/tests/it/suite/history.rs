@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use althing_ledger::{Ledger, LedgerError};
+use althing_ledger::LedgerError;
 use althing_types::genesis::StateKind;
 use althing_types::{Account, Address, ChangeSet, StateReader, U256};
 
-use super::support::{Content, account, address, commit, contract, open, receipt, transaction};
+use super::support::{Content, account, address, commit, contract, open};
 
 type State = (BTreeMap<Address, Account>, BTreeMap<(Address, U256), U256>);
 
@@ -143,42 +143,5 @@ fn a_reader_sees_one_height_while_blocks_are_committed() {
         }
         done.store(true, Ordering::SeqCst);
         reader.join().unwrap();
-    });
-}
-
-/// A client that has a receipt sends its next transaction, which is held to the state after the head.
-#[test]
-fn block_is_not_readable_before_it_is_the_head() {
-    const BLOCKS: u64 = 200;
-    let folder = tempfile::tempdir().unwrap();
-    let ledger = open(folder.path(), StateKind::Storage);
-    let done = AtomicBool::new(false);
-    let reads: [fn(&Ledger, u64) -> bool; 5] = [
-        |ledger, height| ledger.header(height).unwrap().is_some(),
-        |ledger, height| ledger.certificate(height).unwrap().is_some(),
-        |ledger, height| ledger.transaction(height, 0).unwrap().is_some(),
-        |ledger, height| ledger.receipt(height, 0).unwrap().is_some(),
-        |ledger, height| {
-            ledger
-                .transaction_position(&transaction(height).hash())
-                .unwrap()
-                .is_some()
-        },
-    ];
-    std::thread::scope(|scope| {
-        scope.spawn(|| {
-            for (height, is_readable) in (1..=BLOCKS).zip(reads.iter().cycle()) {
-                while !done.load(Ordering::SeqCst) && !is_readable(&ledger, height) {}
-                assert!(ledger.head().height >= height, "block {height} was read too early");
-            }
-        });
-        for height in 1..=BLOCKS {
-            let content = Content {
-                transactions: vec![(transaction(height), receipt(Vec::new()))],
-                ..Content::default()
-            };
-            commit(&ledger, content);
-        }
-        done.store(true, Ordering::SeqCst);
     });
 }
