@@ -153,7 +153,7 @@ pub(crate) async fn run(common: &Common) -> anyhow::Result<bool> {
 
 fn report(findings: &[Finding], nodes: usize, directory: &str) -> String {
     match (findings.is_empty(), nodes) {
-        (true, 0) => format!("no node was started from {directory}; start some with althing up -f DIR\n"),
+        (true, 0) => format!("no node runs from {directory}; start nodes with althing up -f DIR\n"),
         (true, _) => format!("{nodes} nodes examined; nothing is wrong\n"),
         (false, _) => findings.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"),
     }

@@ -61,8 +61,8 @@ impl LiveChild {
             .unwrap_or_default()
     }
 
-    /// Whether it is a claim that has no volume and is getting none yet: it holds nothing. One that names a snapshot, another claim or
-    /// certain volumes stands for their data, although it is Pending until a pod uses it.
+    /// Whether it is a Pending claim without a volume, a data source or a selector. A claim with one of those is Pending until a pod
+    /// uses it, and then has data.
     pub fn is_empty_claim(&self) -> bool {
         let phase = self.body.pointer("/status/phase").and_then(Value::as_str);
         self.kind == ChildKind::PersistentVolumeClaim
