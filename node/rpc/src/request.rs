@@ -75,6 +75,7 @@ pub(crate) fn prepare(
         asker,
         access: connection.access.of(request.headers(), &connection.shared.token),
         gate: Arc::clone(&connection.gate),
+        accepting: tokio::sync::Mutex::default(),
         missed_heads: MissedHeads::default(),
     };
     request.extensions_mut().insert(Arc::new(session));

@@ -78,6 +78,9 @@ pub(crate) struct Session {
     pub(crate) gate: Arc<Gate>,
     /// Blocks that came while it waited for receipts.
     pub(crate) missed_heads: MissedHeads,
+    /// Held while a subscription is accepted. The transport sends the id before it registers it, and would not find it for a quick
+    /// `eth_unsubscribe`.
+    pub(crate) accepting: tokio::sync::Mutex<()>,
 }
 
 impl Session {

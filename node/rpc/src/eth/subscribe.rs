@@ -98,7 +98,9 @@ async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begu
         Ok(begun) => begun,
         Err(error) => return pending.reject(ErrorObjectOwned::from(error)).await,
     };
+    let accepting = session.accepting.lock().await;
     let Ok(sink) = pending.accept().await else { return };
+    drop(accepting);
     let topic = Arc::new(topic);
     // Heads may begin before the subscription did.
     let mut sent = catch_up(&sink, &session, &group, &topic, &mut next).await;

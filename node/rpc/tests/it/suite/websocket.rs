@@ -230,3 +230,15 @@ async fn a_subscription_lets_go_of_a_group_that_has_stopped() {
     // The connection goes on.
     assert!(socket.ask("eth_chainId", json!([])).await["result"].is_string());
 }
+
+/// The client has a thread of its own, so that it can answer while the listener's thread is still accepting.
+#[tokio::test(flavor = "multi_thread", worker_threads = 8)]
+async fn unsubscribe_finds_a_subscription_when_it_follows_at_once() {
+    let server = start(Limits::default()).await;
+    let mut socket = Socket::open(&server).await;
+    for round in 0..2000 {
+        let id = socket.ask("eth_subscribe", json!(["newHeads"])).await["result"].take();
+        let ended = socket.ask("eth_unsubscribe", json!([id])).await;
+        assert_eq!(ended["result"], true, "round {round}");
+    }
+}
