@@ -52,6 +52,7 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
         Attack::UnreadSockets => raw(50, true, asks_for_much()),
         Attack::UnfinishedBodies => raw(200, false, unfinished()),
         Attack::UnfinishedMessages => raw(100, true, b"\x81\xff\0\0\0\0\x01\0\0\0mask".to_vec()),
+        // Masked pongs without a payload (RFC 6455, 5.5.3): they ask for no answer, so the node never finds them unread.
         Attack::EmptyFrames => raw(700, true, b"\x8a\x80mask".repeat(200_000)),
         Attack::SilentConnections => raw(1500, false, vec![]),
         Attack::Filters => Ok(repeats(&rpc, 4, "eth_newBlockFilter", &json!([]))),

@@ -184,6 +184,7 @@ where
         Work::Transport => match transport_refusal(session, params) {
             Some(error) => Err(error),
             None => {
+                // Waits until every subscription whose id was sent is registered.
                 drop(session.accepting.lock().await);
                 let response = inner.call(request).await;
                 let outcome = if response.is_success() {

@@ -30,7 +30,7 @@ fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered
     );
     let ledger = scene.ledger.clone();
     let answers = std::thread::scope(|scope| {
-        // The insertion begins before the block, and gets the lock after it.
+        // The insertion gets the lock after the block. It usually begins before it, since writing a block takes longer than starting a thread.
         let inserting = pool.with(|_| {
             let inserting =
                 scope.spawn(|| pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &ledger));

@@ -218,7 +218,7 @@ impl Ledger {
 }
 
 impl Inner {
-    /// A block is in the storage a moment before it is the head, and must not be read then: a client with its
+    /// Whether a block may be read. It is in the storage a moment before it is the head, and a client with its
     /// receipt would find the state before it.
     fn head_has_reached(&self, height: u64) -> bool {
         height <= self.head.read().height

@@ -61,7 +61,7 @@ impl LiveChild {
             .unwrap_or_default()
     }
 
-    /// Whether it is a Pending claim without a volume, a data source or a selector. A claim with one of those is Pending until a pod
+    /// Whether it is a Pending claim without a volume, a data source or a selector. A claim with one of those may be Pending until a pod
     /// uses it, and then has data.
     pub fn is_empty_claim(&self) -> bool {
         let phase = self.body.pointer("/status/phase").and_then(Value::as_str);
