@@ -72,10 +72,13 @@ impl Groups {
         self.state.read().resting.clone()
     }
 
-    /// Notes why a group does not run; whether that is news.
+    /// Notes why a group does not run; whether that is news. One that ran still has to be stopped.
     pub fn fail(&self, id: GroupId, failure: Failure) -> bool {
         let why = failure.why.clone();
-        let before = self.state.write().failed.insert(id, failure);
+        let mut state = self.state.write();
+        state.running.remove(&id);
+        let before = state.failed.insert(id, failure);
+        drop(state);
         before.is_none_or(|before| before.why != why)
     }
 

@@ -81,6 +81,22 @@ impl Starter {
         self.tell_network();
     }
 
+    /// Closes a group that has halted, and starts it from its files and data as a restart of the node would. While requests under way
+    /// hold its ledger it counts as locked, and is tried again.
+    pub(crate) fn reopen(&self, id: GroupId) {
+        let turn = self.turn();
+        if let Some(group) = self.groups.get(id) {
+            let Some(why) = group.halted().map(str::to_owned) else {
+                return;
+            };
+            self.groups.fail(id, Failure { why, is_locked: false });
+            self.tell_network();
+            group.stop();
+        }
+        drop(turn);
+        self.start([id]);
+    }
+
     /// Opens and starts one group, whatever was decided about it; the caller has the turn. It is no alarm when it fails: somebody
     /// waits for the answer.
     pub(crate) fn start_one(&self, id: GroupId) -> Result<(), String> {

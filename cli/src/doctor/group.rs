@@ -66,7 +66,7 @@ fn halted(patient: &Patient<'_>) -> Vec<Finding> {
             None => "run althing up".to_owned(),
         };
         let advice = match DISK_WORDS.iter().any(|words| why.contains(words)) {
-            true => format!("make room on the disk or make it writable, then {restart}; the data are sound, leave them where they are"),
+            true => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
             false => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node fetches the ledger again and abstains until it is safe"),
         };
         Finding::problem(format!("{}, group {group}", patient.name()), "the group is halted on this node", why, advice)

@@ -27,7 +27,7 @@ const COMPACT_BYTES: u64 = 16 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum VoteLogError {
     /// The system refused.
-    #[error("{action} the vote log {file}: {source}; free space or mend the disk, then restart the group")]
+    #[error("{action} the vote log {file}: {source}; free space, or mend the disk and restart the node")]
     Io {
         /// What was being done.
         action: &'static str,

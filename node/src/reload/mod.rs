@@ -7,9 +7,11 @@
 //! ```text
 //! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener
 //!                                  group files ─▶ new groups start, failed ones are tried again, others are told about
+//!               free space ─▶ groups that a full disk has halted are opened again
 //! ```
 
 mod groups;
+mod space;
 mod stamps;
 
 use std::sync::Arc;
@@ -22,6 +24,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use self::groups::GroupWatcher;
+use self::space::SpaceWatcher;
 use self::stamps::{Stamps, stamps};
 use crate::files::NodeFiles;
 use crate::one_line::one_line;
@@ -46,6 +49,7 @@ pub(crate) struct Watcher {
     files: NodeFiles,
     seen: Stamps,
     groups: GroupWatcher,
+    space: SpaceWatcher,
     /// What the node runs with of `config.ini`, less what is taken over while it runs.
     resting: NodeConfig,
 }
@@ -57,6 +61,7 @@ impl Watcher {
             files: files.clone(),
             seen: stamps(files.watched(config)),
             groups: GroupWatcher::new(files, config),
+            space: SpaceWatcher::default(),
             resting: resting(config),
         }
     }
@@ -101,6 +106,7 @@ impl Watcher {
             }
         }
         self.groups.look(&reloaded.starter);
+        self.space.look(&reloaded.starter);
     }
 
     fn reload(&mut self, to: &Reloaded) -> anyhow::Result<()> {

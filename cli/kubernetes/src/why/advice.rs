@@ -178,8 +178,8 @@ fn of(reason: Reason) -> Advice {
             AfterPerson,
         ),
         Reason::Halted => (
-            "remove the cause that is named, such as a full disk, then kubectl rollout restart its StatefulSet: it starts again with its data. Where the \
-             data are damaged, read docs/operations/lost.md before the volume is deleted",
+            "after a full disk, raise spec.storage.size: the group goes on by itself. Remove any other cause that is named, then kubectl rollout \
+             restart its StatefulSet: it starts again with its data. Where the data are damaged, read docs/operations/lost.md before the volume is deleted",
             AfterPerson,
         ),
         Reason::ImageCannotBePulled => ("correct spec.image, or push the image", Again),
@@ -190,7 +190,10 @@ fn of(reason: Reason) -> Advice {
         Reason::Unschedulable => ("uncordon a machine, make room, or lower spec.resources", Again),
         Reason::NameTaken => ("remove the other object, or give this one another name", Again),
         Reason::ApplyRefused => ("correct the field that is named, or the policy that refused it", Again),
-        Reason::NotObserved => ("see whether an operator watches this namespace", Alone),
+        Reason::NotObserved => (
+            "see whether an operator watches this namespace and reaches its pods",
+            Alone,
+        ),
         Reason::Done
         | Reason::NotStalled
         | Reason::CertificatesCurrent

@@ -125,7 +125,7 @@ impl Ledger {
 fn folder_error(folder: &Path, error: &std::io::Error) -> OpenError {
     use std::io::ErrorKind::{NotADirectory, PermissionDenied, QuotaExceeded, ReadOnlyFilesystem, StorageFull};
     let advice = match error.kind() {
-        StorageFull | QuotaExceeded => "free space there, then restart the node",
+        StorageFull | QuotaExceeded => "free space there, and the group starts by itself",
         PermissionDenied | ReadOnlyFilesystem => "give the node's user the right to write there, then restart the node",
         NotADirectory => "a part of this path is a file; point the data folder elsewhere, or move the file away",
         _ => "check the configured data folder and the disk below it",

@@ -95,9 +95,14 @@ impl Running {
         self.said.iter().filter(|line| line.contains(words)).count()
     }
 
+    /// An absolute path as the process sees it, which may have mounts of its own.
+    pub(crate) fn path_inside(&self, path: &Path) -> PathBuf {
+        format!("/proc/{}/root{}", self.child.id(), path.display()).into()
+    }
+
     /// The admin token of this start.
     pub(crate) fn token(&self) -> String {
-        fs::read_to_string(&self.token_file).unwrap()
+        fs::read_to_string(self.path_inside(&self.token_file)).unwrap()
     }
 
     /// Asks the plain RPC port as an administrator.

@@ -1,12 +1,17 @@
 //! What the machine refuses: ports, folders, disks.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
+use std::io::{self, BufRead, BufReader};
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use alloy_primitives::Address;
+
+use super::account::Account;
 use super::folder::{Folder, refuses};
+use super::running::Running;
+use super::voted::receipt;
 use crate::ports::Ports;
 
 #[test]
@@ -63,11 +68,11 @@ fn a_file_where_a_folder_should_be_is_named() {
     );
 }
 
-/// The program in a mount namespace of its own, with `data` a small file system mounted so. None where this machine
-/// allows no such namespace.
-fn start_on(folder: &Folder, options: &str) -> Option<super::folder::Said> {
+/// A command that becomes the program in a mount namespace of its own, with `data` a small file system mounted so. None where this
+/// machine allows no such namespace.
+fn program_on(folder: &Folder, options: &str) -> Option<Command> {
     fs::create_dir_all(folder.file("data")).unwrap();
-    let script = format!("mount -t tmpfs -o {options} tmpfs data");
+    let script = format!("mount -t tmpfs -o {options} tmpfs {}", folder.file("data").display());
     let command = |script: &str| {
         let mut command = Command::new("unshare");
         command.args(["--user", "--map-root-user", "--mount", "sh", "-c", script]);
@@ -81,26 +86,68 @@ fn start_on(folder: &Folder, options: &str) -> Option<super::folder::Said> {
     if !trial.status().is_ok_and(|status| status.success()) {
         return None;
     }
-    let program = env!("CARGO_BIN_EXE_althing-node");
-    Some(folder.run(command(&format!("{script} && exec {program} -c config.ini"))))
+    let mut program = command(&format!("{script} && exec \"$0\" \"$@\""));
+    program.arg(env!("CARGO_BIN_EXE_althing-node"));
+    Some(program)
 }
 
 #[test]
 fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
     for (options, words) in [
-        ("size=16k", ["the disk is full", "free space, then restart"]),
+        ("size=16k", ["the disk is full", "free space"]),
         ("ro", ["Read-only file system", "right to write there"]),
     ] {
         let folder = Folder::new();
-        let Some(said) = start_on(&folder, options) else {
+        let Some(program) = program_on(&folder, options) else {
             // The same words are tested on a path that is a file, above, and by the ledger's own tests.
             continue;
         };
+        let said = folder.run(program);
         assert_eq!(said.code, None, "{said:?}");
         for word in words.into_iter().chain(["group 1 does not start", "data/group1"]) {
             assert!(said.line.contains(word), "no {word:?} in: {}", said.line);
         }
         assert_eq!(said.line.matches(words[0]).count(), 1, "{}", said.line);
+    }
+}
+
+#[test]
+fn halted_group_goes_on_when_the_disk_has_room_again() {
+    let folder = Folder::new();
+    let Some(program) = program_on(&folder, "size=256m") else {
+        return;
+    };
+    let mut running = Running::start_by(program, &folder.file("config.ini"), folder.ports);
+    let ballast = running.path_inside(&folder.file("data/ballast"));
+    let mut account = Account::new(&running, 1);
+    let acknowledged = account.send(Address::ZERO, vec![], 21_000).unwrap();
+    receipt(&running, &acknowledged);
+
+    let filled = io::copy(&mut io::repeat(0), &mut fs::File::create(&ballast).unwrap());
+    assert_eq!(filled.unwrap_err().kind(), io::ErrorKind::StorageFull);
+    // A block that does not fit into the last page of any file.
+    account.send(Address::ZERO, vec![1; 50_000], 5_000_000).unwrap();
+    running.until_said("has halted");
+
+    fs::remove_file(ballast).unwrap();
+    running.until("the group is ready", |running| {
+        running.page("/readyz").starts_with("ready")
+    });
+    receipt(&running, &acknowledged);
+    let later = Account::new(&running, 2).send(Address::ZERO, vec![], 21_000);
+    receipt(&running, &later.unwrap());
+}
+
+#[test]
+fn node_listens_on_the_ports_of_its_environment_when_given() {
+    let folder = Folder::new();
+    let ports @ Ports { p2p, rpc, metrics } = Ports::free();
+    let mut program = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+    program.env("ALTHING_PORTS", format!("{p2p},20200,{rpc},{metrics}"));
+    let mut running = Running::start_by(program, &folder.file("config.ini"), ports);
+    let started = running.until_said("node started");
+    for port in [p2p, rpc, metrics] {
+        assert!(started.contains(&format!("127.0.0.1:{port}")), "{started}");
     }
 }
 

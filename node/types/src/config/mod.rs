@@ -25,6 +25,8 @@ pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
 
 /// The file in a node's data folder with the token that administers it over a plain loopback port.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";
+/// The environment variable with a node's p2p, channel, RPC and metrics ports, separated by commas. It goes before `config.ini`.
+pub const PORTS_VARIABLE: &str = "ALTHING_PORTS";
 
 /// Why a configuration file is not accepted or cannot be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

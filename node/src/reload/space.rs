@@ -1,0 +1,48 @@
+//! Groups that a full disk has halted, or kept from starting, are opened again when it has room.
+
+use std::path::Path;
+
+use tracing::info;
+
+use crate::starter::Starter;
+
+/// The system's words for ENOSPC and EDQUOT. RocksDB hands them on as text only.
+const LACK_OF_SPACE: [&str; 2] = ["No space left", "Disk quota exceeded"];
+/// Free bytes that count as room: enough for RocksDB to flush its log. On a small disk, a tenth of it does.
+const ROOM_BYTES: u64 = 64 << 20;
+/// Looks between two tries. A quota may refuse what the file system counts as free.
+const PAUSE_LOOKS: u32 = 10;
+
+/// Counts the looks until the next try.
+#[derive(Debug, Default)]
+pub(super) struct SpaceWatcher {
+    pause: u32,
+}
+
+impl SpaceWatcher {
+    pub(super) fn look(&mut self, starter: &Starter) {
+        self.pause = self.pause.saturating_sub(1);
+        let mut halted = starter.groups.failures();
+        let running = starter.groups.running().into_iter();
+        halted.extend(running.filter_map(|group| Some((group.id(), group.halted()?.to_owned()))));
+        halted.retain(|_, why| LACK_OF_SPACE.iter().any(|words| why.contains(words)));
+        if halted.is_empty() || self.pause > 0 || !has_room(&starter.files.data_folder(&starter.config)) {
+            return;
+        }
+        self.pause = PAUSE_LOOKS;
+        for id in halted.into_keys() {
+            info!(group = %id, "the disk has room again: group {id} is opened");
+            starter.reopen(id);
+        }
+    }
+}
+
+/// The folder itself may be what could not be made.
+fn has_room(folder: &Path) -> bool {
+    let disk = folder
+        .ancestors()
+        .find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());
+    disk.is_some_and(|disk| {
+        disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM_BYTES || disk.f_bavail > disk.f_blocks / 10
+    })
+}
