@@ -19,6 +19,9 @@ use crate::seen::Seen;
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
 const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
 
+const UNCHECKED: &str =
+    "the age of the conditions is not known: neither the operator's Lease nor a node can be read with these rights";
+
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
 pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     let mut is_current = true;
@@ -26,13 +29,14 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
         let manifests = &seen.manifests;
         let namespace = manifests.namespace.as_str();
         let outdated = match leases(client, namespace).await {
-            Some(leases) => absence(&leases, Timestamp::now()).into_iter().collect(),
+            Some(leases) => Some(absence(&leases, Timestamp::now()).into_iter().collect()),
             // Without the pods, no node can be asked.
-            None if !seen.gaps.is_empty() => vec![],
+            None if !seen.gaps.is_empty() => None,
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
             None => contradictions(manifests, &heard::ask(client, seen).await),
         };
-        is_current &= outdated.is_empty();
+        is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
+        let outdated = outdated.unwrap_or_else(|| vec![UNCHECKED.to_owned()]);
         for warning in notes(manifests).into_iter().chain(outdated) {
             output::line_to_stderr(&format!("warning: {namespace}: {warning}"));
         }
@@ -72,19 +76,21 @@ fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
     ))
 }
 
-/// The nodes that are Ready by their conditions, and do not answer.
-fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Vec<String> {
-    // A port-forward that fails for every node says nothing about any of them.
-    let can_forward = heard.values().any(Result::is_ok);
+/// The nodes that are Ready by their conditions, and do not answer. None when the port-forward fails for every node.
+fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<String>> {
+    let is_unforwarded = |answer: &Result<_, String>| answer.as_ref().is_err_and(|why| why.contains("port-forward"));
+    if !heard.is_empty() && heard.values().all(is_unforwarded) {
+        return None;
+    }
     let contradicted = heard.iter().filter_map(|(name, answer)| {
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
-        let why = answer.as_ref().err().filter(|why| can_forward || !why.contains("port-forward"))?;
+        let why = answer.as_ref().err()?;
         Some(format!(
             "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
         ))
     });
-    contradicted.collect()
+    Some(contradicted.collect())
 }
 
 /// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
@@ -125,9 +131,9 @@ mod tests {
     #[test]
     fn ready_condition_is_contradicted_when_its_node_is_silent() {
         let (seen, mut heard) = whole();
-        assert!(contradictions(&seen.manifests, &heard).is_empty());
+        assert_eq!(contradictions(&seen.manifests, &heard), Some(vec![]));
         heard.insert(node_name(1), Err("no answer within 10 s".to_owned()));
-        let found = contradictions(&seen.manifests, &heard);
+        let found = contradictions(&seen.manifests, &heard).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
             "{found:?}"
@@ -135,7 +141,7 @@ mod tests {
         heard
             .values_mut()
             .for_each(|answer| *answer = Err("port-forward: 401".to_owned()));
-        assert!(contradictions(&seen.manifests, &heard).is_empty());
+        assert_eq!(contradictions(&seen.manifests, &heard), None);
     }
 
     #[test]
