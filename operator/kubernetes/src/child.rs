@@ -141,6 +141,8 @@ pub enum Fate {
     Stays,
     /// It stays and cannot be made again: the API server refuses its deletion until a person allows it.
     Kept,
+    /// It goes with its owner, and is refused to everybody else as if it were kept.
+    KeptUntilOwnerGoes,
 }
 
 /// What all children of one owner have in common.
@@ -158,7 +160,7 @@ impl Family<'_> {
     /// `metadata` of a child of this owner.
     pub fn metadata(&self, name: &str, fate: Fate, annotations: &BTreeMap<String, String>) -> Value {
         let mut labels = names::labels(&self.owner.object, self.consortium.as_ref());
-        if fate == Fate::Kept {
+        if matches!(fate, Fate::Kept | Fate::KeptUntilOwnerGoes) {
             labels.insert(names::label::KEEP.to_owned(), "true".to_owned());
         }
         let mut metadata = json!({
@@ -170,7 +172,7 @@ impl Family<'_> {
             if !annotations.is_empty() {
                 fields.insert("annotations".to_owned(), json!(annotations));
             }
-            if fate == Fate::Goes {
+            if matches!(fate, Fate::Goes | Fate::KeptUntilOwnerGoes) {
                 fields.insert("ownerReferences".to_owned(), json!([self.reference()]));
             }
         }

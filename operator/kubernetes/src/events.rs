@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Truth};
+use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason, Truth};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
@@ -100,6 +100,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
         match old {
             Some(old) => old.status != condition.status || (is_bad(condition) && old.reason != condition.reason),
             // Of a new object only what is wrong with it is news, and that it is ready.
+            None if condition.reason == Reason::Progressing => false,
             None => is_bad(condition) || (condition.kind == ConditionType::Ready && condition.status == Truth::True),
         }
     };
@@ -162,7 +163,7 @@ pub(crate) fn shortened(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use althing_operator::name::NodeName;
-    use althing_operator::status::{Facts, Obstacle, Progress, Reason, conditions, progress_findings};
+    use althing_operator::status::{Facts, Obstacle, Progress, conditions, progress_findings};
     use jiff::Timestamp;
 
     use super::*;
@@ -205,6 +206,8 @@ mod tests {
         let waiting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
         let wrong = Progress::Stalled(Obstacle::new(Reason::KeyMissing, "x"));
         assert_eq!(told(None, &waiting), ["ReferenceMissing"]);
+        let starting = Progress::Reconciling(Obstacle::new(Reason::Progressing, "x"));
+        assert!(told(None, &starting).is_empty());
         assert!(told(Some(&waiting), &waiting).is_empty());
         assert_eq!(told(Some(&waiting), &Progress::Ready), ["Done"]);
         assert!(told(Some(&Progress::Ready), &Progress::Ready).is_empty());

@@ -258,14 +258,18 @@ fn declared_groups(ctx: &Context<'_>, findings: &Findings, own: &BTreeSet<NodeNa
         let spec = &object.spec;
         let node = |text: &String| NodeName::new(text.as_str()).ok();
         let sealers: Vec<_> = spec.genesis.sealers.iter().filter_map(node).collect();
+        let id = membership::id_of(object)?;
+        let facts = findings.groups.get(name).and_then(|facts| facts.as_ref().ok());
+        // Nodes get the files of a group only when it is right and confirmed.
+        let is_given_out = facts.is_some_and(|facts| facts.unconfirmed.is_none());
         let members = own
             .iter()
-            .filter(|node| findings.node_takes_part(ctx, node, name, object));
-        let facts = findings.groups.get(name).and_then(|facts| facts.as_ref().ok());
+            .filter(|node| findings.node_takes_part(ctx, node, name, object))
+            .filter(|node| is_given_out || groups_run(ctx, node).contains(&id));
         let pause = spec.local.as_ref().and_then(|local| local.pause_until.as_ref());
         Some(DeclaredGroup {
             name: name.clone(),
-            id: membership::id_of(object)?,
+            id,
             members: members.cloned().collect(),
             sealers,
             genesis_hash: facts.map(|facts| facts.genesis.hash),

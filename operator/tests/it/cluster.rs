@@ -219,7 +219,7 @@ fn a_stopped_pod_of_an_old_revision_is_replaced_at_once() {
     );
 }
 
-fn group_1(plan: &NamespacePlan, kind: ConditionType) -> Condition {
+pub(crate) fn group_1(plan: &NamespacePlan, kind: ConditionType) -> Condition {
     let object = ObjectRef::Group(GroupName::new("group-1").unwrap());
     let status = plan.statuses.iter().find(|status| status.object == object);
     status.unwrap().condition(kind).unwrap().clone()

@@ -2,13 +2,98 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
 use althing_operator::plan::disruption::{DeclaredGroup, Rule, survey};
 use althing_operator::plan::{DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
 use althing_operator::status::{ConditionType, Reason};
 
-use crate::cluster::{status, with_image};
-use crate::support::{MemoryEdge, node, now, running_in_cluster};
+use crate::cluster::{group_1, status, with_image};
+use crate::support::{MemoryEdge, changed, node, now, running_in_cluster};
+
+/// Asserts that a drain and a new image of node-1 are each allowed under these manifests.
+pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
+    let upgraded = changed(all, "trade", |namespace| {
+        namespace.nodes.get_mut("node-1").unwrap().spec.image = Some("node:2".to_owned());
+    });
+    let upgrade = edge.plan(&upgraded, "trade", now()).disruptions;
+    let wish = (node("node-1"), DisruptionReason::MachineDrained);
+    edge.observed.wishes.extend([wish]);
+    let drain = edge.plan(all, "trade", now()).disruptions;
+    edge.observed.wishes.clear();
+    for found in [upgrade, drain] {
+        assert!(
+            matches!(found.as_slice(), [one] if one.verdict == Verdict::Allowed),
+            "{found:#?}"
+        );
+    }
+}
+
+#[test]
+fn disruptions_go_on_when_a_new_group_is_wrong() {
+    for (id, sealers) in [
+        (8, &["node-0", "node-1", "node-2", "nod-3"][..]),
+        (8, &["node-1", "nod-3"]),
+        (1, &["node-1", "node-5"]),
+    ] {
+        let (all, mut edge) = running_in_cluster();
+        edge.observed.asks = true;
+        let wrong = changed(&all, "trade", |namespace| {
+            let mut group = namespace.groups["group-1"].clone();
+            group.metadata.name = Some("group-8".to_owned());
+            group.spec.group_id = id;
+            group.spec.genesis.sealers = sealers.iter().map(ToString::to_string).collect();
+            namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
+        });
+        assert_disruptions_go_on(&wrong, &mut edge);
+    }
+}
+
+#[test]
+fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
+    let (all, mut edge) = running_in_cluster();
+    let broken = with_image(&all, "node:broken");
+    let mut wanted = edge.plan(&broken, "trade", now()).desired.processes.into_iter();
+    let first = edge.observed.processes.get_mut(&node("node-5")).unwrap();
+    first.process = wanted.find(|it| it.node == node("node-5")).unwrap();
+    first.state = ProcessState::Stopped;
+    let wish = (node("node-1"), DisruptionReason::MachineDrained);
+    edge.observed.wishes.extend([wish]);
+    let mut disruptions = edge.plan(&broken, "trade", now()).disruptions.into_iter();
+    let drain = disruptions.find(|it| it.reason == DisruptionReason::MachineDrained);
+    let verdict = drain.unwrap().verdict;
+    assert!(
+        matches!(verdict, Verdict::Blocked { rule, .. } if rule == Rule::NewImageProvenFirst),
+        "{verdict:?}"
+    );
+}
+
+#[test]
+fn node_stays_ready_when_its_restart_waits_for_a_pause() {
+    let (all, mut edge) = running_in_cluster();
+    let plan = edge.plan(&with_image(&all, "node:2"), "trade", now());
+    let waiting = status(&plan, "node-4");
+    let kinds = [
+        ConditionType::Ready,
+        ConditionType::Reconciling,
+        ConditionType::RestartPending,
+    ];
+    assert_eq!(kinds.map(|kind| waiting.is(kind)), [true, false, true]);
+}
+
+#[test]
+fn group_is_not_called_stopped_when_no_node_can_be_asked() {
+    let (all, mut edge) = running_in_cluster();
+    edge.observed.asks = true;
+    edge.observed.silent = std::mem::take(&mut edge.observed.reports).into_keys().collect();
+    let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
+    assert_eq!(ready.reason, Reason::NotObserved, "{}", ready.message);
+    for name in ["node-0", "node-1"] {
+        edge.observed.processes.get_mut(&node(name)).unwrap().state = ProcessState::Running;
+    }
+    let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
+    assert_eq!(ready.reason, Reason::NoQuorum, "two pods are not ready either");
+}
 
 #[test]
 fn drain_waits_when_another_sealer_has_no_present_answer() {

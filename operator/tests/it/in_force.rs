@@ -8,7 +8,8 @@ use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::{File, FileContent, Identity, KeyState, NamespacePlan, Step};
 use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 
-use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};
+use crate::gate::assert_disruptions_go_on;
+use crate::support::{MemoryEdge, USUAL_RESOURCES, changed, node, now, running, running_in_cluster};
 
 /// The files and processes of every node: what would be made again if it were lost.
 fn kept(plan: &NamespacePlan) -> (Vec<File>, Vec<NodeName>) {
@@ -24,7 +25,8 @@ fn status<'a>(plan: &'a NamespacePlan, object: &str) -> &'a ObjectStatus {
 /// Plans with a change that does not work: everything of every node stays, and `object` says what is wrong.
 fn holds(all: &Manifests, edge: &mut MemoryEdge, object: &str, change: impl FnOnce(&mut NamespaceManifests)) {
     let before = edge.plan(all, "trade", now());
-    let plan = edge.plan(&changed(all, "trade", change), "trade", now());
+    let wrong_manifests = changed(all, "trade", change);
+    let plan = edge.plan(&wrong_manifests, "trade", now());
     assert_eq!(kept(&plan), kept(&before), "{object}");
     assert!(plan.is_at_rest(), "{object}: {:#?}", plan.steps);
     let wrong = status(&plan, object).condition(ConditionType::Stalled).unwrap();
@@ -36,11 +38,12 @@ fn holds(all: &Manifests, edge: &mut MemoryEdge, object: &str, change: impl FnOn
     {
         assert!(status.is(ConditionType::Ready), "{:#?}", status.conditions);
     }
+    assert_disruptions_go_on(&wrong_manifests, edge);
 }
 
 #[test]
 fn a_manifest_that_is_changed_into_a_wrong_one_leaves_what_worked_in_force() {
-    let (all, mut edge) = running();
+    let (all, mut edge) = running_in_cluster();
     holds(&all, &mut edge, "Consortium/trade", |namespace| {
         let registrar = &mut namespace.consortiums.get_mut("trade").unwrap().spec.registrar;
         registrar.as_mut().unwrap().managed.as_mut().unwrap().validity = "0h".to_owned();
@@ -167,7 +170,9 @@ fn no_list_of_a_manifest_keeps_out_who_seals_with_the_node() {
 fn what_runs_by_default_can_be_written_down_and_taken_out_again_without_a_restart() {
     let (all, mut edge) = running_in_cluster();
     let written = changed(&all, "trade", |namespace| {
-        namespace.nodes.get_mut("node-5").unwrap().spec.image = Some("node:1".to_owned());
+        let spec = &mut namespace.nodes.get_mut("node-5").unwrap().spec;
+        spec.image = Some("node:1".to_owned());
+        spec.resources = Some(serde_json::from_str(USUAL_RESOURCES).unwrap());
     });
     for all in [&written, &all] {
         let plan = edge.plan(all, "trade", now());

@@ -23,6 +23,8 @@ pub(crate) const EDITION: Cryptography = match env!("CARGO_CRATE_NAME").as_bytes
     b"it_sm" => Cryptography::Sm,
     _ => Cryptography::Standard,
 };
+/// The resources of a pod whose manifest names none.
+pub(crate) const USUAL_RESOURCES: &str = r#"{"requests":{"cpu":"100m"}}"#;
 /// More rounds than any plan needs.
 const ROUNDS_MAX: usize = 12;
 
@@ -55,7 +57,7 @@ fn in_cluster(node: &NodeName) -> Endpoint {
         log: LogTarget::Console,
         container: Some(Container {
             image: Some("node:1".to_owned()),
-            resources: None,
+            resources: Some(USUAL_RESOURCES.to_owned()),
         }),
     }
 }

@@ -543,6 +543,10 @@ fn a_founder_that_was_voted_out_leaves_the_group_and_stays_out_while_nobody_tell
     assert!(!has_files_of_group_1(&plan, "node-2") && has_files_of_group_1(&plan, "node-1"));
     assert_eq!(groups_of(&plan, "node-2"), [], "so that its manifest can be deleted");
     scene.edge.observed.files.retain(|at, _| at.node != node("node-2"));
+    scene.declare(json!({}));
+    let plan = scene.plan();
+    assert_eq!(groups_of(&plan, "node-2"), [], "without its entry it stays out");
+    assert!(crate::cluster::status(&plan, "node-2").is(ConditionType::Ready) && plan.disruptions.is_empty());
     scene.edge.observed.chains.clear();
     let plan = scene.plan();
     assert!(!has_files_of_group_1(&plan, "node-2"), "the status remembers it");

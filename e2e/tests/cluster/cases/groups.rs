@@ -79,8 +79,9 @@ pub(crate) async fn a_new_group_over_running_nodes_restarts_nobody(case: Case) -
     });
     let second = Ledger::new(&case, 2, &["node-0", "node-1", "node-2"]);
     case.apply(&manifests.render()).await?;
+    Object::group(&case, "group-2").is_ready(JOINED).await?;
+    second.heights().await.context("it is Ready, and cannot be used")?;
     second.goes_on(JOINED).await?;
-    Object::group(&case, "group-2").is_ready(CONVERGED).await?;
     run_on(&case, &before).await?;
     let node = Object::node(&case, "node-0").is_ready(TOLD).await?;
     ensure!(
@@ -260,7 +261,10 @@ pub(crate) async fn group_is_served_when_another_has_no_quorum(case: Case) -> an
     case.eventually("node-0 to run both groups", CONVERGED, || async {
         let found = Object::node(&case, "node-0").get().await?;
         let said = condition_of(&found, "InSync")?["message"].to_string();
-        ensure!(said.contains("group 2"), "{said}");
+        ensure!(
+            said.contains("group 2") && said.contains("cannot dial absent"),
+            "{said}"
+        );
         let said = Object::group(&case, "group-2")
             .says("Reconciling", "NoQuorum", CONVERGED)
             .await?;

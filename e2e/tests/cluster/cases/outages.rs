@@ -12,6 +12,7 @@ use kube::Api;
 use kube::api::{EvictParams, ListParams, Patch, PatchParams};
 use serde_json::{Value, json};
 
+use super::consortium::{group, node};
 use super::scene::{CONVERGED, Scene};
 
 /// How many machines there are beside that of the control plane: a sealer each.
@@ -59,6 +60,7 @@ pub(crate) async fn lost_or_drained_machines_and_a_restored_store_stop_no_group(
         let put_back = park.store_is_put_back().await;
         put_back.with_context(|| format!("restore; the operator's log ends:\n{}", park.scene.operator.log_tail()))?;
         watchdog.finish(PAUSE).await?;
+        park.sealers_are_spread_over_zones().await.context("zones")?;
         park.scene.ends_well().await
     })
     .await
@@ -248,6 +250,28 @@ impl Park {
             .await?;
         self.scene.is_up().await?;
         ensure!(self.scene.uids().await? == before, "a pod was taken away");
+        Ok(())
+    }
+
+    /// One machine is a zone of its own. Every machine has one node already, so that only the zone sends a sealer of a new pair there.
+    async fn sealers_are_spread_over_zones(&self) -> anyhow::Result<()> {
+        let (apart, _) = self.at(2).await?;
+        for machine in self.places().await?.into_values() {
+            let zone = if machine == apart.name() { "east" } else { "west" };
+            let labels = json!({"metadata": {"labels": {"topology.kubernetes.io/zone": zone}}});
+            change_machine(self.case(), &machine, &labels).await?;
+        }
+        let pair = ["left", "right"];
+        self.case()
+            .apply(&group("group-2", 2, "sealers: [left, right]"))
+            .await?;
+        for name in pair {
+            self.case().apply(&node(name, "")).await?;
+        }
+        Object::group(self.case(), "group-2").is_ready(CONVERGED).await?;
+        let places = self.places().await?;
+        let is_apart = pair.map(|name| places.get(name).is_some_and(|place| place == apart.name()));
+        ensure!(matches!(is_apart, [true, false] | [false, true]), "{places:?}");
         Ok(())
     }
 

@@ -8,6 +8,7 @@ use anyhow::{Context, ensure};
 use serde_json::json;
 
 use super::consortium::{Running, delete_kept, node, pods, uid};
+use super::kubectl::Plugin;
 use super::scene::{CONVERGED, Scene};
 
 const TOLD: Duration = Duration::from_secs(20);
@@ -62,6 +63,11 @@ pub(crate) async fn a_restart_that_a_person_asks_for_waits_for_its_turn(case: Ca
     ensure!(
         left["spec"]["holderIdentity"].is_null(),
         "the stopped operator holds {left}"
+    );
+    let why = Plugin::new(&case)?.run(&["why"]).await?;
+    ensure!(
+        why.code == Some(1) && why.err.contains("no operator has worked here"),
+        "{why:?}"
     );
     Ok(())
 }

@@ -164,10 +164,7 @@ impl Writer {
     /// Applies a child. `known` is the object that has its name, as far as the watches show one: before the first write the API
     /// server is asked, because an object that is not the operator's is never written over.
     pub async fn child(&self, namespace: &str, child: &Child, known: Option<&LiveChild>) -> Result<(), WriteError> {
-        let target = Target::of(match child.kind {
-            ChildKind::Secret => Kind::Secret,
-            kind => Kind::Child(kind),
-        });
+        let target = Target::of(Kind::from(child.kind));
         let asked = match known {
             Some(_) => None,
             None => self.metadata(namespace, &target, child).await?,

@@ -19,6 +19,7 @@ use super::admission::DryRuns;
 use super::context::Remembered;
 use super::failures::{Failures, told};
 use super::rounds::{doors, pace};
+use super::written::Written;
 use super::{Backoff, Context, keys, pods, statuses, votes};
 use crate::apply::{Steps, Target, WriteError};
 use crate::ask::Pace;
@@ -86,7 +87,7 @@ pub async fn look(context: &Context, namespace: &str) -> Option<Duration> {
         failures: Failures::default(),
         withheld,
         dry_runs,
-        written: BTreeSet::new(),
+        written: Written::default(),
     };
     let next = look.run().await;
     let Look {
@@ -114,8 +115,7 @@ pub(super) struct Look<'a> {
     /// Nodes of which something could not be written, and why: they are not restarted.
     withheld: BTreeMap<NodeName, String>,
     pub(super) dry_runs: DryRuns,
-    /// Children written during this look: one that still differs is not written again and again.
-    written: BTreeSet<(ChildKind, String)>,
+    written: Written,
 }
 
 impl Look<'_> {
@@ -328,7 +328,7 @@ impl Look<'_> {
                         written += 1;
                         context.metrics.wrote();
                         debug!(%namespace, "applied {kind} {}: {}", apply.child.name, what_differed(apply));
-                        self.written.insert((kind, apply.child.name.clone()));
+                        self.written.note(&apply.child);
                     }
                     Err(error) => {
                         warn!(%namespace, %object, "{error}");
@@ -375,7 +375,7 @@ impl Look<'_> {
         if child.kind == ChildKind::StatefulSet && lacking.contains(object) {
             return false;
         }
-        if self.written.contains(&(child.kind, child.name.clone())) {
+        if self.written.take(child) {
             let fields = apply.differs.join(", ");
             let text = format!(
                 "{} {}: {fields} are changed back by somebody else as soon as they are written",
@@ -389,7 +389,6 @@ impl Look<'_> {
                 now,
                 Some((object.clone(), progress)),
             );
-            self.written.remove(&(child.kind, child.name.clone()));
             return false;
         }
         if !self.backoff.is_open(&key(child), &child.body.to_string(), now) {
@@ -448,10 +447,7 @@ impl Look<'_> {
 async fn apply_one(context: &Context, namespace: &str, apply: &Apply, live: &LiveChildren) -> Result<(), WriteError> {
     let child = &apply.child;
     if let Some(removal) = &apply.removal {
-        let target = Target::of(match child.kind {
-            ChildKind::Secret => Kind::Secret,
-            kind => Kind::Child(kind),
-        });
+        let target = Target::of(Kind::from(child.kind));
         context.writer.merge(namespace, &target, &child.name, removal).await?;
     }
     let known = live.get(&(child.kind, child.name.clone()));

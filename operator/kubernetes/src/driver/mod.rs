@@ -12,6 +12,7 @@ mod quota;
 mod rounds;
 mod statuses;
 mod votes;
+mod written;
 
 pub use backoff::Backoff;
 pub use context::{Backoffs, Context};

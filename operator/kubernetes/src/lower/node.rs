@@ -78,7 +78,7 @@ impl<'a> NodeParts<'a> {
     pub(super) fn fate_of_data(&self) -> Fate {
         match self.spec.deletion_policy.unwrap_or_default() {
             DeletionPolicy::Retain => Fate::Kept,
-            DeletionPolicy::Delete => Fate::Goes,
+            DeletionPolicy::Delete => Fate::KeptUntilOwnerGoes,
         }
     }
 }

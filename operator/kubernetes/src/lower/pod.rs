@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use althing_crds::v1alpha1::MemberRole;
+use althing_types::config::PORTS_VARIABLE;
 use k8s_openapi::api::core::v1::{
-    Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, HTTPGetAction, KeyToPath,
+    Affinity, Capabilities, ConfigMapProjection, Container, ContainerPort, EnvVar, HTTPGetAction, KeyToPath,
     PersistentVolumeClaimVolumeSource, PodAffinityTerm, PodAntiAffinity, PodSecurityContext, PodSpec, Probe,
     ProjectedVolumeSource, ResourceRequirements, SeccompProfile, SecretProjection, SecurityContext, Sysctl, Volume,
     VolumeMount, VolumeProjection, WeightedPodAffinityTerm,
@@ -168,6 +169,15 @@ fn container(node: &NodeParts<'_>, image: &str) -> Container {
         image: Some(image.to_owned()),
         image_pull_policy: Some("IfNotPresent".to_owned()),
         args: Some(vec!["-c".to_owned(), format!("{CONFIG_FOLDER}/config.ini")]),
+        // The mounted config.ini is that of the next pod already; a container that is restarted in place keeps the ports of this one.
+        env: Some(vec![EnvVar {
+            name: PORTS_VARIABLE.to_owned(),
+            value: Some(format!(
+                "{},{},{},{}",
+                ports.p2p, ports.channel, ports.rpc, ports.metrics
+            )),
+            value_from: None,
+        }]),
         ports: Some(vec![
             named(port::P2P, ports.p2p),
             named(port::CHANNEL, ports.channel),

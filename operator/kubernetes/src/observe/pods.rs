@@ -22,6 +22,11 @@ use crate::world::{Item, Kind, PodFacts, WarningFacts, WarningKind};
 /// How long a pod runs before it is restarted for a group that has halted on it: the disk may have room again, the network be whole.
 const HALTED: SignedDuration = SignedDuration::from_mins(30);
 
+/// How long a new volume may take to be provisioned and bound before its absence is a trouble.
+const PROVISIONING: SignedDuration = SignedDuration::from_secs(60);
+/// The scheduler's words for a claim that is not bound yet, which every new claim of a class with immediate binding is at first.
+const UNBOUND: &str = "unbound immediate PersistentVolumeClaims";
+
 pub(super) struct Pods<'a> {
     pub(super) seen: &'a Seen<'a>,
     pub(super) groups: &'a BTreeMap<GroupId, GroupName>,
@@ -179,10 +184,10 @@ impl Pods<'_> {
         } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
             (ObstructionKind::PodRefused, message)
         } else if let Some(why) = self.seen.withheld.get(node) {
-            match self.missing_mount(node) {
-                Some(name) => (
+            match self.missing_object(node) {
+                Some(object) => (
                     ObstructionKind::PodRefused,
-                    format!("its next pod could not mount {name}: {why}"),
+                    format!("its next pod needs {object}, which is missing: {why}"),
                 ),
                 None => (
                     ObstructionKind::NotAccepted,
@@ -195,15 +200,18 @@ impl Pods<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// The name of the node's ConfigMap or certificate, if it is not there. A dry run does not check mounts.
-    fn missing_mount(&self, node: &NodeName) -> Option<String> {
-        let config = (Kind::Child(ChildKind::ConfigMap), names::config(node));
+    /// The node's StatefulSet, ConfigMap or certificate, if it is not there. A dry run needs the first and does not check mounts.
+    fn missing_object(&self, node: &NodeName) -> Option<String> {
+        let children = [
+            (ChildKind::StatefulSet, names::node(node)),
+            (ChildKind::ConfigMap, names::config(node)),
+        ];
         let mounted = names::Mounted::of_node(self.seen.manifests, node).into_iter();
-        let certificates = mounted.filter_map(|it| Some((Kind::Secret, names::certificate_secret(&it.identity)?)));
-        let mut mounts = std::iter::once(config).chain(certificates);
-        mounts
-            .find(|key| !self.seen.shelf.contains_key(key))
-            .map(|(_, name)| name)
+        let certificates = mounted.filter_map(|it| Some((ChildKind::Secret, names::certificate_secret(&it.identity)?)));
+        let mut needed = children.into_iter().chain(certificates);
+        needed
+            .find(|(kind, name)| !self.seen.shelf.contains_key(&(Kind::from(*kind), name.clone())))
+            .map(|(kind, name)| format!("{kind} {name}"))
     }
 
     /// How the pod would lose its volume, if it would.
@@ -309,6 +317,10 @@ impl Pods<'_> {
         let is_bound = claim.is_some_and(|claim| claim.pointer("/status/phase").is_some_and(|phase| phase == "Bound"));
         let warning = self.warning_of_child(WarningKind::VolumeNotMade, ChildKind::PersistentVolumeClaim, &name);
         let warning = warning.filter(|_| !is_bound).map(|warning| warning.message.as_str());
+        let is_young = pod
+            .made
+            .is_some_and(|made| self.seen.now.duration_since(made) < PROVISIONING);
+        let why = why.filter(|why| !(is_young && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
         let kind = match is_bound && message.contains("node affinity") {
             true => TroubleKind::VolumeOutOfReach,

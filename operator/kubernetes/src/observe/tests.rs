@@ -158,7 +158,6 @@ fn a_pod_without_room_is_unschedulable_though_its_claim_waits() {
 #[test]
 fn a_volume_that_the_scheduler_misses_is_told_as_the_volume() {
     for why in [
-        NO_VOLUME,
         "persistentvolumeclaim \"node-0-data\" not found",
         "0/1 nodes are available: 1 node(s) didn't find available persistent volumes to bind.",
         "0/1 nodes are available: 1 node(s) did not have enough free storage.",
@@ -169,6 +168,15 @@ fn a_volume_that_the_scheduler_misses_is_told_as_the_volume() {
         scene.pod(BEFORE, Some(why));
         assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, why));
     }
+}
+
+#[test]
+fn unbound_claim_is_a_trouble_only_when_it_lasts() {
+    let mut scene = Scene::new();
+    scene.pod(BEFORE, Some(NO_VOLUME));
+    assert_eq!(scene.trouble(), None, "its volume is being made");
+    scene.pod("2026-06-01T11:58:00Z", Some(NO_VOLUME));
+    assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, NO_VOLUME));
 }
 
 #[test]
@@ -285,6 +293,18 @@ fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
     let claim = Kind::Child(ChildKind::PersistentVolumeClaim);
     scene.world.remove("trade", claim, "node-0-data", Some("claim-1"));
     assert_eq!(kind(), ObstructionKind::VolumeDeleted);
+}
+
+#[test]
+fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
+    let mut scene = Scene::new();
+    scene.run(BEFORE);
+    scene.withheld.insert(node("node-0"), "it is invalid".to_owned());
+    let set = Kind::Child(ChildKind::StatefulSet);
+    scene.world.remove("trade", set, "node-0", Some("set-1"));
+    let found = &scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")];
+    assert_eq!(found.kind, ObstructionKind::PodRefused);
+    assert!(found.message.contains("StatefulSet node-0"), "{}", found.message);
 }
 
 #[test]

@@ -44,6 +44,15 @@ pub enum Kind {
     Warning(WarningKind),
 }
 
+impl From<ChildKind> for Kind {
+    fn from(kind: ChildKind) -> Self {
+        match kind {
+            ChildKind::Secret => Self::Secret,
+            kind => Self::Child(kind),
+        }
+    }
+}
+
 impl From<&ObjectRef> for Kind {
     fn from(object: &ObjectRef) -> Self {
         match object {

@@ -155,6 +155,16 @@ impl Report<'_> {
             );
             return Obstacle::new(Reason::ReferenceMissing, text);
         }
+        let silent: Vec<_> = down(scene).filter(|sealer| sealer.may_be_live).collect();
+        // A node that answers and misses its quorum knows more than the readiness of a pod.
+        if scene.apart.is_none() && up(scene) + silent.len() >= scene.quorum() {
+            let text = format!(
+                "it is not known whether blocks are made: {} run, and do not answer the operator; see to their machines, and to the \
+                 network between the operator's pod and their RPC ports",
+                names(silent)
+            );
+            return Obstacle::new(Reason::NotObserved, text);
+        }
         let text = format!(
             "no block can be made: {} sealers must be live and {} are; bring back {}",
             scene.quorum(),

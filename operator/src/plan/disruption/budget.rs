@@ -29,7 +29,7 @@ impl<'a> Budget<'a> {
     /// The groups the node takes part in.
     fn groups_of(&self, node: &'a NodeName) -> impl Iterator<Item = (&'a GroupName, &'a GroupScene)> + use<'a> {
         let groups = self.scene.groups.iter();
-        groups.filter(move |(_, group)| group.members.contains(node) || group.seals(node))
+        groups.filter(move |(_, group)| group.involves(node))
     }
 
     /// The groups that may miss the node. One that has halted on it, or for all, loses nothing by the restart that may end this.
@@ -111,11 +111,8 @@ impl<'a> Budget<'a> {
         let node = request.node;
         let found = self.scene.nodes.get(node)?;
         let wanted = found.wanted.as_ref()?.container.as_ref()?;
-        let is_new = match request.reason {
-            DisruptionReason::GroupHalted => found.container.as_ref() != Some(wanted),
-            reason => reason == DisruptionReason::ContainerChanged,
-        };
-        if !is_new || found.state == ProcessState::Stopped {
+        // The next pod has the wanted container, whatever the reason for which this one goes.
+        if found.container.as_ref() == Some(wanted) || found.state == ProcessState::Stopped {
             return None;
         }
         let other = self.scene.first_to_run(wanted, node)?;

@@ -124,10 +124,7 @@ const fn stands_against(obstruction: &Obstruction, reason: DisruptionReason) -> 
 /// still already, then those whose turn is open already; then by name.
 fn place(scene: &Scene, candidate: &Candidate) -> (bool, u8, bool, bool, NodeName) {
     let node = &candidate.node;
-    let mut groups = scene
-        .groups
-        .values()
-        .filter(|group| group.members.contains(node) || group.seals(node));
+    let mut groups = scene.groups.values().filter(|group| group.involves(node));
     let leads = scene.groups.values().any(|group| group.leader.as_ref() == Some(node));
     let seals = scene.groups.values().any(|group| group.seals(node));
     let class = u8::from(seals) + u8::from(leads);

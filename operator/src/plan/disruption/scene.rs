@@ -121,6 +121,11 @@ impl GroupScene {
         self.sealers.iter().any(|sealer| sealer.node.as_ref() == Some(node))
     }
 
+    /// Whether the group would miss the node. A group without members runs on no own node, although its manifest may name sealers.
+    pub fn involves(&self, node: &NodeName) -> bool {
+        self.members.contains(node) || (self.seals(node) && !self.members.is_empty())
+    }
+
     /// How many sealers are live.
     pub fn live(&self) -> usize {
         self.sealers.iter().filter(|sealer| sealer.is_live).count()

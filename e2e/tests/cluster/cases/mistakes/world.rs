@@ -303,7 +303,8 @@ fn is_under_way(look: &Look) -> bool {
         let mut conditions = conditions.filter(|it| it["type"] == "Reconciling" && it["status"] == "True");
         // A kubelet can be refused a claim until the API server's authorizer knows of its new pod, and tries again by itself.
         conditions.any(|it| {
-            ["Progressing", "NoQuorum", "PodCannotStart"].contains(&it["reason"].as_str().unwrap_or_default())
+            ["Progressing", "NoQuorum", "NotObserved", "PodCannotStart"]
+                .contains(&it["reason"].as_str().unwrap_or_default())
         })
     })
 }

@@ -107,6 +107,12 @@ fn rule_2_data_and_records_have_no_owner_unless_the_manifest_says_delete() {
     let spec = &mut town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
     spec.deletion_policy = Some(DeletionPolicy::Delete);
     assert!(is_owned(&claim(&town)));
+    let labels = &claim(&town).body["metadata"]["labels"];
+    assert_eq!(
+        labels[crate::names::label::KEEP],
+        "true",
+        "only its owner takes it along"
+    );
 }
 
 #[test]

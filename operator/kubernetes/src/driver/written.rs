@@ -1,0 +1,41 @@
+//! The children that one look has written, so that a child which somebody changes back is not written in a loop.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::child::{Child, ChildKind};
+
+/// The last body that was written of each child.
+#[derive(Debug, Default)]
+pub(super) struct Written(BTreeMap<(ChildKind, String), Value>);
+
+impl Written {
+    pub(super) fn note(&mut self, child: &Child) {
+        self.0.insert((child.kind, child.name.clone()), child.body.clone());
+    }
+
+    /// Forgets the child; whether this very body was written. Another body follows from a newer plan, not from somebody's edit.
+    pub(super) fn take(&mut self, child: &Child) -> bool {
+        self.0.remove(&(child.kind, child.name.clone())).as_ref() == Some(&child.body)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lower::testing::Town;
+
+    #[test]
+    fn child_counts_as_changed_back_only_when_its_body_is_the_same() {
+        let first = Town::four_agencies().child(ChildKind::StatefulSet, "node-0");
+        let mut second = first.clone();
+        second.body["metadata"]["annotations"]["althing.dev/image"] = "node:2".into();
+        let mut written = Written::default();
+        written.note(&first);
+        assert!(!written.take(&second));
+        written.note(&second);
+        assert!(written.take(&second));
+        assert!(!written.take(&second), "it is tried again after its pause");
+    }
+}
