@@ -8,7 +8,7 @@ use alloy_primitives::keccak256;
 use althing_crypto::{NodeKey, Suite};
 use althing_network::{Blacklist, Lists, PeerAddress, PemText, Settings};
 use althing_types::config::{
-    ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, parse_group_config, parse_node_config,
+    ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json,
 };
 use althing_types::genesis::{GenesisError, parse_genesis};
@@ -54,6 +54,7 @@ pub enum FilesError {
 pub struct NodeFiles {
     config_file: PathBuf,
     base: PathBuf,
+    ports: Option<Ports>,
 }
 
 impl NodeFiles {
@@ -67,7 +68,13 @@ impl NodeFiles {
         Self {
             config_file: config_file.to_path_buf(),
             base,
+            ports: None,
         }
+    }
+
+    /// The same with ports that go before those of `config.ini`.
+    pub fn with_ports(self, ports: Option<Ports>) -> Self {
+        Self { ports, ..self }
     }
 
     /// The folder that relative paths start from.
@@ -78,7 +85,14 @@ impl NodeFiles {
     /// Reads `config.ini`.
     pub fn config(&self) -> Result<NodeConfig, FilesError> {
         let text = read(&self.config_file, "give the path of config.ini with -c")?;
-        Ok(parse_node_config(&name(&self.config_file), &text)?)
+        let mut config = parse_node_config(&name(&self.config_file), &text)?;
+        if let Some(ports) = self.ports {
+            config.p2p.listen_port = ports.p2p;
+            config.rpc.channel_listen_port = ports.channel;
+            config.rpc.listen_port = ports.rpc;
+            config.metrics.listen_port = ports.metrics;
+        }
+        Ok(config)
     }
 
     fn security(&self, config: &NodeConfig, file: &str) -> PathBuf {

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use althing_types::config::PORTS_VARIABLE;
+use althing_types::config::{PORTS_VARIABLE, Ports};
 use clap::Parser;
 
 use crate::app::{self, VERSION};
@@ -20,16 +20,8 @@ struct Arguments {
     #[arg(short, long, default_value = "config.ini")]
     config: PathBuf,
     /// Ports to listen on instead of those in the configuration.
-    #[arg(long, env = PORTS_VARIABLE, value_name = "P2P,CHANNEL,RPC,METRICS", value_parser = parse_ports)]
-    ports: Option<[u16; 4]>,
-}
-
-fn parse_ports(text: &str) -> Result<[u16; 4], &'static str> {
-    let ports = text.split(',').map(|port| port.parse().ok().filter(|port| *port > 0));
-    let ports: Option<Vec<u16>> = ports.collect();
-    ports
-        .and_then(|ports| ports.try_into().ok())
-        .ok_or("accepted are four ports from 1 to 65535, such as 30300,20200,8545,9545")
+    #[arg(long, env = PORTS_VARIABLE, value_name = "P2P,CHANNEL,RPC,METRICS")]
+    ports: Option<Ports>,
 }
 
 /// Runs a node until SIGTERM; what keeps it from starting is told in one line, on the standard error and in the log.
@@ -46,16 +38,8 @@ pub fn main() -> ExitCode {
 }
 
 fn start(arguments: &Arguments) -> anyhow::Result<()> {
-    let files = NodeFiles::new(&arguments.config);
-    let mut config = files.config()?;
-    if let Some(ports) = arguments.ports {
-        [
-            config.p2p.listen_port,
-            config.rpc.channel_listen_port,
-            config.rpc.listen_port,
-            config.metrics.listen_port,
-        ] = ports;
-    }
+    let files = NodeFiles::new(&arguments.config).with_ports(arguments.ports);
+    let config = files.config()?;
     telemetry::install(&config.log, files.base())?;
     rayon::ThreadPoolBuilder::new()
         .thread_name(|number| format!("parallel-{number}"))

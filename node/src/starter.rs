@@ -17,7 +17,7 @@ use crate::clock::Clock;
 use crate::files::NodeFiles;
 use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError};
 use crate::groups::{Failure, Groups};
-use crate::lifecycle::{Decided, Record};
+use crate::lifecycle::{Decided, Record, closes};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
 
@@ -81,8 +81,8 @@ impl Starter {
         self.tell_network();
     }
 
-    /// Closes a group that has halted, and starts it from its files and data as a restart of the node would. While requests under way
-    /// hold its ledger it counts as locked, and is tried again.
+    /// Closes a group that has halted, and starts it from its files and data as a restart of the node would. If a request holds its
+    /// ledger for longer than `closes` waits, it counts as locked and is tried again.
     pub(crate) fn reopen(&self, id: GroupId) {
         let turn = self.turn();
         if let Some(group) = self.groups.get(id) {
@@ -92,6 +92,7 @@ impl Starter {
             self.groups.fail(id, Failure { why, is_locked: false });
             self.tell_network();
             group.stop();
+            closes(group);
         }
         drop(turn);
         self.start([id]);

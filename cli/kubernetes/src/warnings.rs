@@ -19,8 +19,7 @@ use crate::seen::Seen;
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
 const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
 
-const UNCHECKED: &str =
-    "the age of the conditions is not known: neither the operator's Lease nor a node can be read with these rights";
+const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
 
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
 pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
@@ -76,10 +75,10 @@ fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
     ))
 }
 
-/// The nodes that are Ready by their conditions, and do not answer. None when the port-forward fails for every node.
+/// The nodes that are Ready by their conditions, and do not answer. None when no port-forward works: that says nothing of any node.
 fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<String>> {
     let is_unforwarded = |answer: &Result<_, String>| answer.as_ref().is_err_and(|why| why.contains("port-forward"));
-    if !heard.is_empty() && heard.values().all(is_unforwarded) {
+    if heard.values().all(Result::is_err) && heard.values().any(is_unforwarded) {
         return None;
     }
     let contradicted = heard.iter().filter_map(|(name, answer)| {
@@ -141,6 +140,7 @@ mod tests {
         heard
             .values_mut()
             .for_each(|answer| *answer = Err("port-forward: 401".to_owned()));
+        heard.insert(node_name(0), Err("it has no pod".to_owned()));
         assert_eq!(contradictions(&seen.manifests, &heard), None);
     }
 

@@ -12,8 +12,9 @@ const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
 /// A node raises an alarm when its clock is further off (LEDGER.md 2).
 const CLOCK_OFF_MS: f64 = 5_000.0;
 /// What the log says where the disk is the cause and the data are sound.
-const DISK_WORDS: [&str; 5] = [
+const DISK_WORDS: [&str; 6] = [
     "No space left",
+    "Disk quota exceeded",
     "disk is full",
     "Read-only file system",
     "cannot be written",

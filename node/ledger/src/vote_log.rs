@@ -109,30 +109,25 @@ impl VoteLog {
         if temporary.exists() {
             std::fs::remove_file(&temporary).map_err(failed("remove a leftover of"))?;
         }
-        if !path.exists() {
-            if let Some(folder) = path.parent() {
-                std::fs::create_dir_all(folder).map_err(failed("make the folder of"))?;
-            }
-            replace(path, MAGIC).map_err(failed("make"))?;
-        }
-        let mut file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .open(path)
-            .map_err(failed("open"))?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes).map_err(failed("read"))?;
+        let mut bytes = match std::fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => MAGIC.to_vec(),
+            Err(error) => return Err(failed("read")(error)),
+        };
         let read = parse(&bytes).map_err(|(offset, why)| VoteLogError::Corrupt {
             file: path.into(),
             offset,
             why,
         })?;
         let torn_bytes = bytes.len() as u64 - read.end;
-        if torn_bytes > 0 {
-            file.set_len(read.end)
-                .and_then(|()| file.sync_all())
-                .map_err(failed("cut the torn tail of"))?;
+        bytes.truncate(read.end as usize);
+        if let Some(folder) = path.parent() {
+            std::fs::create_dir_all(folder).map_err(failed("make the folder of"))?;
         }
+        // After a failed sync the page cache may show records that are not on the disk, and another sync would not write them.
+        replace(path, &bytes).map_err(failed("write"))?;
+        let opened = OpenOptions::new().read(true).write(true).open(path);
+        let mut file = opened.map_err(failed("open"))?;
         file.seek(SeekFrom::Start(read.end)).map_err(failed("read"))?;
         let log = Self {
             path: path.into(),

@@ -254,7 +254,7 @@ impl GroupLifecycles {
 }
 
 /// Whether nobody holds a stopped group any more, after a while at most. Who came to it while it stopped is told again.
-fn closes(group: Arc<Group>) -> bool {
+pub(crate) fn closes(group: Arc<Group>) -> bool {
     let held = Arc::downgrade(&group);
     drop(group);
     let deadline = Instant::now() + CLOSED_WITHIN;

@@ -8,10 +8,10 @@ use crate::starter::Starter;
 
 /// The system's words for ENOSPC and EDQUOT. RocksDB hands them on as text only.
 const LACK_OF_SPACE: [&str; 2] = ["No space left", "Disk quota exceeded"];
-/// Free bytes that count as room: enough for RocksDB to flush its log. On a small disk, a tenth of it does.
-const ROOM_BYTES: u64 = 64 << 20;
-/// Looks between two tries. A quota may refuse what the file system counts as free.
-const PAUSE_LOOKS: u32 = 10;
+/// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
+const ROOM_BYTES: u64 = 1 << 20;
+/// Looks between two tries. Opening may need more room than there is, and a quota may refuse what the file system counts as free.
+const PAUSE_LOOKS: u32 = 30;
 
 /// Counts the looks until the next try.
 #[derive(Debug, Default)]
@@ -31,18 +31,15 @@ impl SpaceWatcher {
         }
         self.pause = PAUSE_LOOKS;
         for id in halted.into_keys() {
-            info!(group = %id, "the disk has room again: group {id} is opened");
+            info!(group = %id, "group {id} lacked disk space and is tried again");
             starter.reopen(id);
         }
     }
 }
 
-/// The folder itself may be what could not be made.
+/// The folder itself may be missing for lack of space.
 fn has_room(folder: &Path) -> bool {
-    let disk = folder
-        .ancestors()
-        .find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());
-    disk.is_some_and(|disk| {
-        disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM_BYTES || disk.f_bavail > disk.f_blocks / 10
-    })
+    let mut folders = folder.ancestors();
+    let disk = folders.find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());
+    disk.is_some_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM_BYTES)
 }

@@ -100,8 +100,10 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
         match old {
             Some(old) => old.status != condition.status || (is_bad(condition) && old.reason != condition.reason),
             // Of a new object only what is wrong with it is news, and that it is ready.
-            None if condition.reason == Reason::Progressing => false,
-            None => is_bad(condition) || (condition.kind == ConditionType::Ready && condition.status == Truth::True),
+            None => {
+                (is_bad(condition) && condition.reason != Reason::Progressing)
+                    || (condition.kind == ConditionType::Ready && condition.status == Truth::True)
+            }
         }
     };
     let told = after

@@ -260,6 +260,11 @@ fn declared_groups(ctx: &Context<'_>, findings: &Findings, own: &BTreeSet<NodeNa
         let sealers: Vec<_> = spec.genesis.sealers.iter().filter_map(node).collect();
         let id = membership::id_of(object)?;
         let facts = findings.groups.get(name).and_then(|facts| facts.as_ref().ok());
+        // Nodes report by number, so a refused copy would be taken for the group whose number it has.
+        let mut accepted = findings.groups.values().flatten();
+        if facts.is_none() && accepted.any(|it| it.group.id == id && it.group.consortium.as_str() == spec.consortium) {
+            return None;
+        }
         // Nodes get the files of a group only when it is right and confirmed.
         let is_given_out = facts.is_some_and(|facts| facts.unconfirmed.is_none());
         let members = own

@@ -1,38 +1,11 @@
 //! Running nodes and how they reach each other.
 
+pub use althing_types::config::Ports;
 use althing_types::{B256, GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::name::{AgencyName, GroupName, Namespace, NodeName};
 use crate::plan::DisruptionReason;
-
-/// The ports of one node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Ports {
-    /// Node to node.
-    pub p2p: u16,
-    /// FISCO's channel protocol.
-    pub channel: u16,
-    /// JSON-RPC, HTTP and WebSocket.
-    pub rpc: u16,
-    /// `/metrics`, `/livez`, `/readyz`.
-    pub metrics: u16,
-}
-
-impl Ports {
-    /// The ports of the first node of a machine, and of every node in a cluster.
-    pub const FIRST: Self = Self {
-        p2p: 30300,
-        channel: 20200,
-        rpc: 8545,
-        metrics: 9545,
-    };
-
-    /// The ports in order: p2p, channel, rpc, metrics.
-    pub const fn all(&self) -> [u16; 4] {
-        [self.p2p, self.channel, self.rpc, self.metrics]
-    }
-}
 
 /// A node that should run.
 ///

@@ -50,6 +50,22 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
 }
 
 #[test]
+fn pause_holds_when_a_refused_group_has_the_same_number() {
+    let (all, mut edge) = running_in_cluster();
+    let copied = changed(&all, "trade", |namespace| {
+        let mut copy = namespace.groups["group-2"].clone();
+        copy.metadata.name = Some("group-8".to_owned());
+        namespace.groups.insert(GroupName::new("group-8").unwrap(), copy);
+        let pause = serde_json::json!({"pauseUntil": "2026-06-01T13:00:00Z"});
+        namespace.groups.get_mut("group-2").unwrap().spec.local = Some(serde_json::from_value(pause).unwrap());
+    });
+    let wish = (node("node-4"), DisruptionReason::MachineDrained);
+    edge.observed.wishes.extend([wish]);
+    let drain = edge.plan(&copied, "trade", now()).disruptions.remove(0);
+    assert_eq!(drain.verdict, Verdict::Allowed);
+}
+
+#[test]
 fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
     let (all, mut edge) = running_in_cluster();
     let broken = with_image(&all, "node:broken");

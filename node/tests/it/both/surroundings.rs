@@ -115,6 +115,7 @@ fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
 fn halted_group_goes_on_when_the_disk_has_room_again() {
     let folder = Folder::new();
     let Some(program) = program_on(&folder, "size=256m") else {
+        eprintln!("skipped: this machine allows no mount namespace");
         return;
     };
     let mut running = Running::start_by(program, &folder.file("config.ini"), folder.ports);

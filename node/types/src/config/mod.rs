@@ -11,6 +11,7 @@ mod node;
 mod node_parse;
 mod node_render;
 mod nodes_json;
+mod ports;
 
 pub use address::{PeerAddress, PeerAddressError};
 pub use group::{FlowControl, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
@@ -22,11 +23,10 @@ pub use node::{
 pub use node_parse::parse_node_config;
 pub use node_render::render_node_config;
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
+pub use ports::{PORTS_VARIABLE, Ports, PortsError};
 
 /// The file in a node's data folder with the token that administers it over a plain loopback port.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";
-/// The environment variable with a node's p2p, channel, RPC and metrics ports, separated by commas. It goes before `config.ini`.
-pub const PORTS_VARIABLE: &str = "ALTHING_PORTS";
 
 /// Why a configuration file is not accepted or cannot be written.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

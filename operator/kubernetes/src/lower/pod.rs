@@ -172,10 +172,7 @@ fn container(node: &NodeParts<'_>, image: &str) -> Container {
         // The mounted config.ini is that of the next pod already; a container that is restarted in place keeps the ports of this one.
         env: Some(vec![EnvVar {
             name: PORTS_VARIABLE.to_owned(),
-            value: Some(format!(
-                "{},{},{},{}",
-                ports.p2p, ports.channel, ports.rpc, ports.metrics
-            )),
+            value: Some(ports.to_string()),
             value_from: None,
         }]),
         ports: Some(vec![

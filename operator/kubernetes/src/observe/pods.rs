@@ -19,7 +19,7 @@ use crate::lower::PodProcess;
 use crate::names;
 use crate::world::{Item, Kind, PodFacts, WarningFacts, WarningKind};
 
-/// How long a pod runs before it is restarted for a group that has halted on it: the disk may have room again, the network be whole.
+/// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
 const HALTED: SignedDuration = SignedDuration::from_mins(30);
 
 /// How long a new volume may take to be provisioned and bound before its absence is a trouble.
@@ -189,6 +189,12 @@ impl Pods<'_> {
                     ObstructionKind::PodRefused,
                     format!("its next pod needs {object}, which is missing: {why}"),
                 ),
+                None if self.has_other_template(node, pod) => (
+                    ObstructionKind::PodRefused,
+                    format!(
+                        "its next pod would have another container, from a StatefulSet that is not kept up to date: {why}"
+                    ),
+                ),
                 None => (
                     ObstructionKind::NotAccepted,
                     format!("its pod would come back as it was: {why}"),
@@ -198,6 +204,17 @@ impl Pods<'_> {
             (ObstructionKind::MachineClosed, self.machine_closed(node, pod)?)
         };
         Some(Obstruction { kind, message })
+    }
+
+    /// Whether the node's StatefulSet makes pods with another image or other resources than this one has.
+    fn has_other_template(&self, node: &NodeName, pod: &PodFacts) -> bool {
+        let container = |annotation: Option<&str>| PodProcess::read(annotation?).ok()?.container;
+        let set = child(self.seen.shelf, ChildKind::StatefulSet, &names::node(node));
+        let annotations = set
+            .as_ref()
+            .and_then(|set| set.pointer("/spec/template/metadata/annotations"));
+        let next = annotations.and_then(|all| all.get(names::annotation::PROCESS)?.as_str());
+        container(next) != container(pod.process.as_deref())
     }
 
     /// The node's StatefulSet, ConfigMap or certificate, if it is not there. A dry run needs the first and does not check mounts.

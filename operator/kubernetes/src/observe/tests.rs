@@ -308,6 +308,37 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
 }
 
 #[test]
+fn eviction_is_obstructed_when_a_stale_template_differs() {
+    let kind = |suffix: &str| {
+        let (mut scene, town) = (Scene::new(), Town::four_agencies());
+        for mut child in town.children() {
+            let metadata = scene.metadata(&child.name, "child-1");
+            child.body["metadata"] = metadata.clone();
+            scene.put(match child.kind {
+                ChildKind::Secret => Some(Entry::of(
+                    &serde_json::from_value(metadata).unwrap(),
+                    Item::Secret(Default::default()),
+                )),
+                kind => child_entry(kind, serde_json::from_value(child.body).unwrap(), None),
+            });
+        }
+        let template = &town.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"];
+        let process = template["metadata"]["annotations"][names::annotation::PROCESS].as_str();
+        let wanted = template["spec"]["containers"][0]["image"].as_str().unwrap();
+        let mut metadata = scene.metadata("node-0-0", "pod-1");
+        let running = process.unwrap().replace(wanted, &format!("{wanted}{suffix}"));
+        metadata["annotations"] = json!({ names::annotation::PROCESS: running });
+        let pod = serde_json::from_value(json!({ "metadata": metadata })).unwrap();
+        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
+        scene.put(Some(Entry::of(&pod.metadata, item)));
+        scene.withheld.insert(node("node-0"), "it is frozen".to_owned());
+        scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind
+    };
+    assert_eq!(kind(""), ObstructionKind::NotAccepted);
+    assert_eq!(kind("-before"), ObstructionKind::PodRefused);
+}
+
+#[test]
 fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
     let mut scene = Scene::new();
     scene.run(BEFORE);

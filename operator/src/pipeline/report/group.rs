@@ -90,6 +90,9 @@ impl Report<'_> {
         if !down.is_empty() {
             text.push_str(&format!("; down: {down}"));
         }
+        if let Some(silent) = unheard_quorum(scene) {
+            text.push_str(&format!("; counted as down only for want of an answer: {silent}"));
+        }
         if let Some(until) = scene.pause_until.filter(|_| scene.is_paused(self.ctx.now)) {
             text.push_str(&format!("; its owner lets it stand still until {until}"));
         }
@@ -155,13 +158,10 @@ impl Report<'_> {
             );
             return Obstacle::new(Reason::ReferenceMissing, text);
         }
-        let silent: Vec<_> = down(scene).filter(|sealer| sealer.may_be_live).collect();
-        // A node that answers and misses its quorum knows more than the readiness of a pod.
-        if scene.apart.is_none() && up(scene) + silent.len() >= scene.quorum() {
+        if let Some(silent) = unheard_quorum(scene) {
             let text = format!(
-                "it is not known whether blocks are made: {} run, and do not answer the operator; see to their machines, and to the \
-                 network between the operator's pod and their RPC ports",
-                names(silent)
+                "it is not known whether blocks are made: the operator gets no answer from {silent}; see to the machines, and to the network \
+                 between the operator's pod and the RPC ports"
             );
             return Obstacle::new(Reason::NotObserved, text);
         }
@@ -217,6 +217,14 @@ fn up(scene: &GroupScene) -> usize {
 
 fn down(scene: &GroupScene) -> impl Iterator<Item = &Sealer> {
     scene.sealers.iter().filter(|sealer| !is_up(scene, sealer))
+}
+
+/// The silent sealers with another sign of life, if the group has its quorum only with them. The report of a node that misses its quorum
+/// outweighs such signs.
+fn unheard_quorum(scene: &GroupScene) -> Option<String> {
+    let silent: Vec<_> = down(scene).filter(|sealer| sealer.may_be_live).collect();
+    let is_short = (up(scene) + 1..=up(scene) + silent.len()).contains(&scene.quorum());
+    (scene.apart.is_none() && is_short).then(|| names(silent))
 }
 
 /// Sorted, so that a status that says the same is written once.

@@ -126,7 +126,7 @@ fn place(scene: &Scene, candidate: &Candidate) -> (bool, u8, bool, bool, NodeNam
     let node = &candidate.node;
     let mut groups = scene.groups.values().filter(|group| group.involves(node));
     let leads = scene.groups.values().any(|group| group.leader.as_ref() == Some(node));
-    let seals = scene.groups.values().any(|group| group.seals(node));
+    let seals = groups.clone().any(|group| group.seals(node));
     let class = u8::from(seals) + u8::from(leads);
     let is_in_sync = groups.all(|group| group.in_sync.contains(node));
     let is_drain = candidate.reason == DisruptionReason::MachineDrained;

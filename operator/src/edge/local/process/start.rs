@@ -53,7 +53,7 @@ pub(in crate::edge::local) fn start(
 fn command(binary: &PathBuf) -> Command {
     use std::os::unix::process::CommandExt;
 
-    match Path::new(SETSID).exists() {
+    let mut command = match Path::new(SETSID).exists() {
         true => {
             let mut command = Command::new(SETSID);
             command.arg(binary);
@@ -64,7 +64,10 @@ fn command(binary: &PathBuf) -> Command {
             command.process_group(0);
             command
         }
-    }
+    };
+    // Each node of a machine has ports of its own.
+    command.env_remove(althing_types::config::PORTS_VARIABLE);
+    command
 }
 
 fn open_output(path: &Path) -> Result<File, LocalError> {

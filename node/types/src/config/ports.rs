@@ -1,0 +1,82 @@
+//! The four ports of a node, and their form in its environment.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// The environment variable with a node's [`Ports`]. It goes before `config.ini`.
+pub const PORTS_VARIABLE: &str = "ALTHING_PORTS";
+
+/// The ports of one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Ports {
+    /// Node to node.
+    pub p2p: u16,
+    /// FISCO's channel protocol.
+    pub channel: u16,
+    /// JSON-RPC, HTTP and WebSocket.
+    pub rpc: u16,
+    /// `/metrics`, `/livez`, `/readyz`.
+    pub metrics: u16,
+}
+
+impl Ports {
+    /// The ports of the first node of a machine, and of every node in a cluster.
+    pub const FIRST: Self = Self {
+        p2p: 30300,
+        channel: 20200,
+        rpc: 8545,
+        metrics: 9545,
+    };
+
+    /// The ports in order: p2p, channel, rpc, metrics.
+    pub const fn all(&self) -> [u16; 4] {
+        [self.p2p, self.channel, self.rpc, self.metrics]
+    }
+}
+
+/// A text that is not [`Ports`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "accepted are the p2p, channel, RPC and metrics ports, each from 1 to 65535, such as {}",
+    Ports::FIRST
+)]
+pub struct PortsError;
+
+/// In the order of [`Ports::all`], separated by commas.
+impl fmt::Display for Ports {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.all().map(|port| port.to_string()).join(","))
+    }
+}
+
+impl FromStr for Ports {
+    type Err = PortsError;
+
+    fn from_str(text: &str) -> Result<Self, PortsError> {
+        let ports = text.split(',').map(|port| port.parse().ok().filter(|port| *port > 0));
+        match ports.collect::<Option<Vec<u16>>>().as_deref() {
+            Some(&[p2p, channel, rpc, metrics]) => Ok(Self {
+                p2p,
+                channel,
+                rpc,
+                metrics,
+            }),
+            _ => Err(PortsError),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ports_are_read_as_written_and_refused_when_malformed() {
+        assert_eq!(Ports::FIRST.to_string().parse(), Ok(Ports::FIRST));
+        for text in ["", "1,2,3", "1,2,3,4,5", "0,2,3,4", "1,2,3,65536"] {
+            assert_eq!(text.parse::<Ports>(), Err(PortsError), "{text}");
+        }
+    }
+}
