@@ -251,7 +251,7 @@ impl Case {
         let namespaces = self.namespaces().await.ok().filter(|made| !made.is_empty());
         for namespace in namespaces.unwrap_or_else(|| vec![self.namespace.clone()]) {
             for question in [
-                "get all,persistentvolumeclaims,configmaps --output=wide",
+                "get all,persistentvolumeclaims,configmaps,poddisruptionbudgets --output=wide",
                 "get events --sort-by=.lastTimestamp",
                 "describe pods",
                 "logs --selector=app.kubernetes.io/name --prefix --tail=100 --ignore-errors",

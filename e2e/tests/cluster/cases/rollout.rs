@@ -383,7 +383,7 @@ async fn one_open(case: &Case) -> anyhow::Result<String> {
 }
 
 /// A client that takes a refusal for one: the usual one asks again by itself.
-async fn evictions(case: &Case) -> anyhow::Result<Api<Pod>> {
+pub(super) async fn evictions(case: &Case) -> anyhow::Result<Api<Pod>> {
     let kubeconfig = Kubeconfig::read_from(case.target().kubeconfig())?;
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await?;
     config.default_retry = false;

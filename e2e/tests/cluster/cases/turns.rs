@@ -138,7 +138,7 @@ spec:
     - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets]}
     - {apiGroups: [''], apiVersions: [v1], operations: [DELETE], resources: [pods]}
   validations:
-  - {expression: 'oldObject.metadata.name != \"free-0\"', message: this pod is frozen}
+  - {expression: 'oldObject.metadata.name != \"frozen-0\"', message: this pod is frozen}
   - {expression: 'object == null || !object.spec.template.spec.containers[0].image.endsWith(\":unsigned\")', message: signed images only}
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -189,20 +189,21 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
         running.is_whole().await?;
         ensure!(pods(case).await? == before, "{reason}: a pod was taken away");
     }
-    turn_passes_when_a_pod_may_not_be_deleted(&running, &usual).await
+    turn_passes_when_a_pod_may_not_be_deleted(&running).await
 }
 
-async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running, frozen: &str) -> anyhow::Result<()> {
-    let (case, next) = (&running.case, node("next", ""));
+async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running) -> anyhow::Result<()> {
+    let (case, frozen, next) = (&running.case, node("frozen", ""), node("next", ""));
+    case.apply(&frozen).await?;
     case.apply(&next).await?;
     running.is_whole().await?;
     let before = uid(case, "pod/next-0").await?;
-    for manifest in [frozen, &next] {
+    for manifest in [frozen, next] {
         case.apply(&manifest.replace("memory: 1Gi", "memory: 2Gi")).await?;
     }
     case.eventually("the next node to be restarted", CONVERGED, || async {
         ensure!(uid(case, "pod/next-0").await? != before, "not yet");
-        let said = Object::node(case, "free")
+        let said = Object::node(case, "frozen")
             .says("RestartPending", "DisruptionBlocked", TOLD)
             .await?;
         ensure!(said.contains("this pod is frozen"), "{said}");

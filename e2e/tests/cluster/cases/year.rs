@@ -18,14 +18,15 @@ use super::consortium::CONVERGENCE;
 use super::mistakes::number;
 use super::mistakes::world::{World, is_calm};
 use super::outages::{MACHINES, RIGHTS, change_machine};
+use super::rollout::evictions;
 
 pub(super) const MINUTES: &str = "ALTHING_YEAR_MINUTES";
 const USUAL: u64 = 2;
 const SEED: &str = "ALTHING_YEAR_SEED";
 /// The longest that a power cut or a cut wire lasts, in milliseconds.
 const CUT: u64 = 15_000;
-/// How long one eviction is tried before that of the next node.
-const TRY: Duration = Duration::from_secs(2);
+/// The pause after a refused eviction.
+const RETRY: Duration = Duration::from_millis(500);
 /// The longest pause of a group: with the store, every pod is put back.
 const PAUSE: Duration = Duration::from_secs(110);
 
@@ -215,15 +216,15 @@ impl Year {
             .filter(|(_, pod)| on_it(pod))
             .map(|(node, _)| node)
             .collect();
-        let deadline = Instant::now() + CONVERGENCE;
+        let (evictions, deadline) = (evictions(case).await?, Instant::now() + CONVERGENCE);
         // In any order: the operator lets them go one after the other, and says which.
         while let Some(node) = left.pop() {
-            let (pods, name) = (case.api::<Pod>(), format!("{node}-0"));
-            let parameters = EvictParams::default();
-            let evicted = tokio::time::timeout(TRY, pods.evict(&name, &parameters)).await;
+            // Never cancelled: an eviction that is counted and not carried out closes the budget for two minutes.
+            let evicted = evictions.evict(&format!("{node}-0"), &EvictParams::default()).await;
             // The pod of a Node that the last event deleted may have ended meanwhile.
-            let is_gone = matches!(&evicted, Ok(Err(kube::Error::Api(status))) if status.is_not_found());
-            if !is_gone && !matches!(evicted, Ok(Ok(_))) {
+            let is_gone = matches!(&evicted, Err(kube::Error::Api(status)) if status.is_not_found());
+            if !is_gone && evicted.is_err() {
+                tokio::time::sleep(RETRY).await;
                 left.insert(0, node.clone());
                 if Instant::now() > deadline {
                     // A node whose group cannot spare it says so; a person then opens the machine again.
