@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
 
+use crate::metrics::HALTED;
 use crate::rpc::NodeClient;
 
 /// Everything, for tables and for `-o json`.
@@ -53,6 +54,8 @@ pub(crate) struct MemberFacts {
     pub view: Option<u64>,
     /// Blocks behind the highest of this machine's nodes.
     pub lag: Option<u64>,
+    /// Whether the group has halted on this node. It still answers readers then, and does not vote.
+    pub halted: bool,
     #[serde(skip)]
     sealers: Vec<String>,
     #[serde(skip)]
@@ -101,6 +104,11 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
     let client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
     let mut groups = Vec::new();
     let mut peers = None;
+    let samples = match (node.pid, node.state) {
+        (Some(_), ProcessState::Running) => client.metrics().await.unwrap_or_default(),
+        _ => vec![],
+    };
+    let halted = samples.iter().filter(|it| it.name == HALTED && it.value > 0.0);
     for group in &process.groups {
         let id = group.id.get();
         let mut member = MemberFacts {
@@ -110,6 +118,7 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
             height: None,
             view: None,
             lag: None,
+            halted: halted.clone().any(|sample| sample.label("group") == id.to_string()),
             sealers: Vec::new(),
             observers: Vec::new(),
             connected: Vec::new(),
@@ -217,7 +226,7 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
                     endpoint: None,
                 });
             group.height = group.height.max(member.height);
-            let is_live = node.pid.is_some() && member.height.is_some();
+            let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
             group.live_sealers += usize::from(is_live && member.role == "sealer");
             if is_live && group.endpoint.is_none() {
                 group.endpoint = Some(format!("{}/group/{}", node.rpc, member.group));
@@ -265,6 +274,7 @@ mod tests {
                 height,
                 view: None,
                 lag: None,
+                halted: false,
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
                 connected: vec![],
@@ -291,6 +301,15 @@ mod tests {
             (2, 1, 0, Some(7))
         );
         assert_eq!(group.endpoint.as_deref(), Some("http://127.0.0.1:1/group/1"));
+    }
+
+    #[test]
+    fn sealer_is_not_live_when_its_group_has_halted() {
+        let mut nodes = vec![node("a", Some(7), &["a"])];
+        nodes[0].groups[0].halted = true;
+        compare(&mut nodes);
+        let group = &groups(&nodes)[0];
+        assert_eq!((group.live_sealers, &group.endpoint), (0, &None));
     }
 
     #[test]

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+/// The gauge that is 1 for each group that has halted on a node, or did not start.
+pub(crate) const HALTED: &str = "althing_group_halted";
+
 /// One line of the Prometheus text format.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {

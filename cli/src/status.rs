@@ -47,8 +47,8 @@ fn node_table(facts: &Facts) -> Table {
         "P2P",
     ]);
     for node in &facts.nodes {
-        let shared = |rest: [String; 5]| {
-            let mut cells = vec![name_of(facts, node), node.agency.clone(), word(node.state).to_owned()];
+        let shared = |state: &str, rest: [String; 5]| {
+            let mut cells = vec![name_of(facts, node), node.agency.clone(), state.to_owned()];
             cells.extend(rest);
             cells.push(or_dash(node.peers));
             cells.push(or_dash(
@@ -59,18 +59,19 @@ fn node_table(facts: &Facts) -> Table {
             cells
         };
         if node.groups.is_empty() {
-            table.row(shared(["-".into(), "free".into(), "-".into(), "-".into(), "-".into()]));
+            table.row(shared(
+                word(node.state),
+                ["-", "free", "-", "-", "-"].map(str::to_owned),
+            ));
         }
         for member in &node.groups {
             let numbers = [member.height, member.view, member.lag].map(or_dash);
             let [height, view, lag] = numbers;
-            table.row(shared([
-                member.group.to_string(),
-                member.role.clone(),
-                height,
-                view,
-                lag,
-            ]));
+            let state = if member.halted { "halted" } else { word(node.state) };
+            table.row(shared(
+                state,
+                [member.group.to_string(), member.role.clone(), height, view, lag],
+            ));
         }
     }
     table

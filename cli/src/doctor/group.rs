@@ -2,9 +2,8 @@
 
 use super::{Finding, Patient, genesis, log};
 use crate::facts::Facts;
+use crate::metrics::HALTED;
 
-/// Set while a group is halted on the node, or could not be opened.
-pub(super) const HALTED: &str = "althing_group_halted";
 /// Set while a group does not follow what `group.N.recovery` says.
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
@@ -38,7 +37,7 @@ pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
                     format!("group {}", group.id),
                     "makes no blocks: too few sealers live",
                     format!("{} of {} sealers live, {needed} are needed", group.live_sealers + missing, group.sealers),
-                    "bring its stopped sealers back: althing up starts them; then see the findings about those that do not start. Where too many are lost for ever, the committee lets the group go on with the others: althing recover",
+                    "bring its stopped sealers back: althing up starts them; then see the findings about those that do not start or have halted. Where too many are lost for ever, the committee lets the group go on with the others: althing recover",
                 ));
             }
         }

@@ -3,8 +3,8 @@
 use althing_operator::edge::local::listener_on;
 use althing_operator::plan::ProcessState;
 
-use super::group::HALTED;
 use super::{Finding, Patient, log};
+use crate::metrics::HALTED;
 use crate::rpc::NodeClient;
 
 const LAST_LINES: usize = 8;
