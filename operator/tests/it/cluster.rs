@@ -170,7 +170,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
     assert!(
         waits
             .message
-            .contains("the drain of its machine waits: one node at a time: it is the turn of node-1"),
+            .contains("the drain of its machine waits: one node at a time: node-1 may be evicted at this moment, because its machine is cordoned"),
         "{}",
         waits.message
     );

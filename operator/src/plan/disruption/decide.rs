@@ -41,8 +41,8 @@ enum Turn {
     Free,
     /// A change of this node waits for something that comes by itself: no drain goes before it.
     Kept(NodeName),
-    /// This node may be disturbed.
-    Granted(NodeName),
+    /// This node may be disturbed, for this reason.
+    Granted(NodeName, DisruptionReason),
 }
 
 impl Turn {
@@ -61,9 +61,17 @@ impl Turn {
         if is_stopped {
             return Verdict::Allowed;
         }
+        let may_be_evicted = |other: &NodeName| {
+            format!(
+                "{other} may be evicted at this moment, because its machine is cordoned or its manifest has the annotation althing.dev/evict; {node} follows when {other} has been drained, or the cordon or annotation is removed"
+            )
+        };
         match self {
-            Self::Granted(granted) if granted == node => return Verdict::Allowed,
-            Self::Granted(other) => {
+            Self::Granted(granted, _) if granted == node => return Verdict::Allowed,
+            Self::Granted(other, DisruptionReason::MachineDrained) => {
+                return blocked(Rule::OneAtATime, may_be_evicted(other));
+            }
+            Self::Granted(other, _) => {
                 let why = format!("it is the turn of {other}; {node} follows when {other} is in sync again");
                 return blocked(Rule::OneAtATime, why);
             }
@@ -80,17 +88,12 @@ impl Turn {
                 .is_some_and(|it| it.state != ProcessState::Stopped)
         };
         let opened = scene.opened.iter().find(|other| *other != node && runs(other));
-        let may_be_evicted = |other: &NodeName| {
-            format!(
-                "{other} may be evicted at this moment, because its machine is cordoned or its manifest has the annotation althing.dev/evict; {node} follows when that is over"
-            )
-        };
         if let Some(other) = opened.filter(|_| is_drain) {
             return blocked(Rule::OneAtATime, may_be_evicted(other));
         }
         match (leases.ask(node, *reason, now), opened) {
             (Answer::Granted, None) => {
-                *self = Self::Granted(node.clone());
+                *self = Self::Granted(node.clone(), *reason);
                 Verdict::Allowed
             }
             (Answer::Granted, Some(other)) => {
