@@ -92,7 +92,7 @@ const DRIFTS: &[(&str, ChildKind, &str, &str, Edit)] = &[
         "an environment",
         StatefulSet,
         "node-0",
-        "spec.template.spec.containers[].env",
+        "spec.template.spec.containers[].env[]",
         |body| {
             container(body)["env"] = json!([{"name": "X", "value": "1"}]);
         },
