@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use althing_types::config::{PORTS_VARIABLE, Ports};
-use anyhow::Context;
 use clap::Parser;
 
 use crate::app::{self, VERSION};
@@ -50,13 +49,13 @@ fn start(arguments: &Arguments) -> anyhow::Result<()> {
         .enable_all()
         .build()?;
     let ended = runtime.block_on(app::run(files, config));
-    let ended = match arguments.ports {
-        Some(ports) => {
-            ended.with_context(|| format!("with the ports {ports} of --ports or {PORTS_VARIABLE}, not of config.ini"))
-        }
-        None => ended,
-    };
     // Threads that wait for frames would be waited for otherwise.
     runtime.shutdown_background();
-    ended
+    ended.map_err(|error| match arguments.ports {
+        // The errors of the three listeners name config.ini. Every pod has the variable, so other errors must not mention it.
+        Some(ports) if one_line(&error).contains("cannot listen") => error.context(format!(
+            "with the ports {ports} of --ports or {PORTS_VARIABLE}, not of config.ini"
+        )),
+        _ => error,
+    })
 }

@@ -29,6 +29,14 @@ pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
     }
 }
 
+/// Gives the node the process that these manifests want, as one that does not start.
+fn stop_as_wanted(all: &Manifests, edge: &mut MemoryEdge, name: &str) {
+    let mut wanted = edge.plan(all, "trade", now()).desired.processes.into_iter();
+    let found = edge.observed.processes.get_mut(&node(name)).unwrap();
+    found.process = wanted.find(|it| it.node == node(name)).unwrap();
+    found.state = ProcessState::Stopped;
+}
+
 #[test]
 fn disruptions_go_on_when_a_new_group_is_wrong() {
     for (id, sealers) in [
@@ -69,10 +77,7 @@ fn pause_holds_when_a_refused_group_has_the_same_number() {
 fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
     let (all, mut edge) = running_in_cluster();
     let broken = with_image(&all, "node:broken");
-    let mut wanted = edge.plan(&broken, "trade", now()).desired.processes.into_iter();
-    let first = edge.observed.processes.get_mut(&node("node-5")).unwrap();
-    first.process = wanted.find(|it| it.node == node("node-5")).unwrap();
-    first.state = ProcessState::Stopped;
+    stop_as_wanted(&broken, &mut edge, "node-5");
     let wish = (node("node-1"), DisruptionReason::MachineDrained);
     edge.observed.wishes.extend([wish]);
     let mut disruptions = edge.plan(&broken, "trade", now()).disruptions.into_iter();
@@ -184,10 +189,7 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
 fn halted_node_waits_when_its_new_image_does_not_start() {
     let (all, mut edge) = running_in_cluster();
     let changed = with_image(&all, "node:2");
-    let mut wanted = edge.plan(&changed, "trade", now()).desired.processes.into_iter();
-    let first = edge.observed.processes.get_mut(&node("node-2")).unwrap();
-    first.process = wanted.find(|it| it.node == node("node-2")).unwrap();
-    first.state = ProcessState::Stopped;
+    stop_as_wanted(&changed, &mut edge, "node-2");
     for group in edge
         .observed
         .reports

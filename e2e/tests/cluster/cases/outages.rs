@@ -253,7 +253,7 @@ impl Park {
         Ok(())
     }
 
-    /// One machine is a zone of its own. Every machine has one node already, so that only the zone sends a sealer of a new pair there.
+    /// One machine is a zone of its own. A sealer of a new pair goes there always if zones count, and half of the time if they do not.
     async fn sealers_are_spread_over_zones(&self) -> anyhow::Result<()> {
         let (apart, _) = self.at(2).await?;
         for machine in self.places().await?.into_values() {

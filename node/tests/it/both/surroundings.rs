@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use alloy_primitives::Address;
 
 use super::account::Account;
-use super::folder::{Folder, refuses};
+use super::folder::{Folder, identity, refuses};
 use super::running::Running;
 use super::voted::receipt;
 use crate::ports::Ports;
@@ -94,7 +94,7 @@ fn program_on(folder: &Folder, options: &str) -> Option<Command> {
 #[test]
 fn a_full_disk_and_a_read_only_one_halt_the_group_and_say_so() {
     for (options, words) in [
-        ("size=16k", ["the disk is full", "free space"]),
+        ("size=16k", ["the disk is full", "free space, and the group goes on"]),
         ("ro", ["Read-only file system", "right to write there"]),
     ] {
         let folder = Folder::new();
@@ -150,6 +150,26 @@ fn node_listens_on_the_ports_of_its_environment_when_given() {
     for port in [p2p, rpc, metrics] {
         assert!(started.contains(&format!("127.0.0.1:{port}")), "{started}");
     }
+}
+
+#[test]
+fn error_names_the_given_ports_only_when_one_is_taken() {
+    let folder = Folder::new();
+    let Ports { p2p, rpc, metrics } = folder.ports;
+    let error = || {
+        let mut program = Command::new(env!("CARGO_BIN_EXE_althing-node"));
+        program.env("ALTHING_PORTS", format!("{p2p},20200,{rpc},{metrics}"));
+        folder.run(program).line
+    };
+    let _holder = TcpListener::bind(("127.0.0.1", rpc)).unwrap();
+    let taken = error();
+    assert!(taken.contains("ALTHING_PORTS"), "{taken}");
+    folder.remove(&identity("node.key"));
+    let keyless = error();
+    assert!(
+        keyless.contains("node.key") && !keyless.contains("ALTHING_PORTS"),
+        "{keyless}"
+    );
 }
 
 #[test]
