@@ -114,7 +114,7 @@ const LEDGERS: Kept = Kept {
     message: "with it goes a node's ledger, and what the node has voted for; annotate it althing.dev/allow-delete=true",
     message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and what its node has voted for. Without it a \
         group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. \
-        If it is to go all the same: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
+        Read docs/operations/lost.md first. If it is to go all the same: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 

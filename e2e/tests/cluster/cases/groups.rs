@@ -258,27 +258,34 @@ pub(crate) async fn group_is_served_when_another_has_no_quorum(case: Case) -> an
     case.apply(&node("absent", "image: 'localhost/althing/none:1'")).await?;
     case.apply(&group("group-2", 2, "sealers: [node-0, absent]")).await?;
     case.apply(&manifests(1)).await?;
-    case.eventually("node-0 to run both groups", CONVERGED, || async {
+    let in_sync = async || {
         let found = Object::node(&case, "node-0").get().await?;
-        let said = condition_of(&found, "InSync")?["message"].to_string();
-        ensure!(
-            said.contains("group 2") && said.contains("cannot dial absent"),
-            "{said}"
-        );
-        let said = Object::group(&case, "group-2")
-            .says("Reconciling", "NoQuorum", CONVERGED)
-            .await?;
-        ensure!(said.contains("bring back absent (running"), "{said}");
+        anyhow::Ok(condition_of(&found, "InSync")?["message"].to_string())
+    };
+    case.eventually("node-0 to run both groups", CONVERGED, || async {
+        let said = in_sync().await?;
+        ensure!(said.contains("group 2"), "{said}");
         Ok(())
     })
     .await?;
-    Object::group(&case, "group-1").is_ready(CONVERGED).await?;
     let endpoint_is_ready = [
         "wait",
         "endpointslices",
         "--selector=kubernetes.io/service-name=node-0",
         "--for=jsonpath={.endpoints[0].conditions.ready}=true",
     ];
-    case.kubectl(&endpoint_is_ready).await?;
-    ledger(&case, 1).goes_on(CONVERGED).await.map(drop)
+    let served = case.kubectl(&endpoint_is_ready).await;
+    served.context("the Service of node-0 has no ready endpoint")?;
+    Object::group(&case, "group-1").is_ready(CONVERGED).await?;
+    ledger(&case, 1).goes_on(CONVERGED).await?;
+    case.eventually("the absent sealer to be named", CONVERGED, || async {
+        let said = in_sync().await?;
+        ensure!(said.contains("cannot dial absent"), "{said}");
+        let said = Object::group(&case, "group-2")
+            .says("Reconciling", "NoQuorum", CONVERGED)
+            .await?;
+        ensure!(said.contains("bring back absent (running"), "{said}");
+        Ok(())
+    })
+    .await
 }

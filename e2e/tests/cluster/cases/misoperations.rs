@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::authority::Authority;
 use super::certificates::text;
 use super::consortium::{self, API, PROMISED, Running, bare, delete_kept, group, manifests, node, node_id, uid};
+use super::neighbours::is_repaired;
 
 /// How soon what a kubelet or a scheduler has to try first is said.
 const TRIED: Duration = Duration::from_secs(30);
@@ -116,16 +117,7 @@ async fn carry_out(case: &Case, deed: &Deed, before: &mut impl Iterator<Item = V
         Patch(object, change) => case.patch(object, change).await,
         Delete(object) if object.starts_with("secret/") => delete_kept(case, object).await,
         Delete(object) => case.kubectl(&["delete", object, "--wait=false"]).await.map(drop),
-        Repaired(object) => {
-            let lost = uid(case, object).await?.context("the object to delete")?;
-            delete_kept(case, object).await?;
-            case.eventually(&format!("{object} to be made again"), PROMISED, || async {
-                let found = uid(case, object).await?.context("it is gone")?;
-                ensure!(found != lost, "it is not deleted yet");
-                Ok(())
-            })
-            .await
-        }
+        Repaired(object) => is_repaired(case, object).await,
         Replace(object, fields) => {
             let mut other = bare(case.get(object).await?.context("the object to replace")?);
             for (key, value) in fields.as_object().into_iter().flatten() {
@@ -212,10 +204,7 @@ fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperati
         ),
         misoperation(
             "a group whose sealer is not there",
-            vec![
-                Apply(group("group-8", 8, "sealers: [node-0, node-9]")),
-                Repaired("service/node-0"),
-            ],
+            vec![Apply(group("group-8", 8, "sealers: [node-0, node-9]"))],
             said("ledgergroups", "group-8", "Reconciling", "ReferenceMissing", "node-9"),
             vec![Delete("ledgergroup/group-8")],
         ),

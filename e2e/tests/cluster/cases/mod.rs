@@ -19,6 +19,7 @@ mod leases;
 mod machine;
 mod misoperations;
 mod mistakes;
+mod neighbours;
 mod outages;
 mod points;
 mod refusals;
@@ -117,6 +118,10 @@ pub(crate) fn all() -> Vec<Named> {
         case!(turns::pod_stays_when_a_write_for_its_restart_is_refused),
         case!(turns::a_stopped_group_goes_on_when_the_old_volume_is_bound_again),
         case!(turns::a_node_whose_claim_is_being_deleted_is_not_restarted),
+        case!(neighbours::restart_goes_on_when_an_evict_annotation_is_forgotten),
+        case!(neighbours::group_goes_on_when_an_allow_list_omits_a_sealer),
+        case!(neighbours::node_is_repaired_when_a_new_group_names_a_missing_sealer),
+        case!(neighbours::node_stays_ready_when_a_new_node_wants_its_service_s_name),
         case!(hostile::an_administrator_of_one_namespace_gets_nothing_of_another),
         case!(kubectl::status_why_and_bundle_say_what_a_person_needs),
         case!(groups::group_is_served_when_another_has_no_quorum),

@@ -106,11 +106,6 @@ pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: 
         .await?;
         ensure!(scene.uids().await? == before, "a pod was taken away");
     }
-    // A forgotten annotation on another node does not hold the restart.
-    case.kubectl(&["annotate", "ledgernode/node-1", "althing.dev/evict=true"])
-        .await?;
-    case.kubectl(&["wait", "pdb/node-1", "--for=jsonpath={.spec.maxUnavailable}=1"])
-        .await?;
     node.change(&limit("1100Mi")).await?;
     case.eventually("the restart within the quota", CONVERGED, || async {
         ensure!(scene.uids().await? != before, "not yet");
@@ -218,6 +213,15 @@ pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(c
     let claim = "persistentvolumeclaim/node-0-data";
     let found = case.get(claim).await?.context("no claim")?;
     let volume = found["spec"]["volumeName"].as_str().context("no volume")?;
+    let deleted = case.kubectl(&["delete", claim, "--dry-run=server"]).await;
+    let refusal = format!(
+        "{:#}",
+        deleted.err().context("the claim may be deleted without a warning")?
+    );
+    ensure!(
+        refusal.contains("stops for good") && refusal.contains("lost.md"),
+        "{refusal}"
+    );
     let delete_claim_after = async |spec: serde_json::Value| {
         let patch = json!({"spec": spec}).to_string();
         case.kubectl(&["patch", "pv", volume, "--type=merge", "-p", &patch])
