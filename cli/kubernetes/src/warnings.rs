@@ -75,13 +75,15 @@ fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
     ))
 }
 
-/// The nodes that are Ready by their conditions, and do not answer. None when no port-forward works: that says nothing of any node.
+/// The nodes that are Ready by their conditions, and do not answer. When no port-forward works, only a missing pod says something of a
+/// node; none when nothing does.
 fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<String>> {
     let is_unforwarded = |answer: &Result<_, String>| answer.as_ref().is_err_and(|why| why.contains("port-forward"));
-    if heard.values().all(Result::is_err) && heard.values().any(is_unforwarded) {
-        return None;
-    }
-    let contradicted = heard.iter().filter_map(|(name, answer)| {
+    let cannot_ask = heard.values().all(Result::is_err) && heard.values().any(is_unforwarded);
+    let telling = heard
+        .iter()
+        .filter(|(_, answer)| !(cannot_ask && is_unforwarded(answer)));
+    let contradicted = telling.filter_map(|(name, answer)| {
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
         let why = answer.as_ref().err()?;
@@ -89,7 +91,8 @@ fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<S
             "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
         ))
     });
-    Some(contradicted.collect())
+    let contradicted: Vec<_> = contradicted.collect();
+    (!cannot_ask || !contradicted.is_empty()).then_some(contradicted)
 }
 
 /// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
@@ -140,8 +143,13 @@ mod tests {
         heard
             .values_mut()
             .for_each(|answer| *answer = Err("port-forward: 401".to_owned()));
-        heard.insert(node_name(0), Err("it has no pod".to_owned()));
         assert_eq!(contradictions(&seen.manifests, &heard), None);
+        heard.insert(node_name(0), Err("it has no pod".to_owned()));
+        let found = contradictions(&seen.manifests, &heard).unwrap();
+        assert!(
+            matches!(found.as_slice(), [one] if one.starts_with("Node/node-0 is Ready")),
+            "{found:?}"
+        );
     }
 
     #[test]

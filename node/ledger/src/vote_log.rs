@@ -238,8 +238,11 @@ fn temporary(path: &Path) -> PathBuf {
 fn replace(path: &Path, bytes: &[u8]) -> std::io::Result<()> {
     let temporary = temporary(path);
     let mut file = File::create(&temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
+    if let Err(error) = file.write_all(bytes).and_then(|()| file.sync_all()) {
+        // Half a copy would keep the disk full for every group. The next opening removes one that stays.
+        let _ = std::fs::remove_file(&temporary);
+        return Err(error);
+    }
     std::fs::rename(&temporary, path)?;
     match path.parent().filter(|folder| !folder.as_os_str().is_empty()) {
         Some(folder) => File::open(folder)?.sync_all(),
@@ -365,6 +368,16 @@ mod tests {
             height,
             payload: payload.to_vec(),
         }
+    }
+
+    #[test]
+    fn copy_is_removed_when_the_disk_is_full() {
+        let folder = folder();
+        let path = folder.path().join("votes");
+        std::os::unix::fs::symlink("/dev/full", temporary(&path)).unwrap();
+        let error = replace(&path, MAGIC).unwrap_err();
+        assert_eq!(error.kind(), std::io::ErrorKind::StorageFull);
+        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     fn written(path: &Path) {

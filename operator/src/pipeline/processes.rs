@@ -242,6 +242,18 @@ pub(crate) fn ended<'a>(ctx: &Context<'a>) -> BTreeMap<GroupId, &'a GroupName> {
     numbered.collect()
 }
 
+/// Whether the number of a Group that is not in force belongs to another one, live or ended. Nodes report by number, so that their
+/// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
+pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &GroupName, id: GroupId) -> bool {
+    let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
+    let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
+    if !ctx.observed.genesis.contains_key(name) {
+        return same_number.next().is_some() || ended(ctx).contains_key(&id);
+    }
+    let consortium = ctx.manifests.groups.get(name).map(|it| it.spec.consortium.as_str());
+    same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)
+}
+
 /// The nodes this namespace runs by its manifests.
 fn own_nodes(ctx: &Context<'_>) -> BTreeSet<NodeName> {
     let own = ctx
@@ -260,9 +272,7 @@ fn declared_groups(ctx: &Context<'_>, findings: &Findings, own: &BTreeSet<NodeNa
         let sealers: Vec<_> = spec.genesis.sealers.iter().filter_map(node).collect();
         let id = membership::id_of(object)?;
         let facts = findings.groups.get(name).and_then(|facts| facts.as_ref().ok());
-        // Nodes report by number, so a refused copy would be taken for the group whose number it has.
-        let mut accepted = findings.groups.values().flatten();
-        if facts.is_none() && accepted.any(|it| it.group.id == id && it.group.consortium.as_str() == spec.consortium) {
+        if facts.is_none() && has_taken_number(ctx, findings, name, id) {
             return None;
         }
         // Nodes get the files of a group only when it is right and confirmed.

@@ -135,15 +135,7 @@ impl Findings {
             let object = ctx.manifests.groups.get(&name);
             let text = format!("Group {name}: {}", obstacle.message);
             let id = object.and_then(membership::id_of);
-            // A number that another group has as well, and runs under, says nothing of this one.
-            let consortium = object.map(|object| object.spec.consortium.as_str());
-            let is_another_s = |id| {
-                let others = self.groups.iter().filter(|(other, _)| **other != name);
-                let mut running =
-                    others.filter_map(|(_, other)| other.as_ref().ok().filter(|it| it.unconfirmed.is_none()));
-                running.any(|it| it.group.id == id && Some(it.group.consortium.as_str()) == consortium)
-            };
-            if id.is_some_and(|id| run.contains(&id) && !is_another_s(id)) {
+            if id.is_some_and(|id| run.contains(&id) && !processes::has_taken_number(ctx, self, &name, id)) {
                 // It runs: its files stay as they are, and nothing is known to replace them with.
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }

@@ -58,6 +58,33 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
 }
 
 #[test]
+fn drain_goes_on_when_a_refused_group_has_a_running_number() {
+    for has_ended in [true, false] {
+        let (all, mut edge) = running_in_cluster();
+        edge.observed.asks = true;
+        let wrong = changed(&all, "trade", |namespace| {
+            let mut copy = namespace.groups["group-2"].clone();
+            copy.metadata.name = Some("group-8".to_owned());
+            if has_ended {
+                namespace.groups.remove("group-2");
+                edge.observed.ended.insert(GroupName::new("group-2").unwrap());
+            } else {
+                copy.spec.consortium = "trad".to_owned();
+                let pause = serde_json::json!({"pauseUntil": "2026-06-01T13:00:00Z"});
+                namespace.groups.get_mut("group-2").unwrap().spec.local = Some(serde_json::from_value(pause).unwrap());
+            }
+            namespace.groups.insert(GroupName::new("group-8").unwrap(), copy);
+        });
+        let wish = (node("node-4"), DisruptionReason::MachineDrained);
+        edge.observed.wishes.extend([wish]);
+        let plan = edge.plan(&wrong, "trade", now());
+        assert!(plan.desired.processes.iter().any(|it| it.node == node("node-4")));
+        let drain = plan.disruptions.iter().find(|it| it.node == node("node-4"));
+        assert_eq!(drain.unwrap().verdict, Verdict::Allowed, "ended: {has_ended}");
+    }
+}
+
+#[test]
 fn pause_holds_when_a_refused_group_has_the_same_number() {
     let (all, mut edge) = running_in_cluster();
     let copied = changed(&all, "trade", |namespace| {

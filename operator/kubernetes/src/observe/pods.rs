@@ -17,7 +17,7 @@ use super::{Seen, child};
 use crate::child::ChildKind;
 use crate::lower::PodProcess;
 use crate::names;
-use crate::world::{Item, Kind, PodFacts, WarningFacts, WarningKind};
+use crate::world::{Item, Kind, PodFacts, StatefulSetFacts, WarningFacts, WarningKind};
 
 /// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
 const HALTED: SignedDuration = SignedDuration::from_mins(30);
@@ -159,14 +159,7 @@ impl Pods<'_> {
         if has_halted && pod.made.is_some_and(|made| self.seen.now.duration_since(made) > HALTED) {
             return Some(DisruptionReason::GroupHalted);
         }
-        let set = self
-            .seen
-            .shelf
-            .get(&(Kind::Child(ChildKind::StatefulSet), names::node(node)));
-        let asked_at = set.and_then(|set| match &set.item {
-            Item::Child(_, _, Some(facts)) => facts.restarted_at.as_ref(),
-            _ => None,
-        });
+        let asked_at = self.stateful_set(node).and_then(|set| set.restarted_at.as_ref());
         (asked_at.is_some() && pod.restarted_at.as_ref() != asked_at).then_some(DisruptionReason::RestartRequested)
     }
 
@@ -192,7 +185,7 @@ impl Pods<'_> {
                 None if self.has_other_template(node, pod) => (
                     ObstructionKind::PodRefused,
                     format!(
-                        "its next pod would have another container, from a StatefulSet that is not kept up to date: {why}"
+                        "its next pod would differ from this one, and its StatefulSet is not kept up to date: {why}"
                     ),
                 ),
                 None => (
@@ -206,15 +199,18 @@ impl Pods<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// Whether the node's StatefulSet makes pods with another image or other resources than this one has.
+    /// Whether the node's StatefulSet may make other pods than this one. Revisions also show edits that the operator could not undo.
     fn has_other_template(&self, node: &NodeName, pod: &PodFacts) -> bool {
-        let container = |annotation: Option<&str>| PodProcess::read(annotation?).ok()?.container;
-        let set = child(self.seen.shelf, ChildKind::StatefulSet, &names::node(node));
-        let annotations = set
-            .as_ref()
-            .and_then(|set| set.pointer("/spec/template/metadata/annotations"));
-        let next = annotations.and_then(|all| all.get(names::annotation::PROCESS)?.as_str());
-        container(next) != container(pod.process.as_deref())
+        let set = self.stateful_set(node);
+        !set.is_some_and(|set| set.is_observed && set.revision == pod.revision)
+    }
+
+    fn stateful_set(&self, node: &NodeName) -> Option<&StatefulSetFacts> {
+        let key = (Kind::Child(ChildKind::StatefulSet), names::node(node));
+        match &self.seen.shelf.get(&key)?.item {
+            Item::Child(_, _, Some(facts)) => Some(facts),
+            _ => None,
+        }
     }
 
     /// The node's StatefulSet, ConfigMap or certificate, if it is not there. A dry run needs the first and does not check mounts.

@@ -17,7 +17,9 @@ use crate::child::ChildKind;
 use crate::lower::testing::{Town, node};
 use crate::names;
 use crate::secrets::{Contents, key_places, texts};
-use crate::world::{Entry, Item, Kind, MachineFacts, PodFacts, WarningKind, World, child_entry, warning};
+use crate::world::{
+    Entry, Item, Kind, MachineFacts, PodFacts, StatefulSetFacts, WarningKind, World, child_entry, warning,
+};
 
 const NO_ROOM: &str = "0/1 nodes are available: 1 Insufficient memory. no new claims to deallocate";
 const NO_VOLUME: &str = "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found";
@@ -309,33 +311,39 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
 
 #[test]
 fn eviction_is_obstructed_when_a_stale_template_differs() {
-    let kind = |suffix: &str| {
+    let kind = |revision: &str, observed_generation: i64| {
         let (mut scene, town) = (Scene::new(), Town::four_agencies());
         for mut child in town.children() {
             let metadata = scene.metadata(&child.name, "child-1");
             child.body["metadata"] = metadata.clone();
+            let facts = (child.kind == ChildKind::StatefulSet).then(|| {
+                child.body["metadata"]["generation"] = json!(2);
+                child.body["status"] =
+                    json!({"replicas": 1, "observedGeneration": observed_generation, "updateRevision": revision});
+                StatefulSetFacts::of(&serde_json::from_value(child.body.clone()).unwrap())
+            });
             scene.put(match child.kind {
                 ChildKind::Secret => Some(Entry::of(
                     &serde_json::from_value(metadata).unwrap(),
                     Item::Secret(Default::default()),
                 )),
-                kind => child_entry(kind, serde_json::from_value(child.body).unwrap(), None),
+                kind => child_entry(kind, serde_json::from_value(child.body).unwrap(), facts),
             });
         }
+        // The annotations agree, as after `kubectl set image`.
         let template = &town.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"];
-        let process = template["metadata"]["annotations"][names::annotation::PROCESS].as_str();
-        let wanted = template["spec"]["containers"][0]["image"].as_str().unwrap();
         let mut metadata = scene.metadata("node-0-0", "pod-1");
-        let running = process.unwrap().replace(wanted, &format!("{wanted}{suffix}"));
-        metadata["annotations"] = json!({ names::annotation::PROCESS: running });
+        metadata["annotations"] = template["metadata"]["annotations"].clone();
+        metadata["labels"]["controller-revision-hash"] = json!("first");
         let pod = serde_json::from_value(json!({ "metadata": metadata })).unwrap();
         let item = Item::Pod(Box::new(PodFacts::of(&pod)));
         scene.put(Some(Entry::of(&pod.metadata, item)));
         scene.withheld.insert(node("node-0"), "it is frozen".to_owned());
         scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind
     };
-    assert_eq!(kind(""), ObstructionKind::NotAccepted);
-    assert_eq!(kind("-before"), ObstructionKind::PodRefused);
+    assert_eq!(kind("first", 2), ObstructionKind::NotAccepted);
+    assert_eq!(kind("second", 2), ObstructionKind::PodRefused);
+    assert_eq!(kind("first", 1), ObstructionKind::PodRefused);
 }
 
 #[test]
