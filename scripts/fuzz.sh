@@ -14,21 +14,22 @@ coverage='-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 -Cllvm-
 coverage+=' -Cllvm-args=-sanitizer-coverage-pc-table -Cllvm-args=-sanitizer-coverage-trace-compares'
 
 build() {
-  cd "$root/fuzz"
-  RUSTFLAGS=$coverage CARGO_TARGET_DIR=$found/target cargo build --locked --target "$target"
+  (cd "$root/fuzz" && ALTHING_DECODER=$1 RUSTFLAGS=$coverage CARGO_TARGET_DIR=$found/target cargo build --locked --target "$target")
 }
 
 # New inputs that reach new code are kept in the cache; those of the checkout are where each run begins.
 run() {
   mkdir -p "$found/corpus/$1" "$found/failures"
-  ALTHING_DECODER=$1 "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout=1 -rss_limit_mb=512 -max_len=65536 \
+  "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout=1 -rss_limit_mb=512 -max_len=65536 \
     -print_final_stats=1 -verbosity=0 -artifact_prefix="$found/failures/$1-" "$found/corpus/$1" "$root/fuzz/corpus/$1" 2>&1 | grep -v '^#'
 }
 
 scripts/setup.sh build
-step 'the fuzzer' build
 cd "$root"
 for decoder in fuzz/corpus/*/; do
   decoder=$(basename "$decoder")
-  if [ -z "$chosen" ] || [ "$decoder" = "$chosen" ]; then step "$decoder" run "$decoder"; fi
+  if [ -z "$chosen" ] || [ "$decoder" = "$chosen" ]; then
+    step "the fuzzer for $decoder" build "$decoder"
+    step "$decoder" run "$decoder"
+  fi
 done

@@ -1,8 +1,8 @@
-//! Every decoder of bytes from outside, one at a time: `ALTHING_DECODER` names it. `make fuzz` runs them.
+//! Every decoder of bytes from outside, one at a time: `ALTHING_DECODER` names it when this is compiled. `make fuzz` runs them.
 
 #![no_main]
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use althing_consensus::{Described, Limits, Record, decode_message};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
@@ -31,16 +31,19 @@ const DECODERS: [(&str, Decoder); 14] = [
     ("bundle", |data| text(data, bundle)),
 ];
 
-static CHOSEN: OnceLock<Decoder> = OnceLock::new();
+/// Chosen at compile time, so that only its code is linked: libFuzzer reads the counters of all linked code after every input.
+const CHOSEN: Decoder = {
+    let mut rest = DECODERS.as_slice();
+    loop {
+        match rest {
+            [(name, decoder), ..] if name.eq_ignore_ascii_case(env!("ALTHING_DECODER")) => break *decoder,
+            [_, others @ ..] => rest = others,
+            [] => panic!("ALTHING_DECODER names none of DECODERS"),
+        }
+    }
+};
 
-fuzz_target!(|data: &[u8]| {
-    let decoder = CHOSEN.get_or_init(|| {
-        let name = std::env::var("ALTHING_DECODER").unwrap_or_default();
-        let found = DECODERS.iter().find(|(known, _)| *known == name);
-        found.unwrap_or_else(|| panic!("ALTHING_DECODER is {name:?}; known are {:?}", DECODERS.map(|(name, _)| name))).1
-    });
-    decoder(data);
-});
+fuzz_target!(|data: &[u8]| CHOSEN(data));
 
 fn text(data: &[u8], decoder: fn(&str)) {
     if let Ok(text) = std::str::from_utf8(data) {
