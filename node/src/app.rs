@@ -20,6 +20,7 @@ use tracing::{error, info};
 
 use crate::admin::Admin;
 use crate::backend::{NodeFacts, NodeRpc};
+use crate::client_threads::ClientThreads;
 use crate::clock::Clock;
 use crate::files::NodeFiles;
 use crate::groups::Groups;
@@ -55,6 +56,7 @@ pub struct Node {
     groups: Arc<Groups>,
     network: NetworkHandle,
     rpc: Arc<althing_rpc::ServerHandle>,
+    _client_threads: ClientThreads,
     admin: SocketAddr,
     stop: CancellationToken,
 }
@@ -88,6 +90,7 @@ impl Node {
             shared: SharedMemory::default(),
             metrics: metrics.clone(),
             groups: Arc::clone(&groups),
+            runtime: tokio::runtime::Handle::current(),
             turn: Mutex::default(),
         };
         let starter = Arc::new(starter);
@@ -107,8 +110,9 @@ impl Node {
         if tls.is_none() {
             token_file::publish(&serve.token, &files.data_folder(&config));
         }
-        let rpc = althing_rpc::serve(serve, Arc::new(backend), &mut registry, stop.clone()).await;
-        let rpc = Arc::new(rpc.context("config.ini [rpc]")?);
+        let client_threads = ClientThreads::start().context("start the threads for JSON-RPC")?;
+        let rpc = althing_rpc::serve(serve, Arc::new(backend), &mut registry, stop.clone());
+        let rpc = Arc::new(client_threads.enter(rpc).await.context("config.ini [rpc]")?);
         let sampler = Sampler {
             metrics,
             groups: Arc::clone(&groups),
@@ -133,6 +137,7 @@ impl Node {
             groups,
             network,
             rpc,
+            _client_threads: client_threads,
             admin,
             stop,
         })

@@ -5,22 +5,24 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use alloy_rlp::{RlpDecodable, RlpEncodable};
+use alloy_rlp::{Decodable, Header, RlpDecodable, RlpEncodable};
 use althing_ledger::Ledger;
 use althing_network::{Inbound, Inbox};
 use althing_types::codec::{TRANSACTION_BYTES_MAX, bounded};
-use althing_types::{Bytes, DecodeError, Recovered};
+use althing_types::{Bytes, DecodeError, NodeId, Recovered};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::warn;
 
 use crate::group::Outlet;
 use crate::metrics::Metrics;
-use crate::txpool::{Origin, TxPool};
+use crate::txpool::{Origin, PoolError, TxPool};
 
 /// Bytes of transactions in one frame.
 const FRAME_BYTES: usize = 256 * 1024;
 /// Bytes a frame of transactions may have: the last one may go over [`FRAME_BYTES`].
 const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
+/// Transactions in one frame at most. Their signatures take some 50 ms, for which the frames of other peers wait.
+const FRAME_TRANSACTIONS_MAX: usize = 1024;
 /// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
 const WRAPPING_BYTES: usize = 24;
 /// How often what still waits is looked at.
@@ -59,7 +61,27 @@ pub(crate) fn encode(transactions: &[(Origin, Recovered)]) -> Bytes {
 /// Reads a frame of transactions: bounded, nothing after it. The transactions themselves are the pool's to judge.
 pub(crate) fn decode(payload: &[u8]) -> Result<Vec<OfClient>, DecodeError> {
     bounded("a frame of transactions", payload, FRAME_BYTES_MAX)?;
-    alloy_rlp::decode_exact(payload).map_err(|e| DecodeError::malformed("a frame of transactions", e))
+    let read = check_count(payload).and_then(|()| alloy_rlp::decode_exact(payload));
+    read.map_err(|e| DecodeError::malformed("a frame of transactions", e))
+}
+
+/// Counts the transactions of a frame before anything is allocated for them. A client without any counts as one.
+fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
+    let (mut clients, mut count) = (Header::decode_bytes(&mut payload, true)?, 0);
+    while !clients.is_empty() {
+        let mut fields = Header::decode_bytes(&mut clients, true)?;
+        u64::decode(&mut fields)?;
+        let mut transactions = Header::decode_bytes(&mut fields, true)?;
+        count += usize::from(transactions.is_empty());
+        while !transactions.is_empty() && count <= FRAME_TRANSACTIONS_MAX {
+            Header::decode_bytes(&mut transactions, false)?;
+            count += 1;
+        }
+        if count > FRAME_TRANSACTIONS_MAX {
+            return Err(alloy_rlp::Error::Custom("more transactions than a frame has"));
+        }
+    }
+    Ok(())
 }
 
 /// Takes the transactions of members into the pool.
@@ -83,22 +105,30 @@ impl Intake {
 
     fn take(&self, inbound: &Inbound) {
         let peer = &inbound.peer;
-        let clients = match decode(&inbound.payload) {
-            Ok(clients) => clients,
-            Err(error) => {
-                self.metrics.message_refused("malformed");
-                warn!(peer = %peer.short(), "transactions of a peer are malformed: {error}");
-                return self.outlet.punish(peer);
+        if let Err(error) = self.submit(*peer, &inbound.payload) {
+            self.metrics.message_refused("malformed");
+            warn!(peer = %peer.short(), "transactions of a peer are malformed: {error}");
+            self.outlet.punish(peer);
+        }
+    }
+
+    /// Fails for bytes that no node takes into its own pool.
+    fn submit(&self, peer: NodeId, payload: &[u8]) -> Result<(), PoolError> {
+        for OfClient { client, transactions } in decode(payload)? {
+            let origin = Origin::of_peer(peer, client);
+            if self.pool.with(|pool| pool.has_its_share(origin)) {
+                self.metrics.pool_refused(PoolError::Full.reason());
+                continue;
             }
-        };
-        for OfClient { client, transactions } in clients {
-            let taken = self
-                .pool
-                .submit(transactions, Origin::of_peer(*peer, client), &self.ledger);
-            for refused in taken.into_iter().filter_map(Result::err) {
+            let answers = self.pool.submit(transactions, origin, &self.ledger);
+            for refused in answers.into_iter().filter_map(Result::err) {
+                if matches!(refused, PoolError::Decode(_) | PoolError::Sender(_)) {
+                    return Err(refused);
+                }
                 self.metrics.pool_refused(refused.reason());
             }
         }
+        Ok(())
     }
 }
 
@@ -136,7 +166,7 @@ fn send(outlet: &Outlet, first: Vec<(Origin, Recovered)>, entered: &Receiver<Vec
     }
 }
 
-/// Splits by encoded bytes: peers cut off the sender of a frame that is too long.
+/// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
 pub(crate) fn frames(transactions: Vec<(Origin, Recovered)>) -> Vec<Vec<(Origin, Recovered)>> {
     let mut frames = Vec::new();
     let mut frame = Vec::new();
@@ -144,7 +174,7 @@ pub(crate) fn frames(transactions: Vec<(Origin, Recovered)>) -> Vec<Vec<(Origin,
     for (origin, recovered) in transactions {
         bytes += recovered.transaction.raw().len() + WRAPPING_BYTES;
         frame.push((origin, recovered));
-        if bytes >= FRAME_BYTES {
+        if bytes >= FRAME_BYTES || frame.len() == FRAME_TRANSACTIONS_MAX {
             frames.push(std::mem::take(&mut frame));
             bytes = 0;
         }

@@ -2,6 +2,10 @@
 
 use std::process::ExitCode;
 
+// glibc's allocator keeps the memory of large answers in the arena of each thread that ever built one, so that the peaks of clients add up.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     althing_node::program::main()
 }

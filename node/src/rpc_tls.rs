@@ -61,8 +61,17 @@ struct Judge {
 
 impl Judge {
     fn client(&self, chain: &[CertificateDer<'_>], unix_seconds: u64) -> Result<Client, Refusal> {
-        let chain: Vec<_> = chain.iter().chain(&self.own_chain).cloned().collect();
-        let identity = verify_client(&chain, &self.roots, &self.blacklist, unix_seconds)?;
+        let verify = |parts: &[&[CertificateDer<'_>]]| {
+            verify_client(&parts.concat(), &self.roots, &self.blacklist, unix_seconds)
+        };
+        // Of two issuers with one name only the first is tried.
+        let (leaf, above) = chain.split_at(chain.len().min(1));
+        let identity = verify(&[chain, &self.own_chain]).or_else(|refusal| match refusal.reason {
+            RefusalReason::ForeignChain | RefusalReason::Expired | RefusalReason::NotYetValid => {
+                verify(&[leaf, &self.own_chain, above]).map_err(|_| refusal)
+            }
+            _ => Err(refusal),
+        })?;
         Ok(Client {
             own_agency: self.own_issuers.contains(&identity.issuer_key),
             role: identity.role,

@@ -33,6 +33,8 @@ pub(crate) struct Starter {
     pub(crate) shared: SharedMemory,
     pub(crate) metrics: NodeMetrics,
     pub(crate) groups: Arc<Groups>,
+    /// Runs the tasks of groups, also of one that a client starts from its own threads.
+    pub(crate) runtime: tokio::runtime::Handle,
     /// Held by whoever changes which groups run.
     pub(crate) turn: Mutex<()>,
 }
@@ -47,8 +49,7 @@ impl std::fmt::Debug for Starter {
 
 impl Starter {
     /// Opens and starts these groups. What fails is an alarm of that group, and the others go on (LEDGER.md 6). Opening
-    /// comes before starting, so that no group seals while another's ledger is still looked at. It blocks on the disk, and
-    /// has to be called within a Tokio runtime.
+    /// comes before starting, so that no group seals while another's ledger is still looked at. It blocks on the disk.
     ///
     /// A group that a person stopped or removed stays so, and one that runs goes on.
     pub(crate) fn start(&self, groups: impl IntoIterator<Item = GroupId>) {
@@ -147,6 +148,7 @@ impl Starter {
 
     fn run(&self, group: OpenGroup) -> anyhow::Result<()> {
         let id = group.id();
+        let _entered = self.runtime.enter();
         let started = Group::start(group, Arc::clone(&self.key), &self.network, self.clock);
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if !self.groups.add(&group) {

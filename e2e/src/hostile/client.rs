@@ -16,8 +16,10 @@ use crate::{Account, Member, Rpc};
 
 /// A loop that hashes 32 KiB.
 const HASHES: [u8; 12] = hex!("5b6180006000205060005600");
-/// A loop that writes an event of 32 KiB.
-const LOGS: [u8; 11] = hex!("5b6180006000a060005600");
+/// A loop that writes an event of 32 KiB. It ends before its gas does, or the events would be discarded.
+const LOGS: [u8; 14] = hex!("5b6180005fa05a62200000105f57");
+/// The same with events of 32 bytes.
+const SHORT_LOGS: [u8; 12] = hex!("5b60205fa05a614000105f57");
 /// Where it is: honest clients come from 127.0.0.1.
 const ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
 /// The most gas a transaction may have in a group without other settings.
@@ -34,7 +36,7 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
     let raw = |count: u32, is_web_socket: bool, words: Vec<u8>| {
         let words = Arc::<[u8]>::from(words);
         let open = |_| tokio::spawn(holds(member.clone(), count, is_web_socket, Arc::clone(&words)));
-        Ok((0..count).map(open).collect())
+        (0..count).map(open).collect::<Vec<_>>()
     };
     match attack {
         Attack::NonceGaps => Ok(vec![tokio::spawn(fills_the_pool(rpc))]),
@@ -49,12 +51,19 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
             tasks.push(tokio::spawn(sends(rpc, &LOGS)));
             Ok(tasks)
         }
-        Attack::UnreadSockets => raw(50, true, asks_for_much()),
-        Attack::UnfinishedBodies => raw(200, false, unfinished()),
-        Attack::UnfinishedMessages => raw(100, true, b"\x81\xff\0\0\0\0\x01\0\0\0mask".to_vec()),
+        Attack::LargeReceipts => Ok(vec![tokio::spawn(asks_for_a_large_receipt(member.clone(), rpc))]),
+        Attack::UnreadSubscriptions => {
+            let mut tasks = raw(30, true, subscribes());
+            tasks.push(tokio::spawn(sends(rpc.clone(), &LOGS)));
+            tasks.push(tokio::spawn(sends_large_transactions(rpc)));
+            Ok(tasks)
+        }
+        Attack::UnreadSockets => Ok(raw(50, true, asks_for_much())),
+        Attack::UnfinishedBodies => Ok(raw(200, false, unfinished())),
+        Attack::UnfinishedMessages => Ok(raw(100, true, b"\x81\xff\0\0\0\0\x01\0\0\0mask".to_vec())),
         // Masked pongs without a payload (RFC 6455, 5.5.3): they ask for no answer, so the node never finds them unread.
-        Attack::EmptyFrames => raw(700, true, b"\x8a\x80mask".repeat(200_000)),
-        Attack::SilentConnections => raw(1500, false, vec![]),
+        Attack::EmptyFrames => Ok(raw(700, true, b"\x8a\x80mask".repeat(200_000))),
+        Attack::SilentConnections => Ok(raw(1500, false, vec![])),
         Attack::Filters => Ok(repeats(&rpc, 4, "eth_newBlockFilter", &json!([]))),
         _ => anyhow::bail!("{attack:?} is no attack of a client"),
     }
@@ -81,6 +90,32 @@ async fn sends(rpc: Rpc, code: &'static [u8]) -> anyhow::Result<()> {
         let (raw, _) = account.sign(0, TxKind::Create, code.to_vec().into(), GAS);
         let _ = rpc.send_raw(&raw).await;
         tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    Ok(())
+}
+
+/// Has one receipt made, and asks for it on many connections.
+async fn asks_for_a_large_receipt(member: Member, rpc: Rpc) -> anyhow::Result<()> {
+    const CONNECTIONS: u32 = 150;
+    let account = Account::of("attacker with a receipt", rpc.quantity("eth_chainId", json!([])).await?)?;
+    let (raw, hash) = account.sign(0, TxKind::Create, SHORT_LOGS.to_vec().into(), GAS);
+    rpc.send_raw(&raw).await?;
+    let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_getTransactionReceipt", "params": [hash]});
+    let body = json!([ask, ask, ask, ask]).to_string();
+    let request = [head(body.len()), body].concat().repeat(100);
+    let words = Arc::<[u8]>::from(request.into_bytes());
+    let all = (0..CONNECTIONS).map(|_| holds(member.clone(), CONNECTIONS, false, Arc::clone(&words)));
+    futures::future::try_join_all(all).await.map(drop)
+}
+
+/// Sends transactions of 500 kB that are never included.
+async fn sends_large_transactions(rpc: Rpc) -> anyhow::Result<()> {
+    let chain_id = rpc.quantity("eth_chainId", json!([])).await?;
+    for number in 0_u64.. {
+        let account = Account::of(&format!("large attacker {number}"), chain_id)?;
+        let (raw, _) = account.sign(1, TxKind::Call(account.address()), vec![0; 500_000].into(), GAS);
+        let _ = rpc.send_raw(&raw).await;
+        tokio::time::sleep(Duration::from_millis(500)).await;
     }
     Ok(())
 }
@@ -138,23 +173,43 @@ async fn is_closed(stream: &TcpStream) -> std::io::Result<()> {
     Ok(())
 }
 
+/// The head of a request with a body of this length.
+fn head(length: usize) -> String {
+    format!(
+        "POST /group/1 HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n"
+    )
+}
+
 /// A body of 4 MiB without its last byte.
 fn unfinished() -> Vec<u8> {
     let length = 4 << 20;
-    let head = format!(
-        "POST /group/1 HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: {length}\r\n\r\n"
-    );
     let begun = br#"{"jsonrpc":""#;
-    [head.into_bytes(), begun.to_vec(), vec![b'a'; length - begun.len() - 1]].concat()
+    [
+        head(length).into_bytes(),
+        begun.to_vec(),
+        vec![b'a'; length - begun.len() - 1],
+    ]
+    .concat()
 }
 
 /// Two hundred requests for large answers.
 fn asks_for_much() -> Vec<u8> {
     // The identity contract answers what it is given.
     let call = json!({"to": format!("0x{:040x}", 4), "data": format!("0x{}", "00".repeat(30_000))});
-    let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_call", "params": [call, "latest"]}).to_string();
+    frame("eth_call", &json!([call, "latest"])).repeat(200)
+}
+
+/// As many subscriptions as a connection may have.
+fn subscribes() -> Vec<u8> {
+    let topics = [json!(["newPendingTransactions", true]), json!(["logs", {}])];
+    topics.map(|topic| frame("eth_subscribe", &topic)).concat().repeat(32)
+}
+
+/// A request as a final text frame with a mask of zeros (RFC 6455, 5.2).
+fn frame(method: &str, params: &Value) -> Vec<u8> {
+    let ask = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+    // Padded, since two bytes of length are for 126 bytes and more.
+    let ask = format!("{:126}", ask.to_string());
     let length = u16::try_from(ask.len()).unwrap_or(u16::MAX);
-    // A final text frame with a mask of zeros (RFC 6455, 5.2).
-    let frame = [&[0x81, 0x80 | 126][..], &length.to_be_bytes(), &[0; 4], ask.as_bytes()].concat();
-    frame.repeat(200)
+    [&[0x81, 0x80 | 126][..], &length.to_be_bytes(), &[0; 4], ask.as_bytes()].concat()
 }

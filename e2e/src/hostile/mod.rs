@@ -31,7 +31,7 @@ const BYTES_PER_SECOND: usize = 10 << 20;
 pub const MEMORY_MAX: u64 = 512 << 20;
 
 /// An attack. Those that get their peer cut off, or leave transactions in the pool or bytes in sockets, come after the others of their kind.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, clap::ValueEnum)]
 pub enum Attack {
     /// False heights and clocks, and transactions of random senders, from a node outside the group.
     Outsider,
@@ -41,6 +41,8 @@ pub enum Attack {
     BlockRequests,
     /// The same as from the outsider, from an observer.
     Gossip,
+    /// Gossip of an observer whose transactions, each of another sender, can all be included.
+    ExecutableGossip,
     /// Blocks of 4 MiB, proposed by somebody who does not seal.
     LargeProposals,
     /// Transactions of accounts without number, each with a nonce to come.
@@ -61,6 +63,10 @@ pub enum Attack {
     Events,
     /// Searches for large events.
     LogSearches,
+    /// Batches that ask for a receipt with tens of thousands of events.
+    LargeReceipts,
+    /// Subscriptions to events and to whole pending transactions, large ones of both, and nobody who reads.
+    UnreadSubscriptions,
     /// Transactions that compute for as long as they may.
     SlowTransactions,
     /// WebSocket frames without a payload, as many as fit into the attacker's bytes.
@@ -106,7 +112,11 @@ impl<'a> Attacker<'a> {
         self.tasks.drain(..).for_each(|task| task.abort());
         match attack {
             Attack::Outsider => self.tasks.push(self.peer.attacks(attack)?),
-            Attack::InventedSealers | Attack::BlockRequests | Attack::Gossip | Attack::LargeProposals => {
+            Attack::InventedSealers
+            | Attack::BlockRequests
+            | Attack::Gossip
+            | Attack::ExecutableGossip
+            | Attack::LargeProposals => {
                 if !std::mem::replace(&mut self.is_observer, true) {
                     self.peer.join(self.consortium).await?;
                 }

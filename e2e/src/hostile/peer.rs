@@ -92,7 +92,8 @@ impl Peer {
         };
         Ok(tokio::spawn(async move {
             let chain_id = rpc.quantity("eth_chainId", json!([])).await?;
-            let transaction: Bytes = Account::of("a peer", chain_id)?.nothing(5).0.parse()?;
+            let nonce = if attack == Attack::ExecutableGossip { 0 } else { 5 };
+            let transaction: Bytes = Account::of("a peer", chain_id)?.nothing(nonce).0.parse()?;
             let mut round = 0;
             loop {
                 let height = rpc.height().await.unwrap_or(0);

@@ -1,5 +1,6 @@
-//! Every attack of `althing_e2e::hostile` on one group. `make bench PART=attacks` measures how long honest clients wait meanwhile.
+//! Every attack of `althing_e2e::hostile` on a group. `make bench PART=attacks` measures how long honest clients wait meanwhile.
 
+use std::ops::RangeBounds;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
@@ -16,7 +17,17 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const BLOCKS: u64 = 8;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn honest_clients_are_served_during_every_attack() {
+async fn honest_clients_are_served_when_ports_are_flooded() {
+    honest_clients_are_served(..Attack::Events).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn honest_clients_are_served_when_blocks_are_costly() {
+    honest_clients_are_served(Attack::Events..Attack::FalseBodies).await;
+}
+
+/// The attacks follow each other on one consortium, so that each meets what the earlier ones left behind.
+async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
     let _room = room::enter().await;
     let manifests = Manifests {
         nodes: 5,
@@ -27,14 +38,18 @@ async fn honest_clients_are_served_during_every_attack() {
     let rpc = attacker.honest()[0].rpc(1).unwrap();
     for attack in Attack::value_variants()
         .iter()
-        .filter(|attack| **attack != Attack::FalseBodies)
+        .filter(|attack| attacks.contains(attack))
     {
         let name = format!("{attack:?}");
         let account = consortium.account(&name, &rpc).await.unwrap();
         attacker.start(*attack).await.unwrap();
         let begun = Instant::now();
         let served = is_served(&account, attacker.honest()).await;
-        println!("{name}: {} ms for {BLOCKS} blocks", begun.elapsed().as_millis());
+        let (took, memory) = (
+            begun.elapsed().as_millis(),
+            attacker.honest()[0].resident_bytes().unwrap() >> 20,
+        );
+        println!("{name}: {took} ms for {BLOCKS} blocks, {memory} MiB");
         served.context(name).unwrap();
         attacker.goes_on().await.unwrap();
         for sealer in attacker.honest() {

@@ -372,6 +372,11 @@ impl Undescribed {
         }
     }
 
+    /// Whether it is a proposal.
+    pub const fn is_proposal(&self) -> bool {
+        matches!(self.0, Wire::Proposal(_))
+    }
+
     /// How many signatures of others than these sealers are to be verified.
     pub fn strangers(&self, sealers: &SealerSet) -> usize {
         let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
+use tokio_util::sync::CancellationToken;
 
 use crate::handshake;
 use crate::refusal::{Direction, Refusal, RefusalReason};
@@ -15,41 +16,47 @@ use crate::shared::Shared;
 /// The pause after the system refuses us a connection (no file handles left, for one), so that it can recover.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Handshakes that run, by address.
+/// Handshakes that run, the oldest first, each with its address and the token that ends it.
 #[derive(Debug, Default)]
-struct Running {
-    by_address: Mutex<HashMap<IpAddr, usize>>,
-}
+struct Running(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
 
 /// One running handshake; dropping it makes room for another.
 struct Slot {
     running: Arc<Running>,
-    address: IpAddr,
+    /// Cancelled when another address has taken its place.
+    displaced: Arc<CancellationToken>,
 }
 
 impl Running {
+    /// When all places are taken, the address with the most loses its oldest to one with fewer: a few addresses cannot keep peers out.
     fn enter(self: &Arc<Self>, address: IpAddr, max: usize, max_per_address: usize) -> Option<Slot> {
-        let mut by_address = self.by_address.lock();
-        let all: usize = by_address.values().sum();
-        let same = by_address.get(&address).copied().unwrap_or(0);
-        if all >= max || same >= max_per_address {
+        let mut running = self.0.lock();
+        let mut counts: HashMap<IpAddr, usize> = HashMap::new();
+        for (address, _) in running.iter() {
+            *counts.entry(*address).or_default() += 1;
+        }
+        let same = counts.get(&address).copied().unwrap_or(0);
+        if same >= max_per_address {
             return None;
         }
-        by_address.insert(address, same + 1);
+        if running.len() >= max {
+            let most = counts.values().max().filter(|most| **most > same)?;
+            let oldest = running.iter().position(|(other, _)| counts.get(other) == Some(most))?;
+            running.remove(oldest).1.cancel();
+        }
+        let displaced = Arc::new(CancellationToken::new());
+        running.push((address, Arc::clone(&displaced)));
         Some(Slot {
             running: Arc::clone(self),
-            address,
+            displaced,
         })
     }
 }
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut by_address = self.running.by_address.lock();
-        match by_address.get_mut(&self.address) {
-            Some(count) if *count > 1 => *count -= 1,
-            _ => drop(by_address.remove(&self.address)),
-        }
+        let mut running = self.running.0.lock();
+        running.retain(|(_, token)| !Arc::ptr_eq(token, &self.displaced));
     }
 }
 
@@ -94,6 +101,7 @@ fn enter(shared: &Arc<Shared>, running: &Arc<Running>, tcp: TcpStream, address: 
         let stop = task.stop.clone();
         tokio::select! {
             () = stop.cancelled() => {}
+            () = slot.displaced.cancelled() => {}
             () = handshake::accept(task, tcp, address) => {}
         }
         drop(slot);
@@ -111,11 +119,21 @@ mod tests {
         let held = running.enter(first, 2, 1).unwrap();
         assert!(running.enter(first, 2, 1).is_none());
         let other = running.enter(second, 2, 1).unwrap();
-        assert!(running.enter(IpAddr::from([10, 0, 0, 3]), 2, 1).is_none());
+        assert!(running.enter(second, 2, 2).is_none(), "nobody has more than it");
         drop(held);
         let again = running.enter(first, 2, 1);
         assert!(again.is_some());
         drop((other, again));
-        assert!(running.by_address.lock().is_empty());
+        assert!(running.0.lock().is_empty());
+    }
+
+    #[test]
+    fn newcomer_displaces_a_handshake_when_all_places_are_taken() {
+        let running = Arc::new(Running::default());
+        let enter = |host| running.enter(IpAddr::from([10, 0, 0, host]), 4, 3);
+        let held = [1, 2, 2, 2, 3].map(|host| enter(host).unwrap());
+        let displaced = held.each_ref().map(|slot| slot.displaced.is_cancelled());
+        assert_eq!(displaced, [false, true, false, false, false]);
+        assert_eq!(running.0.lock().len(), 4);
     }
 }

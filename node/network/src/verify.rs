@@ -2,6 +2,8 @@
 //!
 //! Invariant: pure. Bytes, trust, lists and a time come in; an identity or a refusal goes out.
 
+use std::collections::BTreeSet;
+
 use althing_crypto::certificate::SM2_WITH_SM3;
 use althing_crypto::{CertifiedKey, Curve, is_signature_in_der, verify_signed};
 use althing_types::NodeId;
@@ -197,6 +199,7 @@ fn check_path(
     direction: Direction,
 ) -> Result<Path, Refusal> {
     let end_entity = EndEntityCert::try_from(leaf_der).map_err(|error| refuse_path(&error, leaf_der, leaf))?;
+    let rest = &first_of_each_subject(rest);
     let valid = roots.anchors_at(now);
     let algorithms = roots.edition.algorithms();
     match walk(&end_entity, rest, &valid, algorithms, time, direction) {
@@ -215,6 +218,18 @@ fn check_path(
             }
         }
     }
+}
+
+/// Leaves each certificate one possible issuer. webpki tries every order of the certificates of one name before it checks a signature:
+/// seconds for seven, which anybody can make.
+fn first_of_each_subject<'c>(certificates: &'c [CertificateDer<'_>]) -> Vec<CertificateDer<'c>> {
+    let mut subjects = BTreeSet::new();
+    // One that webpki cannot read is on no path, and stays for the error that it causes.
+    let is_first = |der: &&CertificateDer<'_>| {
+        EndEntityCert::try_from(*der).map_or(true, |certificate| subjects.insert(certificate.subject().to_vec()))
+    };
+    let first = certificates.iter().filter(is_first);
+    first.map(|der| CertificateDer::from(der.as_ref())).collect()
 }
 
 fn walk<'p>(

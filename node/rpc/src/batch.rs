@@ -122,7 +122,7 @@ fn parameters<'a>(entries: &'a [Entry<'_>], method: &'static str) -> impl Iterat
 }
 
 /// Submits every raw transaction of a batch in one call; answers in the order of the batch.
-async fn submit_together(session: &Session, entries: &[Entry<'_>], deadline: Instant) -> Vec<Answer> {
+async fn submit_together(session: &Arc<Session>, entries: &[Entry<'_>], deadline: Instant) -> Vec<Answer> {
     let began = Instant::now();
     let parsed = parameters(entries, SUBMIT)
         .map(|params| raw_transaction(session, params.map(RawValue::get)))

@@ -6,15 +6,16 @@ use std::iter;
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_types::Bytes;
+use althing_types::{B256, Bytes};
 use jsonrpsee::core::middleware::{Batch, Notification, RpcServiceT};
 use jsonrpsee::server::{MethodResponse, ResponsePayload};
 use jsonrpsee::types::{ErrorObjectOwned, Request};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
-use crate::backend::Cancel;
+use crate::backend::{Cancel, GroupBackend, SubmitError};
 use crate::batch::answer_batch;
+use crate::blocking;
 use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError, UNAVAILABLE};
 use crate::eth::{RECEIPT, wait_for_receipts};
 use crate::fisco::send_raw;
@@ -103,7 +104,11 @@ pub(crate) fn raw_transaction(session: &Session, params: Option<&str>) -> Result
 }
 
 /// Hands transactions to the pool and puts its answers where the readable ones stood.
-pub(crate) async fn submit(session: &Session, parsed: Vec<Result<Bytes, RpcError>>, deadline: Instant) -> Vec<Answer> {
+pub(crate) async fn submit(
+    session: &Arc<Session>,
+    parsed: Vec<Result<Bytes, RpcError>>,
+    deadline: Instant,
+) -> Vec<Answer> {
     let mut answers: Vec<Option<Answer>> = Vec::with_capacity(parsed.len());
     let mut transactions = Vec::with_capacity(parsed.len());
     for item in parsed {
@@ -123,7 +128,7 @@ pub(crate) async fn submit(session: &Session, parsed: Vec<Result<Bytes, RpcError
         .collect()
 }
 
-async fn pool_answers(session: &Session, transactions: Vec<Bytes>, deadline: Instant) -> Vec<Answer> {
+async fn pool_answers(session: &Arc<Session>, transactions: Vec<Bytes>, deadline: Instant) -> Vec<Answer> {
     let count = transactions.len();
     if count == 0 {
         return Vec::new();
@@ -132,10 +137,24 @@ async fn pool_answers(session: &Session, transactions: Vec<Bytes>, deadline: Ins
         Ok(group) => group,
         Err(error) => return vec![Err(error); count],
     };
-    match tokio::time::timeout_at(deadline, group.submit(session.client_number(), transactions)).await {
+    match hand_to_pool(session, group, transactions, deadline).await {
         Ok(results) => results.into_iter().map(|result| json(&result?)).collect(),
-        Err(_) => vec![Err(timed_out(session)); count],
+        Err(error) => vec![Err(error); count],
     }
+}
+
+/// The pool's answers, in the order given. Signatures are verified in one of the places for that.
+pub(crate) async fn hand_to_pool(
+    session: &Arc<Session>,
+    group: Arc<dyn GroupBackend>,
+    transactions: Vec<Bytes>,
+    deadline: Instant,
+) -> Result<Vec<Result<B256, SubmitError>>, RpcError> {
+    let submitted = blocking::run(session, &session.shared.submissions, move |session, _| {
+        Ok(group.submit(session.client_number(), transactions))
+    });
+    let done = tokio::time::timeout_at(deadline, submitted).await;
+    done.unwrap_or_else(|_| Err(timed_out(session)))
 }
 
 /// Answers one request from the table. Waiting for receipts is left to the caller.
@@ -185,7 +204,12 @@ where
             Some(error) => Err(error),
             None => {
                 // Waits until every subscription whose id was sent is registered.
-                drop(session.accepting.lock().await);
+                if tokio::time::timeout_at(deadline, session.accepting.lock())
+                    .await
+                    .is_err()
+                {
+                    return response(request, Err(timed_out(session)), limit);
+                }
                 let response = inner.call(request).await;
                 let outcome = if response.is_success() {
                     Outcome::Ok
@@ -212,7 +236,7 @@ fn transport_refusal(session: &Session, params: Option<&str>) -> Option<RpcError
     check_shape(params?, session.limits()).err()
 }
 
-/// Runs a handler on a blocking thread once a place is free; the place is held until it really ends.
+/// Runs a handler on a blocking thread, until the deadline.
 async fn run(
     session: &Arc<Session>,
     places: &Shares,
@@ -220,36 +244,12 @@ async fn run(
     params: Option<&str>,
     deadline: Instant,
 ) -> Answer {
-    let cancel = Cancel::default();
-    let guard = CancelOnDrop(cancel.clone());
-    let place = tokio::time::timeout_at(deadline, session.enter(places)).await;
-    let Ok(Some(place)) = place else {
-        return Err(timed_out(session));
-    };
-    let (owned, params) = (Arc::clone(session), params.map(str::to_owned));
-    let work = tokio::task::spawn_blocking(move || {
-        let _place = place;
-        handler(&Call::new(&owned, params.as_deref(), cancel)?)
+    let params = params.map(str::to_owned);
+    let work = blocking::run(session, places, move |session, cancel| {
+        handler(&Call::new(session, params.as_deref(), cancel)?)
     });
-    let result = match tokio::time::timeout_at(deadline, work).await {
-        Ok(Ok(result)) => result,
-        Ok(Err(failed)) => {
-            tracing::error!(error = %failed, "an RPC handler failed");
-            Err(RpcError::new(INTERNAL, "internal error"))
-        }
-        Err(_) => Err(timed_out(session)),
-    };
-    drop(guard);
-    result
-}
-
-/// Stops the work when its client is gone or its time is over.
-struct CancelOnDrop(Cancel);
-
-impl Drop for CancelOnDrop {
-    fn drop(&mut self) {
-        self.0.cancel();
-    }
+    let done = tokio::time::timeout_at(deadline, work).await;
+    done.unwrap_or_else(|_| Err(timed_out(session)))
 }
 
 const TIMED_OUT: &str = "request timed out";

@@ -56,8 +56,10 @@ pub struct Limits {
     pub idle_timeout: Duration,
     /// Calls, estimates, log searches and proofs that run at once; others wait. Default 4.
     pub computations: usize,
-    /// Block and receipt reads that run at once; others wait. Default 16.
+    /// Reads of blocks, transactions, receipts and code that run at once; others wait. Each may build an answer of tens of MiB. Default 4.
     pub reads: usize,
+    /// Requests, or batches of them, whose transactions are checked at once; others wait. Default 4.
+    pub submissions: usize,
     /// Transactions that `txpool_content` shows of each list. Default 4096.
     pub pool_transactions: usize,
     /// Blocks of one `eth_feeHistory`; more are cut to this, as Ethereum's nodes do. Default 1024.
@@ -95,7 +97,8 @@ impl Default for Limits {
             unread_timeout: Duration::from_secs(5),
             idle_timeout: Duration::from_secs(120),
             computations: 4,
-            reads: 16,
+            reads: 4,
+            submissions: 4,
             pool_transactions: 4096,
             fee_history_blocks: 1024,
             proof_slots: 1024,

@@ -8,7 +8,7 @@ use crate::session::{Answer, Call};
 /// How a method is answered.
 #[derive(Clone, Copy)]
 pub(crate) enum Work {
-    /// At once, on the runtime's thread: it costs microseconds.
+    /// At once, on the runtime's thread: it costs microseconds, whatever the ledger holds.
     Now(fn(&Call<'_>) -> Answer),
     /// On a blocking thread, among the reads.
     Read(fn(&Call<'_>) -> Answer),

@@ -16,7 +16,7 @@ use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::read_turns::ReadTurns;
 use crate::server::Origins;
-use crate::shares::{Asker, Place, Shares};
+use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
 use crate::unread::UnreadAnswers;
@@ -42,8 +42,10 @@ pub(crate) struct Shared {
     pub(crate) told_nonces: ToldNonces,
     /// Places for calls, estimates, searches and proofs.
     pub(crate) computations: Shares,
-    /// Places for block and receipt reads.
+    /// Places for reads of blocks, transactions, receipts and code.
     pub(crate) reads: Shares,
+    /// Places for transactions on their way into a pool.
+    pub(crate) submissions: Shares,
     /// Room for the answers of batches under way.
     pub(crate) batches: Shares,
     /// Room for long bodies of requests.
@@ -100,18 +102,6 @@ impl Session {
     /// The number of the client, which stays the same while the listener lives.
     pub(crate) fn client_number(&self) -> u64 {
         self.shared.numbers.hash_one(&self.asker)
-    }
-
-    /// Waits for one of these places, at a moment when the client has room for an answer. None when the listener is closed.
-    pub(crate) async fn enter(&self, places: &Shares) -> Option<Place> {
-        loop {
-            self.gate.unread.room().await;
-            let place = places.enter(&self.asker).await?;
-            // The requests before it may have filled the room while it waited.
-            if self.gate.unread.has_room() {
-                return Some(place);
-            }
-        }
     }
 
     /// The bounds.

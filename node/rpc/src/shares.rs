@@ -57,7 +57,7 @@ impl<T> PerClient<T> {
 /// A client that holds so many places gets none of the reserve.
 const FEW: usize = 2;
 
-/// A number of places, of which one client may hold three quarters.
+/// A number of places, of which one client may hold three quarters at most.
 #[derive(Debug)]
 pub(crate) struct Shares {
     all: Arc<Semaphore>,
@@ -81,6 +81,14 @@ impl Shares {
             each: (places - places / 4).max(1),
             reserve: places / 8,
             clients: PerClient::default(),
+        }
+    }
+
+    /// Places of which one client may hold half.
+    pub(crate) fn in_halves(places: usize) -> Self {
+        Self {
+            each: (places / 2).max(1),
+            ..Self::new(places)
         }
     }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
-    AccessListOutcome, AccountProof, BackendError, BlockView, BoxFuture, CallContext, CallOutcome, CallRequest, Cancel,
+    AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
     ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, Head, HeaderView, LogEntry, LogFilter,
     MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus, Totals,
 };
@@ -96,6 +96,11 @@ impl GroupBackend for GroupRpc {
         Ok(sealers.map(|set| set.as_slice().to_vec()).unwrap_or_default())
     }
 
+    fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
+        let position = self.group.ledger().transaction_position(hash).map_err(reads::error)?;
+        Ok(position.map(|(height, _)| height))
+    }
+
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError> {
         reads::transaction(self.group.ledger(), hash)
     }
@@ -145,15 +150,11 @@ impl GroupBackend for GroupRpc {
         calls::access_list(&self.group, request, context)
     }
 
-    fn submit(&self, client: u64, transactions: Vec<Bytes>) -> BoxFuture<'_, Vec<Result<B256, SubmitError>>> {
-        if let Err(why) = self.ready() {
-            let refused = transactions
-                .iter()
-                .map(|_| Err(SubmitError::NotReady(why.to_string())))
-                .collect();
-            return Box::pin(std::future::ready(refused));
+    fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
+        match self.ready() {
+            Ok(()) => submit::submit(&self.group, client, transactions),
+            Err(why) => vec![Err(SubmitError::NotReady(why.to_string())); transactions.len()],
         }
-        submit::submit(Arc::clone(&self.group), client, transactions)
     }
 
     fn pending_transaction(&self, hash: &B256) -> Option<Recovered> {

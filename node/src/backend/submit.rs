@@ -1,40 +1,22 @@
 //! Transactions of clients on their way into the pool.
 
-use std::sync::Arc;
-
 use althing_execution::{InvalidReason, SenderError};
-use althing_rpc::backend::{BoxFuture, SubmitError};
+use althing_rpc::backend::SubmitError;
 use althing_types::{B256, Bytes};
 
 use crate::group::Group;
 use crate::txpool::{Origin, PoolError};
 
-/// Recovers the senders in parallel and answers in order. The work waits on a thread of its own, so that a group whose disk
-/// hangs holds up neither the runtime nor the parallel pool that all groups share.
-pub(super) fn submit(
-    group: Arc<Group>,
-    client: u64,
-    transactions: Vec<Bytes>,
-) -> BoxFuture<'static, Vec<Result<B256, SubmitError>>> {
-    let count = transactions.len();
-    let submitted = tokio::task::spawn_blocking(move || {
-        let answers = group
-            .pool()
-            .submit(transactions, Origin::client(client), group.ledger());
-        answers
-            .into_iter()
-            .map(|answer| {
-                answer.map_err(|error| {
-                    group.metrics().pool_refused(error.reason());
-                    refusal(error)
-                })
-            })
-            .collect()
-    });
-    Box::pin(async move {
-        let lost = || vec![Err(SubmitError::NotReady("the node is stopping".to_owned())); count];
-        submitted.await.unwrap_or_else(|_| lost())
-    })
+/// Answers in the order given.
+pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
+    let answers = group
+        .pool()
+        .submit(transactions, Origin::client(client), group.ledger());
+    let refused = |error: PoolError| {
+        group.metrics().pool_refused(error.reason());
+        refusal(error)
+    };
+    answers.into_iter().map(|answer| answer.map_err(refused)).collect()
 }
 
 fn refusal(error: PoolError) -> SubmitError {

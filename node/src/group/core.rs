@@ -11,8 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use althing_consensus::{
-    Consensus, Domains, Head, Input, Limits, Now, Output, PersistId, Reason, Record, Recovered, Start, To, Verified,
-    read_message, unwrap, verify_message,
+    Consensus, Domains, Head, Input, Limits, Now, Output, PersistId, Reason, Record, Recovered, Start, To,
 };
 use althing_crypto::Suite;
 use althing_ledger::{Ledger, VoteLog};
@@ -22,6 +21,7 @@ use arc_swap::ArcSwap;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use tracing::{debug, error, info, warn};
 
+use super::block_debts::BlockDebts;
 use super::blocks::BlockCache;
 use super::event::CoreEvent;
 use super::executor::{Job, UnderWay};
@@ -31,9 +31,7 @@ use super::outlet::Outlet;
 use super::recovery::{Installed, Taken};
 use super::taking_up::Desk;
 use super::timers::Timers;
-use super::unheard::Unheard;
 use crate::clock::Clock;
-use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
 use crate::sync::SyncEvent;
 use crate::throttle::Throttle;
@@ -49,8 +47,6 @@ const WAITING_NAMED: usize = 4;
 const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The shortest pause between two log lines about one sealer that signs twice, milliseconds.
 const ACCUSE_AGAIN_MS: u64 = 60_000;
-/// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
-const STRANGERS_MAX: usize = 4;
 
 /// What the consensus thread works with.
 pub(super) struct CoreParts {
@@ -95,7 +91,8 @@ pub(super) struct Core {
     /// No vote of this node is above this height, as far as it knows.
     voted_through: u64,
     /// Blocks of members that do not seal.
-    blocks_of_others: Throttle<NodeId>,
+    pub(super) blocks_of_others: Throttle<NodeId>,
+    pub(super) block_debts: BlockDebts,
     /// Log lines about sealers that sign twice.
     accusations: Throttle<NodeId>,
 }
@@ -127,6 +124,7 @@ impl Core {
             abstain_next: None,
             voted_through,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
+            block_debts: BlockDebts::default(),
             accusations: Throttle::new(ACCUSE_AGAIN_MS),
         }
     }
@@ -156,7 +154,9 @@ impl Core {
             if self.parts.halt.reason().is_some() {
                 return;
             }
-            self.parts.status.store(Arc::new(self.consensus.status()));
+            let status = self.consensus.status();
+            self.block_debts.set_view(status.view);
+            self.parts.status.store(Arc::new(status));
         }
     }
 
@@ -311,47 +311,6 @@ impl Core {
         self.begin(Some(u64::MAX))
     }
 
-    fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), String> {
-        let cpu = CpuTimer::start();
-        let verified = self.admit(peer, payload);
-        self.parts.metrics.stage("consensus_verify", cpu.seconds());
-        match verified {
-            Ok(verified) => self.step(Input::Message(verified)),
-            Err(refusal) => {
-                self.parts.metrics.message_refused(refusal.name());
-                if let Some(lie) = refusal.lie() {
-                    warn!(peer = %peer.short(), "a consensus message is refused: {lie}");
-                    self.parts.outlet.punish(peer);
-                }
-                Ok(())
-            }
-        }
-    }
-
-    /// A message whose signatures hold. What costs little is looked at first.
-    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, Unheard> {
-        let parts = &self.parts;
-        let (recovery, payload) = unwrap(payload);
-        let message = read_message(&payload, parts.limits)?;
-        if !message.is_of(peer) {
-            return Err(Unheard::Relayed);
-        }
-        let sealers = self.next_sealers();
-        if message.strangers(&sealers) > STRANGERS_MAX {
-            return Err(Unheard::Strangers);
-        }
-        // It may seal from the block on that this node lacks.
-        let is_others_block = message.has_block() && !sealers.contains(peer);
-        if is_others_block && !self.blocks_of_others.admits(*peer, parts.clock.monotonic_ms()) {
-            return Err(Unheard::Blocks);
-        }
-        let message = message.describe(parts.blocks.as_ref())?;
-        if self.domains.recovery_of(message.slot().height) != recovery {
-            return Err(Unheard::OtherRecovery);
-        }
-        Ok(verify_message(message, parts.suite.as_ref(), self.domains)?)
-    }
-
     /// Tells the consensus what the pool gives it to do, where that changed.
     fn pool_changed(&mut self) -> Result<(), String> {
         let to_record = self.recovery_to_record();
@@ -399,7 +358,7 @@ impl Core {
         })
     }
 
-    fn step(&mut self, input: Input) -> Result<(), String> {
+    pub(super) fn step(&mut self, input: Input) -> Result<(), String> {
         let outputs = self.consensus.step(self.now(), input);
         self.carry_out(outputs)
     }
@@ -466,10 +425,11 @@ impl Core {
                 self.job(Job::Discard(hash));
             }
             Output::Commit {
-                hash: _,
+                hash,
                 candidate,
                 certificate,
             } => {
+                self.block_debts.forgive(hash);
                 self.decided = candidate.height;
                 self.parts.metrics.view(certificate.view);
                 self.job(Job::Commit { candidate, certificate });

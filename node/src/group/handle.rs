@@ -33,7 +33,7 @@ use crate::clock::Clock;
 use crate::gossip::{self, Intake};
 use crate::metrics::Metrics;
 use crate::sync::{SyncEvent, SyncParts, SyncTask, SyncView};
-use crate::txpool::{Admission, Origin, PoolLimits, Senders, TxPool};
+use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
 
 /// Consensus events that may wait. Beyond it the network's own bounded queues hold what comes.
 const EVENTS_MAX: usize = 16_384;
@@ -105,9 +105,11 @@ impl Group {
         let halt = Arc::new(Halt::new(id, metrics.clone()));
         let in_force = assembler.in_force().clone();
 
+        let pool_bytes = (spec.config.tx_pool.memory_mb as usize) << 20;
         let pool_limits = PoolLimits {
             transactions: spec.config.tx_pool.limit as usize,
-            bytes: (spec.config.tx_pool.memory_mb as usize) << 20,
+            bytes: pool_bytes,
+            senders: pool_bytes / SENDER_BYTES,
             expiration_ms: u64::from(spec.config.tx_pool.expiration_seconds) * 1000,
             ..PoolLimits::default()
         };

@@ -9,6 +9,7 @@
 
 mod assemble;
 mod audience;
+mod block_debts;
 mod blocks;
 mod carrying;
 mod core;
@@ -16,6 +17,7 @@ mod event;
 mod executor;
 mod halt;
 mod handle;
+mod hearing;
 mod in_force;
 mod liveness;
 mod open;

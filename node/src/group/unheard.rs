@@ -11,8 +11,8 @@ pub(super) enum Unheard {
     /// Signatures of too many who do not seal: a liar's, or those of a time that this node has not reached.
     #[error("it is signed by many who do not seal")]
     Strangers,
-    /// Another block of somebody who does not seal, so soon after the last.
-    #[error("its sender does not seal, and sent a block just now")]
+    /// Another block of a member that does not seal, or whose last blocks took long and were not committed.
+    #[error("its sender's last block was too recent")]
     Blocks,
     /// Somebody else's words.
     #[error("somebody else signed it")]

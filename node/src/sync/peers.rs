@@ -75,13 +75,20 @@ impl SyncPeers {
     }
 
     /// The peers that claim more blocks than this node has and did not fail to show them: sealers, and others only where no
-    /// sealer does, because the sealers may have changed since.
+    /// sealer does, because the sealers may have changed since. While an honest sealer claims no more either, all others rest when one of
+    /// them has failed: an agency makes new identities for nothing.
     pub fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let rests = |peer: &NodeId| self.resting.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
         let ahead = ahead.filter(|(peer, status)| status.height > own_height && !rests(peer));
         let (known, others): (Vec<_>, Vec<_>) = ahead.partition(|(peer, _)| sealers.contains(peer));
-        if known.is_empty() { others } else { known }
+        let is_confirmed = self.highest(sealers).is_some_and(|it| it.height <= own_height);
+        let has_other_failed = || self.resting.keys().any(|peer| rests(peer) && !sealers.contains(peer));
+        if !known.is_empty() || (is_confirmed && has_other_failed()) {
+            known
+        } else {
+            others
+        }
     }
 
     /// The next request, if this node is behind and none is under way.
@@ -214,6 +221,19 @@ mod tests {
         );
         assert_eq!(peers.abstain_through(&node(1), status(9, true), &four()), Some(12));
         assert_eq!(peers.abstain_through(&node(1), status(10, true), &four()), Some(12));
+    }
+
+    #[test]
+    fn new_identity_is_not_asked_when_another_outsider_just_failed() {
+        let mut peers = SyncPeers::default();
+        peers.announced(node(9), status(1 << 40, true), 0);
+        peers.failed(&node(8), 0);
+        assert_eq!(peers.ahead(10, &four(), 0).len(), 1, "the sealers may all have changed");
+        for sealer in [2, 3] {
+            peers.announced(node(sealer), status(10, true), 0);
+        }
+        assert!(peers.ahead(10, &four(), 0).is_empty());
+        assert_eq!(peers.ahead(10, &four(), 2 * REQUEST_TIMEOUT_MS).len(), 1);
     }
 
     #[test]

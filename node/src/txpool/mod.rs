@@ -2,7 +2,7 @@
 //! format) is executable at once, until a block used its randomid or its limit has passed.
 //!
 //! ```text
-//! raw bytes ──admission (parallel, no lock)──▶ Recovered ──Pool::insert──▶ executable ──sealer──▶ block
+//! raw bytes ──admission (without the lock)───▶ Recovered ──Pool::insert──▶ executable ──sealer──▶ block
 //!                                                              └─────────▶ queued (an earlier nonce is missing)
 //! ```
 //!
@@ -14,6 +14,7 @@ mod admission;
 mod pool;
 #[cfg(test)]
 mod pool_tests;
+mod queued;
 mod senders;
 mod shared;
 mod taken;
@@ -21,6 +22,7 @@ mod turns;
 
 pub use account::Slot;
 pub use admission::{Admission, PoolError};
+pub(crate) use pool::SENDER_BYTES;
 pub use pool::{Pool, PoolLimits, PoolSize};
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};

@@ -1,6 +1,6 @@
 //! The pool as a plain value: no lock, no clock, no signature.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::num::NonZeroUsize;
 
 use alloy_consensus::Transaction as _;
@@ -10,6 +10,7 @@ use lru::LruCache;
 
 use super::account::{Promoted, SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
+use super::queued::Queued;
 use super::turns::{Origin, Turns};
 
 /// How much a pool holds (`group.N.ini` `[tx_pool]`).
@@ -19,6 +20,8 @@ pub struct PoolLimits {
     pub transactions: usize,
     /// Bytes of raw transactions.
     pub bytes: usize,
+    /// Accounts with waiting transactions; each takes memory of its own.
+    pub senders: usize,
     /// How long one may wait, milliseconds.
     pub expiration_ms: u64,
     /// How far ahead of its account's nonce one may be.
@@ -32,6 +35,10 @@ impl PoolLimits {
     }
 }
 
+/// Memory that an account with waiting transactions takes beside them, bytes.
+pub(crate) const SENDER_BYTES: usize = 2048;
+/// Executable transactions that a client of a peer may always have, whatever the pool's size.
+const OF_PEER_MIN: usize = 1024;
 /// Room for the transactions of one account that come in any order, whatever the pool's size.
 const QUEUED_MIN: usize = 64;
 /// How often a transaction may take too long.
@@ -44,6 +51,7 @@ impl Default for PoolLimits {
         Self {
             transactions: 150_000,
             bytes: 512 << 20,
+            senders: (512 << 20) / SENDER_BYTES,
             expiration_ms: 600_000,
             nonces_ahead: 16_384,
         }
@@ -69,8 +77,8 @@ pub struct Pool {
     by_hash: HashMap<B256, (Address, Slot)>,
     /// Those that could be included now.
     turns: Turns,
-    /// By arrival, what waits for an earlier nonce: anybody can make any number of these, so that they have a share, and go first.
-    queued: BTreeMap<u64, (Address, u64)>,
+    /// Those that wait for an earlier nonce: they have a share, and go first.
+    queued: Queued,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
@@ -88,7 +96,7 @@ impl Pool {
             senders: HashMap::new(),
             by_hash: HashMap::new(),
             turns: Turns::default(),
-            queued: BTreeMap::new(),
+            queued: Queued::default(),
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(TOO_LONG_KEPT),
             next_sequence: 0,
@@ -141,6 +149,14 @@ impl Pool {
         }
     }
 
+    /// Whether gossip from there is not worth reading: that client has an eighth of the pool in executable transactions, or its node a
+    /// quarter. The peer keeps them, and tells of them again.
+    pub fn has_its_share(&self, origin: Origin) -> bool {
+        let share = (self.limits.transactions / 8).max(OF_PEER_MIN);
+        let (of_client, of_node) = self.turns.count(origin);
+        of_client >= share || of_node >= 2 * share
+    }
+
     /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
     pub fn insert(
         &mut self,
@@ -177,7 +193,7 @@ impl Pool {
         Ok(())
     }
 
-    /// Drops what waits for an earlier nonce, the oldest first, for whatever could be included now, and for one more of its kind where those
+    /// Drops what waits for an earlier nonce for whatever could be included now, and for one more of its kind where those
     /// have their share; then the last of whichever client has most.
     fn make_room(
         &mut self,
@@ -190,25 +206,31 @@ impl Pool {
         let first_missing = self.senders.get(&sender).map_or(next, SenderQueue::first_missing);
         let is_executable = matches!(slot, Slot::RandomId(_)) || slot == Slot::Nonce(first_missing);
         if !is_executable && self.queued.len() >= self.limits.queued() {
-            self.drop_oldest_queued();
+            self.drop_queued();
         }
-        let is_full =
-            |pool: &Self| pool.by_hash.len() >= pool.limits.transactions || pool.bytes + size > pool.limits.bytes;
+        let is_full = |pool: &Self| {
+            pool.by_hash.len() >= pool.limits.transactions
+                || pool.bytes + size > pool.limits.bytes
+                || (pool.senders.len() >= pool.limits.senders && !pool.has_of(&sender))
+        };
         while is_full(self) {
             if !is_executable && self.queued.len() < QUEUED_MIN {
                 return Err(PoolError::Full);
             }
-            if !self.drop_oldest_queued() {
-                let (sender, slot) = self.turns.last_of_longest(origin, size).ok_or(PoolError::Full)?;
+            if !self.drop_queued() {
+                let (sender, slot) = self
+                    .turns
+                    .last_of_longest(origin, weight(size))
+                    .ok_or(PoolError::Full)?;
                 self.remove_at(sender, slot);
             }
         }
         Ok(())
     }
 
-    /// With what follows it; whether there was one.
-    fn drop_oldest_queued(&mut self) -> bool {
-        let oldest = self.queued.first_key_value().map(|(_, place)| *place);
+    /// Drops one of the client with the most, and what follows it; whether there was one.
+    fn drop_queued(&mut self) -> bool {
+        let oldest = self.queued.oldest_of_heaviest();
         if let Some((sender, nonce)) = oldest {
             self.truncate(sender, nonce);
         }
@@ -257,24 +279,25 @@ impl Pool {
             Slot::RandomId(id) => {
                 let sequence = Some(self.next_sequence);
                 queue.unordered.insert(id, Waiting { sequence, ..waiting });
-                self.turns.insert(origin, self.next_sequence, sender, slot, size);
+                self.turns
+                    .insert(origin, self.next_sequence, sender, slot, weight(size));
                 self.next_sequence += 1;
                 self.limits_of_blocks
                     .extend(block_limit.map(|limit| (limit, sender, id)));
             }
             Slot::Nonce(nonce) => {
-                self.queued.insert(arrival, (sender, nonce));
+                self.queued.insert(origin, arrival, sender, nonce, weight(size));
                 if let Some(old) = queue.waiting.insert(nonce, waiting) {
                     // A replacement keeps the place of what it replaces, so that nonces stay in order.
                     self.bytes -= old.recovered.transaction.raw().len();
                     self.by_hash.remove(&old.recovered.transaction.hash());
-                    self.queued.remove(&old.arrival);
+                    self.queued.remove(origin, old.arrival);
                     if let Some(new) = queue.waiting.get_mut(&nonce) {
                         new.sequence = old.sequence;
                     }
                     if let Some(sequence) = old.sequence {
-                        self.turns.insert(origin, sequence, sender, slot, size);
-                        self.queued.remove(&arrival);
+                        self.turns.insert(origin, sequence, sender, slot, weight(size));
+                        self.queued.remove(origin, arrival);
                     }
                 }
                 for Promoted {
@@ -284,8 +307,9 @@ impl Pool {
                     size,
                 } in queue.promote(&mut self.next_sequence)
                 {
-                    self.turns.insert(origin, sequence, sender, Slot::Nonce(nonce), size);
-                    self.queued.remove(&arrival);
+                    self.turns
+                        .insert(origin, sequence, sender, Slot::Nonce(nonce), weight(size));
+                    self.queued.remove(origin, arrival);
                 }
             }
         }
@@ -346,8 +370,9 @@ impl Pool {
             size,
         } in queue.promote(&mut self.next_sequence)
         {
-            self.turns.insert(origin, sequence, sender, Slot::Nonce(nonce), size);
-            self.queued.remove(&arrival);
+            self.turns
+                .insert(origin, sequence, sender, Slot::Nonce(nonce), weight(size));
+            self.queued.remove(origin, arrival);
         }
         if queue.is_empty() {
             self.senders.remove(&sender);
@@ -374,7 +399,7 @@ impl Pool {
     fn forget(&mut self, origin: Origin, waiting: &Waiting) {
         self.bytes -= waiting.recovered.transaction.raw().len();
         self.by_hash.remove(&waiting.recovered.transaction.hash());
-        self.queued.remove(&waiting.arrival);
+        self.queued.remove(origin, waiting.arrival);
         if let Some(sequence) = waiting.sequence {
             self.turns.remove(origin, sequence);
         }
@@ -476,6 +501,11 @@ impl Pool {
             }
         }
     }
+}
+
+/// What a transaction of so many bytes counts for when clients are compared: the smallest takes about a KiB of memory.
+const fn weight(bytes: usize) -> usize {
+    bytes + 1024
 }
 
 /// What a sender offers beyond the base fee of 0. It pays nothing; a higher offer replaces a lower one (LEDGER.md 5).

@@ -12,6 +12,7 @@ fn limits() -> PoolLimits {
     PoolLimits {
         transactions: 6,
         bytes: 10_000,
+        senders: 1_000,
         expiration_ms: 1_000,
         nonces_ahead: 10,
     }
@@ -328,6 +329,60 @@ fn transactions_that_miss_a_nonce_take_no_room_from_others() {
 }
 
 #[test]
+fn queued_transaction_stays_when_another_client_floods_the_pool() {
+    let peer = althing_types::NodeId::new([1; 64]);
+    let floods: [&dyn Fn(u8) -> Origin; 2] = [&|_| Origin::client(2), &|from| Origin::of_peer(peer, from.into())];
+    for origin in floods {
+        let mut pool = Pool::new(PoolLimits {
+            transactions: 100,
+            ..limits()
+        });
+        for nonce in [1, 2] {
+            pool.insert(transaction(1, nonce, 0), Origin::client(1), 0, 0).unwrap();
+        }
+        for from in 2..=200 {
+            pool.insert(transaction(from, 1, 0), origin(from), 0, 0).unwrap();
+        }
+        assert_eq!(pool.size().queued, 64);
+        pool.insert(transaction(1, 0, 0), Origin::client(1), 0, 0).unwrap();
+        assert_eq!(executable(&pool), [(1, 0), (1, 1), (1, 2)]);
+    }
+}
+
+#[test]
+fn accounts_of_a_flood_make_room_when_the_pool_has_its_senders() {
+    let mut pool = Pool::new(PoolLimits {
+        transactions: 100,
+        senders: 10,
+        ..limits()
+    });
+    let taken = (1..=20).filter(|from| pool.insert(transaction(*from, 0, 0), Origin::client(2), 0, 0).is_ok());
+    assert_eq!(taken.count(), 10);
+    pool.insert(transaction(30, 0, 0), Origin::client(1), 0, 0).unwrap();
+    pool.insert(transaction(30, 1, 0), Origin::client(1), 0, 0).unwrap();
+    assert_eq!(pool.size().executable, 11);
+}
+
+#[test]
+fn peer_has_its_share_when_its_clients_fill_a_quarter() {
+    let mut pool = Pool::new(PoolLimits {
+        transactions: 8192,
+        ..PoolLimits::default()
+    });
+    let origin = |peer: u8, client| Origin::of_peer(althing_types::NodeId::new([peer; 64]), client);
+    let mut fill = |client: u8| {
+        for nonce in 0..1024 {
+            assert!(!pool.has_its_share(origin(1, client.into())));
+            pool.insert(transaction(client, nonce, 0), origin(1, client.into()), 0, 0)
+                .unwrap();
+        }
+        [origin(1, 2), origin(1, 9), origin(2, 2)].map(|origin| pool.has_its_share(origin))
+    };
+    assert_eq!(fill(2), [true, false, false]);
+    assert_eq!(fill(3), [true, true, false]);
+}
+
+#[test]
 fn what_has_a_block_to_itself_three_times_and_does_not_end_is_taken_no_more() {
     let mut pool = Pool::new(limits());
     let slow = transaction(1, 0, 0);
@@ -358,4 +413,20 @@ fn gossip_frames_decode_when_the_largest_follows_many_small() {
             assert!(crate::gossip::decode(&crate::gossip::encode(&frame)).is_ok());
         }
     }
+}
+
+#[test]
+fn gossip_frame_is_refused_when_it_has_too_many_items() {
+    let small = (Origin::OWN, transaction(2, 0, 0));
+    let decodes = |count| crate::gossip::decode(&crate::gossip::encode(&vec![small.clone(); count])).is_ok();
+    assert!(decodes(1024) && !decodes(1025));
+    let empty_client = [0xc2, 0x01, 0xc0];
+    let header = alloy_rlp::Header {
+        list: true,
+        payload_length: 3 * 1025,
+    };
+    let mut frame = vec![];
+    header.encode(&mut frame);
+    frame.extend(empty_client.repeat(1025));
+    assert!(crate::gossip::decode(&frame).is_err());
 }

@@ -54,17 +54,10 @@ impl TxPool {
         }
     }
 
-    /// Takes raw transactions in, decoding and recovering them in parallel; the answers are in the order given.
-    /// Runs on the caller's thread and the parallel pool: not for an asynchronous thread.
+    /// Takes raw transactions in; the answers are in the order given. Runs on the caller's thread, which must not be an asynchronous one:
+    /// in the parallel pool a flood would stand before the checks of a block.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
-        let admitted = match raw.len() {
-            0..=2 => raw.into_iter().map(|bytes| self.admit(bytes)).collect(),
-            _ => raw
-                .into_par_iter()
-                .with_min_len(8)
-                .map(|bytes| self.admit(bytes))
-                .collect(),
-        };
+        let admitted = raw.into_iter().map(|bytes| self.admit(bytes)).collect();
         self.insert(admitted, origin, ledger)
     }
 

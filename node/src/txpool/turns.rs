@@ -58,6 +58,11 @@ impl Origin {
         }
     }
 
+    /// The peer that told of it; none for this node and its clients.
+    pub(super) const fn peer(&self) -> Option<NodeId> {
+        self.peer
+    }
+
     /// Whether this node took it from a client, and has to tell its peers of it.
     pub const fn is_ours(&self) -> bool {
         self.peer.is_none()
@@ -124,6 +129,14 @@ impl Line {
 impl Turns {
     pub(super) const fn len(&self) -> usize {
         self.len
+    }
+
+    /// How many a client has, and how many all clients of its node.
+    pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
+        let first = Origin { client: 0, ..origin };
+        let of_node = self.lines.range(first..).take_while(|(it, _)| it.peer == origin.peer);
+        let of_client = self.lines.get(&origin).map_or(0, |line| line.places.len());
+        (of_client, of_node.map(|(_, line)| line.places.len()).sum())
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {

@@ -1,7 +1,7 @@
 //! The border to the node: what the shell gives this room of one group and of the node, in the words of
 //! `althing_types`.
 //!
-//! Every method is synchronous except [`GroupBackend::submit`]. *Cheap* methods are called on the runtime's own threads
+//! Every method is synchronous. *Cheap* methods are called on the runtime's own threads
 //! and must answer within microseconds; the others are called on blocking threads, a bounded number at a time. Nothing
 //! here may panic; what cannot be answered is a [`BackendError`].
 
@@ -12,8 +12,6 @@ mod pool;
 mod scan;
 mod status;
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 
 use althing_types::{Account, Address, B256, Bytes, CommitCertificate, GroupId, NodeId, Receipt, Recovered, U256};
@@ -34,9 +32,6 @@ pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
 };
-
-/// A boxed future, so that the traits stay object safe.
-pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// Why the node cannot answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -126,9 +121,11 @@ pub trait GroupBackend: Send + Sync {
     fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, BackendError>;
     /// The sealers of a height, ascending.
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError>;
-    /// A mined transaction. Cheap.
+    /// The height of the block that has a transaction. Cheap: clients poll it.
+    fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError>;
+    /// A mined transaction.
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError>;
-    /// A mined transaction and its receipt. Cheap: clients poll it.
+    /// A mined transaction and its receipt.
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError>;
     /// The events of `from..=to` that pass, in order; [`BackendError::TooManyResults`] beyond `limit`, never fewer than
     /// there are. The default looks at header blooms, then at receipts; a backend with an index answers better.
@@ -147,7 +144,7 @@ pub trait GroupBackend: Send + Sync {
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError>;
     /// A storage slot. Cheap.
     fn storage(&self, address: &Address, slot: &U256, height: u64) -> Result<U256, BackendError>;
-    /// The code of an account, empty without. Cheap.
+    /// The code of an account, empty without.
     fn code(&self, address: &Address, height: u64) -> Result<Bytes, BackendError>;
     /// The EIP-1186 proof; [`BackendError::Unsupported`] where the state is no trie.
     fn proof(&self, address: &Address, slots: &[U256], height: u64) -> Result<AccountProof, BackendError>;
@@ -159,10 +156,10 @@ pub trait GroupBackend: Send + Sync {
     /// The accounts and slots a call touches, and its outcome with that list.
     fn access_list(&self, request: &CallRequest, context: &CallContext) -> Result<AccessListOutcome, BackendError>;
 
-    /// Hands raw transactions to the pool, all of one request body at once, so that senders are recovered in parallel.
+    /// Hands raw transactions to the pool, all of one request body at once.
     /// Answers in the order given, once each is in the pool or refused. A hash promises nothing about inclusion. Clients with different
     /// numbers take turns.
-    fn submit(&self, client: u64, transactions: Vec<Bytes>) -> BoxFuture<'_, Vec<Result<B256, SubmitError>>>;
+    fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
     fn pending_transaction(&self, hash: &B256) -> Option<Recovered>;
     /// The nonce after an account's transactions in the pool, its state nonce without any. Cheap.

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::backend::{Cancel, GroupBackend, GroupEvent};
+use crate::blocking;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::session::{Call, Session};
@@ -124,7 +125,7 @@ impl Drop for Places {
 }
 
 fn is_pending(group: &dyn GroupBackend, hash: &B256) -> bool {
-    matches!(group.receipt(hash), Ok(None)) && group.pending_transaction(hash).is_some()
+    matches!(group.height_of_transaction(hash), Ok(None)) && group.pending_transaction(hash).is_some()
 }
 
 /// Until the group stops, or nobody can listen any more.
@@ -146,7 +147,7 @@ async fn tell_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()
 /// Waits for the pending transactions whose receipts these parameters ask for, all within one bound. What cannot be read
 /// is left to the handler, which says so.
 pub(crate) async fn wait<'a>(
-    session: &Session,
+    session: &Arc<Session>,
     parameters: impl Iterator<Item = Option<&'a RawValue>>,
     deadline: Instant,
 ) {
@@ -162,29 +163,33 @@ pub(crate) async fn wait<'a>(
     let next = group.head().height + 1;
     let asked = hashes.clone();
     let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
-    let held = hold(session, &*group, &asked, deadline).await;
+    let held = hold(session, Arc::clone(&group), asked.clone(), deadline).await;
     if (settled || held) && session.websocket {
         for hash in &asked {
             // What is still pending may be in any block since.
-            let found = group.receipt(hash).ok().flatten();
-            let first = found.map_or(next, |found| found.mined.location.height);
+            let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
             session.missed_heads.note(first, Instant::now());
         }
     }
 }
 
 /// Returns once no sender of these transactions can still remember the nonce it was told. Whether any could.
-async fn hold(session: &Session, group: &dyn GroupBackend, hashes: &[B256], deadline: Instant) -> bool {
-    let (told, now, id) = (&session.shared.told_nonces, Instant::now(), group.info().group);
-    if told.is_idle(now) {
+async fn hold(session: &Arc<Session>, group: Arc<dyn GroupBackend>, hashes: Vec<B256>, deadline: Instant) -> bool {
+    let now = Instant::now();
+    if session.shared.told_nonces.is_idle(now) {
         return false;
     }
-    let until = hashes
-        .iter()
-        .filter_map(|hash| group.transaction(hash).ok().flatten())
-        .filter_map(|mined| told.held_until(id, mined.recovered.sender, now))
-        .max();
-    let Some(until) = until else { return false };
+    let latest = blocking::run(session, &session.shared.reads, move |session, cancel| {
+        let (told, id) = (&session.shared.told_nonces, group.info().group);
+        let hashes = hashes.iter().take_while(|_| !cancel.is_cancelled());
+        let mined = hashes.filter_map(|hash| group.transaction(hash).ok().flatten());
+        Ok(mined
+            .filter_map(|it| told.held_until(id, it.recovered.sender, now))
+            .max())
+    });
+    let Ok(Ok(Some(until))) = tokio::time::timeout_at(deadline, latest).await else {
+        return false;
+    };
     tokio::select! {
         () = session.shared.receipt_waits.shutdown.cancelled() => {}
         () = tokio::time::sleep_until(until.min(deadline)) => {}

@@ -11,6 +11,7 @@ use tokio::sync::broadcast::{Receiver, error::RecvError};
 use tokio::time::Instant;
 
 use crate::backend::{Cancel, GroupBackend, GroupEvent, LogFilter};
+use crate::blocking;
 use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
@@ -94,106 +95,117 @@ fn begin(session: &Session, params: Option<&str>) -> Result<Begun, RpcError> {
 }
 
 async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begun), RpcError>) {
-    let (session, (topic, group, mut events, mut next, _places)) = match begun {
+    let (session, (topic, group, events, next, _places)) = match begun {
         Ok(begun) => begun,
         Err(error) => return pending.reject(ErrorObjectOwned::from(error)).await,
     };
     let accepting = session.accepting.lock().await;
     let Ok(sink) = pending.accept().await else { return };
     drop(accepting);
-    let topic = Arc::new(topic);
-    // Heads may begin before the subscription did.
-    let mut sent = catch_up(&sink, &session, &group, &topic, &mut next).await;
-    while sent.is_ok() {
-        let event = tokio::select! {
-            () = sink.closed() => return,
-            event = events.recv() => event,
-        };
-        sent = match (&*topic, event) {
-            // Who subscribed holds the group's ledger no longer than it runs.
-            (_, Ok(GroupEvent::Stopped) | Err(RecvError::Closed)) => return,
-            (Topic::Pending { full }, Ok(GroupEvent::Pending(hash))) => send_pending(&sink, &*group, hash, *full).await,
-            (Topic::Pending { .. }, _) | (_, Ok(GroupEvent::Pending(_))) => Ok(()),
-            // A lost event is made good from the chain itself: heads and events are never skipped.
-            _ => catch_up(&sink, &session, &group, &topic, &mut next).await,
-        };
-    }
-    if let Err(reason) = sent {
-        tracing::debug!(reason, "a subscription ended");
-    }
-}
-
-async fn send_pending(
-    sink: &SubscriptionSink,
-    group: &dyn GroupBackend,
-    hash: B256,
-    full: bool,
-) -> Result<(), &'static str> {
-    let message = match full {
-        false => json(&hash),
-        true => match group.pending_transaction(&hash) {
-            Some(recovered) => json(&TransactionObject::new(&recovered, None)),
-            None => return Ok(()),
-        },
+    let subscription = Subscription {
+        sink,
+        session,
+        group,
+        topic: Arc::new(topic),
     };
-    send(sink, message.map_err(|_| "a transaction could not be written")?).await
-}
-
-/// Sends what every block up to the head has for this subscription.
-async fn catch_up(
-    sink: &SubscriptionSink,
-    session: &Arc<Session>,
-    group: &Arc<dyn GroupBackend>,
-    topic: &Arc<Topic>,
-    next: &mut u64,
-) -> Result<(), &'static str> {
-    while *next <= group.head().height {
-        let (messages, reached) = messages(session, group, topic, *next).await?;
-        let mut unsent = session
-            .gate
-            .unread
-            .reserve(messages.iter().map(|message| message.get().len()).sum());
-        for message in messages {
-            let bytes = message.get().len();
-            send(sink, message).await?;
-            unsent.hand_over(bytes);
-        }
-        *next = reached + 1;
+    // Also while it waits for a place or reads: a client that has left causes no more work.
+    tokio::select! {
+        () = subscription.sink.closed() => {}
+        ended = subscription.follow(events, next) => if let Err(reason) = ended {
+            tracing::debug!(reason, "a subscription ended");
+        },
     }
-    Ok(())
 }
 
 /// Blocks that are read for one subscription at a time.
 const CHUNK: u64 = 256;
 
-async fn messages(
-    session: &Arc<Session>,
-    group: &Arc<dyn GroupBackend>,
-    topic: &Arc<Topic>,
-    next: u64,
-) -> Result<(Vec<Box<RawValue>>, u64), &'static str> {
-    let place = session.enter(&session.shared.reads).await;
-    let place = place.ok_or("the listener is closed")?;
-    let (session, group, topic) = (Arc::clone(session), Arc::clone(group), Arc::clone(topic));
-    let read = tokio::task::spawn_blocking(move || {
-        let _place = place;
-        read(&session, &*group, &topic, next)
-    });
-    match read.await {
-        Ok(Ok(read)) => Ok(read),
-        Ok(Err(error)) => {
-            tracing::warn!(%error, "a subscription could not read the chain");
-            Err("the chain could not be read")
+/// The reason for which a subscription ends.
+type Ended = &'static str;
+
+struct Subscription {
+    sink: SubscriptionSink,
+    session: Arc<Session>,
+    group: Arc<dyn GroupBackend>,
+    topic: Arc<Topic>,
+}
+
+impl Subscription {
+    /// Sends notifications, those of blocks from height `next` on, until the group stops: its ledger is held no longer than it runs.
+    async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: u64) -> Result<(), Ended> {
+        // Heads may begin before the subscription did.
+        self.catch_up(&mut next).await?;
+        loop {
+            match (&*self.topic, events.recv().await) {
+                (_, Ok(GroupEvent::Stopped) | Err(RecvError::Closed)) => return Ok(()),
+                (Topic::Pending { full }, Ok(GroupEvent::Pending(hash))) => self.send_pending(hash, *full).await?,
+                (Topic::Pending { .. }, _) | (_, Ok(GroupEvent::Pending(_))) => {}
+                // A lost event is made good from the chain itself: heads and events are never skipped.
+                _ => self.catch_up(&mut next).await?,
+            }
         }
-        Err(_) => Err("the reader failed"),
+    }
+
+    async fn send_pending(&self, hash: B256, full: bool) -> Result<(), Ended> {
+        let message = if full {
+            // Taken now: it may be in a block by the time that there is a place.
+            let Some(recovered) = self.group.pending_transaction(&hash) else {
+                return Ok(());
+            };
+            self.read(move |_, _| json(&TransactionObject::new(&recovered, None)))
+                .await?
+        } else {
+            self.session.gate.unread.room().await;
+            json(&hash).map_err(|_| "a hash could not be written")?
+        };
+        self.send(vec![message]).await
+    }
+
+    /// Sends what every block up to the head has for this subscription.
+    async fn catch_up(&self, next: &mut u64) -> Result<(), Ended> {
+        while *next <= self.group.head().height {
+            let (group, topic, from) = (Arc::clone(&self.group), Arc::clone(&self.topic), *next);
+            let read = self.read(move |session, cancel| read_blocks(session, &*group, &topic, from, &cancel));
+            let (messages, reached) = read.await?;
+            self.send(messages).await?;
+            *next = reached + 1;
+        }
+        Ok(())
+    }
+
+    async fn read<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Session, Cancel) -> Result<T, RpcError> + Send + 'static,
+    ) -> Result<T, Ended> {
+        let read = blocking::run(&self.session, &self.session.shared.reads, work).await;
+        read.map_err(|error| {
+            tracing::warn!(%error, "a subscription could not read the chain");
+            "the chain could not be read"
+        })
+    }
+
+    /// Hands notifications to the transport. They count as unread from now on.
+    async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), Ended> {
+        let bytes = |message: &RawValue| message.get().len();
+        let unread = &self.session.gate.unread;
+        let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());
+        for message in messages {
+            let bytes = bytes(&message);
+            let sent = self.sink.send_timeout(message, SEND_TIMEOUT).await;
+            sent.map_err(|_| "its reader is gone or too slow")?;
+            unsent.hand_over(bytes);
+        }
+        Ok(())
     }
 }
 
-fn read(
+/// The notifications of some blocks from `next` on, and the height that they reach.
+fn read_blocks(
     session: &Session,
     group: &dyn GroupBackend,
     topic: &Topic,
     next: u64,
+    cancel: &Cancel,
 ) -> Result<(Vec<Box<RawValue>>, u64), RpcError> {
     let last = group.head().height.min(next.saturating_add(CHUNK - 1));
     let mut messages = Vec::new();
@@ -206,7 +218,7 @@ fn read(
             Ok((messages, last))
         }
         Topic::Logs(filter) => {
-            let (entries, reached) = next_logs(group, next, last, filter, session.limits(), &Cancel::default())?;
+            let (entries, reached) = next_logs(group, next, last, filter, session.limits(), cancel)?;
             for entry in &entries {
                 messages.push(json(&LogObject::new(entry))?);
             }
@@ -214,10 +226,4 @@ fn read(
         }
         Topic::Pending { .. } => Ok((messages, last)),
     }
-}
-
-async fn send(sink: &SubscriptionSink, message: Box<RawValue>) -> Result<(), &'static str> {
-    sink.send_timeout(message, SEND_TIMEOUT)
-        .await
-        .map_err(|_| "its reader is gone or too slow")
 }

@@ -1,12 +1,14 @@
 //! Transactions, receipts, the pool, and the call that is not signed.
 
+use std::sync::Arc;
+
 use althing_types::{Address, B256, Bytes, U256};
 use serde::{Deserialize, Serialize};
 
 use tokio::time::Instant;
 
 use crate::backend::{CallContext, CallFailure, CallOutcome, CallRequest, Cancel, GroupBackend};
-use crate::dispatch::timed_out;
+use crate::dispatch::hand_to_pool;
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
@@ -65,21 +67,17 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
 }
 
 /// `sendRawTransaction`: in FISCO's format or in one of Ethereum's. The answer is the hash, which promises nothing yet.
-pub(crate) async fn send_raw(session: &Session, params: Option<&str>, deadline: Instant) -> Answer {
+pub(crate) async fn send_raw(session: &Arc<Session>, params: Option<&str>, deadline: Instant) -> Answer {
     // What was parsed borrows the request and may not be held while the pool works.
     let (group, raw) = {
         let call = Call::new(session, params, Cancel::default())?;
         let raw: Bytes = call.arguments.required(1, "rlp")?;
         (group(&call)?, raw)
     };
-    let refused = || Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer"));
-    match tokio::time::timeout_at(deadline, group.submit(session.client_number(), vec![raw])).await {
-        Ok(mut answers) => match answers.pop() {
-            Some(Ok(hash)) => json(&hash),
-            Some(Err(why)) => Err(error::refused(&why)),
-            None => refused(),
-        },
-        Err(_) => Err(timed_out(session)),
+    match hand_to_pool(session, group, vec![raw], deadline).await?.pop() {
+        Some(Ok(hash)) => json(&hash),
+        Some(Err(why)) => Err(error::refused(&why)),
+        None => Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer")),
     }
 }
 

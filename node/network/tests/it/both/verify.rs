@@ -136,6 +136,16 @@ fn a_certificate_without_extended_usage_is_a_nodes_as_fisco_issues_them() {
 }
 
 #[test]
+fn path_is_not_searched_when_several_issuers_have_one_name() {
+    let root = chain("trade");
+    let [own, other] = [(); 2].map(|()| ders(&root.agency("agency-a").node("node-0")));
+    let verify = |chain: [&CertificateDer<'static>; 3]| verify(&chain.map(Clone::clone), &trust(&[&root]));
+    assert!(verify([&own[0], &own[1], &other[1]]).is_ok());
+    let refusal = verify([&own[0], &other[1], &own[1]]).unwrap_err();
+    assert_eq!(refusal.reason, RefusalReason::ForeignChain);
+}
+
+#[test]
 fn a_chain_is_bounded_before_it_is_read() {
     let root = chain("trade");
     let files = root.agency("agency-a").node("node-0");

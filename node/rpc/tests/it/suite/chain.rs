@@ -240,6 +240,10 @@ impl GroupBackend for MemoryGroup {
         Ok(self.sealers())
     }
 
+    fn height_of_transaction(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
+        Ok(self.read(|chain| place(chain, hash).map(|(height, _)| height as u64)))
+    }
+
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError> {
         Ok(self.read(|chain| place(chain, hash).map(|(height, index)| mined(&chain.blocks[height], index))))
     }
@@ -374,8 +378,8 @@ impl GroupBackend for MemoryGroup {
         })
     }
 
-    fn submit(&self, _client: u64, transactions: Vec<Bytes>) -> BoxFuture<'_, Vec<Result<B256, SubmitError>>> {
-        Box::pin(async move { transactions.into_iter().map(|raw| self.submit_one(raw)).collect() })
+    fn submit(&self, _client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
+        transactions.into_iter().map(|raw| self.submit_one(raw)).collect()
     }
 
     fn pending_transaction(&self, hash: &B256) -> Option<Recovered> {

@@ -1,0 +1,63 @@
+//! The threads that serve JSON-RPC. Peers, timers and probes run on others, so that no request can make a node silent to its group.
+
+use std::io;
+
+use tokio::runtime::{Builder, Handle, Runtime};
+use tokio_util::context::TokioContext;
+
+/// A Tokio runtime that may be dropped within another one.
+#[derive(Debug)]
+pub(crate) struct ClientThreads {
+    handle: Handle,
+    runtime: Option<Runtime>,
+}
+
+impl ClientThreads {
+    pub(crate) fn start() -> io::Result<Self> {
+        let runtime = Builder::new_multi_thread()
+            .thread_name("clients")
+            .enable_all()
+            .build()?;
+        Ok(Self {
+            handle: runtime.handle().clone(),
+            runtime: Some(runtime),
+        })
+    }
+
+    /// The future, with its sockets and the tasks that it spawns on these threads.
+    pub(crate) fn enter<F: Future>(&self, future: F) -> TokioContext<F> {
+        TokioContext::new(future, self.handle.clone())
+    }
+}
+
+impl Drop for ClientThreads {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn caller_runs_on_when_a_client_s_task_blocks() {
+        let (threads, (release, released)) = (ClientThreads::start().unwrap(), mpsc::channel());
+        let mut blocked = None;
+        let spawn = async {
+            blocked = Some(tokio::spawn(
+                async move { released.recv_timeout(Duration::from_secs(20)) },
+            ))
+        };
+        threads.enter(spawn).await;
+        // On the caller's only thread the task would begin here, and wait in vain.
+        tokio::task::yield_now().await;
+        release.send(()).unwrap();
+        assert_eq!(blocked.unwrap().await.unwrap(), Ok(()));
+    }
+}

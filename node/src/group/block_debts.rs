@@ -1,0 +1,134 @@
+//! The time that each member's blocks took to decode without being committed. Decoding holds up the consensus thread, and a sealer can
+//! sign any number of blocks.
+//!
+//! Invariant: the first proposal and the first round change of each member after this node entered a later view are read, so that debts
+//! cannot keep a group from a block, however long blocks take to decode.
+
+use std::collections::BTreeMap;
+
+use althing_consensus::Message;
+use althing_types::{B256, NodeId};
+
+/// With more debt a member's next block is not read, microseconds.
+const DEBT_MAX: u64 = 50_000;
+
+/// The debts of all members.
+#[derive(Debug, Default)]
+pub(super) struct BlockDebts {
+    debts: BTreeMap<Debtor, Debt>,
+    view: u64,
+}
+
+/// A member has one debt for its proposals and one for its round changes: a new leader sends the same block in both.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Debtor {
+    pub(super) peer: NodeId,
+    pub(super) proposes: bool,
+}
+
+#[derive(Debug, Default)]
+struct Debt {
+    micros: u64,
+    /// When it was that much, monotonic milliseconds.
+    at_ms: u64,
+    /// The last block that was read.
+    last: Option<B256>,
+}
+
+impl BlockDebts {
+    /// Whether a block of this peer is read now. Debts run down so that all `sealers` together take two thirds of the time at most.
+    pub(super) fn admits(&mut self, debtor: Debtor, sealers: usize, now_ms: u64) -> bool {
+        let parts = 3 * sealers.max(1) as u64;
+        self.debts.retain(|_, debt| {
+            let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / parts;
+            (debt.micros, debt.at_ms) = (debt.micros.saturating_sub(paid), now_ms);
+            debt.micros > 0
+        });
+        self.debts.get(&debtor).is_none_or(|debt| debt.micros <= DEBT_MAX)
+    }
+
+    /// Reading a block took so long; `hash` is none for bytes that were no block.
+    pub(super) fn charge(&mut self, debtor: Debtor, hash: Option<B256>, micros: u64, now_ms: u64) {
+        let debt = self.debts.entry(debtor).or_default();
+        (debt.micros, debt.at_ms, debt.last) = (debt.micros.saturating_add(micros), now_ms, hash);
+    }
+
+    /// This node is in that view of its height.
+    pub(super) fn set_view(&mut self, view: u64) {
+        if view > std::mem::replace(&mut self.view, view) {
+            self.debts.clear();
+        }
+    }
+
+    /// A block is committed: the members that sent it last owe nothing, however large the group's blocks are.
+    pub(super) fn forgive(&mut self, hash: B256) {
+        self.debts.retain(|_, debt| debt.last != Some(hash));
+    }
+}
+
+/// The hash of the block in a message.
+pub(super) fn block_of(message: &Message) -> Option<B256> {
+    match message {
+        Message::Proposal(proposal) => Some(proposal.candidate.hash),
+        Message::RoundChange(change) => change.candidate.as_ref().map(|candidate| candidate.hash),
+        Message::Vote(_) | Message::Committed(_) => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::group::testing::node;
+
+    const BLOCK: B256 = B256::repeat_byte(1);
+
+    fn leader(number: u8) -> Debtor {
+        Debtor {
+            peer: node(number),
+            proposes: true,
+        }
+    }
+
+    #[test]
+    fn new_leader_is_heard_when_its_blocks_take_seconds() {
+        let mut debts = BlockDebts::default();
+        let changes = Debtor {
+            proposes: false,
+            ..leader(1)
+        };
+        for view in 1..4 {
+            debts.set_view(view);
+            for debtor in [changes, leader(1)] {
+                assert!(debts.admits(debtor, 4, 0));
+                debts.charge(debtor, Some(BLOCK), 5_000_000, 0);
+                debts.set_view(view);
+                assert!(!debts.admits(debtor, 4, 0));
+            }
+        }
+    }
+
+    #[test]
+    fn sealer_gets_a_twelfth_of_the_time_when_no_block_is_committed() {
+        let (mut debts, mut read) = (BlockDebts::default(), 0);
+        for now_ms in (0..120_000).step_by(100) {
+            if debts.admits(leader(1), 4, now_ms) {
+                debts.charge(leader(1), Some(BLOCK), 100_000, now_ms);
+                read += 1;
+            }
+            assert!(debts.admits(leader(2), 4, now_ms));
+        }
+        assert!((99..=102).contains(&read), "{read}");
+    }
+
+    #[test]
+    fn leader_is_always_heard_when_its_blocks_are_committed() {
+        let mut debts = BlockDebts::default();
+        for now_ms in 0..100 {
+            assert!(debts.admits(leader(1), 4, now_ms));
+            debts.charge(leader(1), Some(BLOCK), 10 * DEBT_MAX, now_ms);
+            debts.forgive(B256::ZERO);
+            assert!(!debts.admits(leader(1), 4, now_ms));
+            debts.forgive(BLOCK);
+        }
+    }
+}
