@@ -333,7 +333,8 @@ impl Pods<'_> {
         let is_young = pod
             .made
             .is_some_and(|made| self.seen.now.duration_since(made) < PROVISIONING);
-        let why = why.filter(|why| !(is_young && why.contains(UNBOUND)));
+        // The scheduler's words stay on the pod until it tries again.
+        let why = why.filter(|why| !((is_young || is_bound) && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
         let kind = match is_bound && message.contains("node affinity") {
             true => TroubleKind::VolumeOutOfReach,

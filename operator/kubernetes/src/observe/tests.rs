@@ -179,6 +179,8 @@ fn unbound_claim_is_a_trouble_only_when_it_lasts() {
     assert_eq!(scene.trouble(), None, "its volume is being made");
     scene.pod("2026-06-01T11:58:00Z", Some(NO_VOLUME));
     assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, NO_VOLUME));
+    scene.claim("Bound");
+    assert_eq!(scene.trouble(), None, "the scheduler has not looked again");
 }
 
 #[test]

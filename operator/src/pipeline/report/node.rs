@@ -201,8 +201,8 @@ impl Report<'_> {
             }
             Some(ProcessState::Ready) => in_sync(Truth::True, Reason::InSync, "in sync and connected"),
             Some(ProcessState::Running) => in_sync(Truth::False, Reason::NotInSync, "it runs and is not in sync yet"),
-            Some(ProcessState::Stopped) => in_sync(Truth::False, Reason::NotRunning, "it has stopped"),
-            None => in_sync(Truth::False, Reason::NotRunning, "it has not been started yet"),
+            // A pod that waits for its first start counts as stopped too.
+            Some(ProcessState::Stopped) | None => in_sync(Truth::False, Reason::NotRunning, "it does not run"),
         }
     }
 }
