@@ -114,11 +114,15 @@ impl Intake {
 
     /// Fails for bytes that no node takes into its own pool.
     fn submit(&self, peer: NodeId, payload: &[u8]) -> Result<(), PoolError> {
-        for OfClient { client, transactions } in decode(payload)? {
+        for OfClient {
+            client,
+            mut transactions,
+        } in decode(payload)?
+        {
             let origin = Origin::of_peer(peer, client);
-            if self.pool.with(|pool| pool.has_its_share(origin)) {
+            let room = self.pool.with(|pool| pool.room_for_gossip(origin));
+            for _ in transactions.drain(room.min(transactions.len())..) {
                 self.metrics.pool_refused(PoolError::Full.reason());
-                continue;
             }
             let answers = self.pool.submit(transactions, origin, &self.ledger);
             for refused in answers.into_iter().filter_map(Result::err) {

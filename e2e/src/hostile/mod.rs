@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 /// Bytes that one attacker sends a second at most.
 const BYTES_PER_SECOND: usize = 10 << 20;
 
-/// Resident bytes that a node stays below under any attack (docs/security.md).
+/// Resident bytes that a node stays below under any attack from one address.
 pub const MEMORY_MAX: u64 = 512 << 20;
 
 /// An attack. Those that get their peer cut off, or leave transactions in the pool or bytes in sockets, come after the others of their kind.

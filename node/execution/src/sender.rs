@@ -1,5 +1,5 @@
 //! Who signed a transaction. Recovering costs twelve times the EVM's work of a token transfer: it is done once per node,
-//! in parallel, off the consensus path.
+//! off the consensus path.
 
 use std::sync::Arc;
 

@@ -101,8 +101,11 @@ fn enter(shared: &Arc<Shared>, running: &Arc<Running>, tcp: TcpStream, address: 
         let stop = task.stop.clone();
         tokio::select! {
             () = stop.cancelled() => {}
-            () = slot.displaced.cancelled() => {}
-            () = handshake::accept(task, tcp, address) => {}
+            () = slot.displaced.cancelled() => {
+                let detail = "all places for handshakes are taken, and this address held most".to_owned();
+                task.refuse(&Refusal::new(RefusalReason::Limit, detail), address.ip(), Direction::Inbound);
+            }
+            () = handshake::accept(Arc::clone(&task), tcp, address) => {}
         }
         drop(slot);
     });

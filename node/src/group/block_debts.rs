@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn sealer_gets_a_twelfth_of_the_time_when_no_block_is_committed() {
+    fn proposals_get_a_twelfth_of_the_time_when_none_is_committed() {
         let (mut debts, mut read) = (BlockDebts::default(), 0);
         for now_ms in (0..120_000).step_by(100) {
             if debts.admits(leader(1), 4, now_ms) {

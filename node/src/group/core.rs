@@ -246,6 +246,7 @@ impl Core {
                 signed,
             } => {
                 self.look_for_lost_votes(signed)?;
+                self.block_debts.forgive(head.hash);
                 let height = head.height;
                 self.step(Input::Imported {
                     head,

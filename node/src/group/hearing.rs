@@ -30,7 +30,7 @@ impl Core {
         }
     }
 
-    /// A message whose signatures hold. What costs little is looked at first.
+    /// A message whose signatures hold. Cheap checks come first.
     fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, Unheard> {
         let parts = &self.parts;
         let (recovery, payload) = unwrap(payload);

@@ -44,6 +44,8 @@ pub(super) struct Waiting {
 pub(super) struct SenderQueue {
     /// Where the first of them came from.
     pub(super) origin: Origin,
+    /// When that one came, among all.
+    pub(super) arrival: u64,
     /// The account's next nonce on chain.
     pub(super) next: u64,
     /// Waiting transactions by nonce; none is below `next`.
@@ -53,9 +55,10 @@ pub(super) struct SenderQueue {
 }
 
 impl SenderQueue {
-    pub(super) const fn new(next: u64, origin: Origin) -> Self {
+    pub(super) const fn new(next: u64, origin: Origin, arrival: u64) -> Self {
         Self {
             origin,
+            arrival,
             next,
             waiting: BTreeMap::new(),
             unordered: BTreeMap::new(),

@@ -11,10 +11,11 @@
 
 mod account;
 mod admission;
+mod holdings;
+mod limits;
 mod pool;
 #[cfg(test)]
 mod pool_tests;
-mod queued;
 mod senders;
 mod shared;
 mod taken;
@@ -22,8 +23,9 @@ mod turns;
 
 pub use account::Slot;
 pub use admission::{Admission, PoolError};
-pub(crate) use pool::SENDER_BYTES;
-pub use pool::{Pool, PoolLimits, PoolSize};
+pub use limits::PoolLimits;
+pub(crate) use limits::SENDER_BYTES;
+pub use pool::{Pool, PoolSize};
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};
 pub use taken::taken_by;

@@ -10,53 +10,14 @@ use lru::LruCache;
 
 use super::account::{Promoted, SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
-use super::queued::Queued;
+use super::holdings::Holdings;
+use super::limits::{PoolLimits, QUEUED_MIN};
 use super::turns::{Origin, Turns};
 
-/// How much a pool holds (`group.N.ini` `[tx_pool]`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PoolLimits {
-    /// Transactions.
-    pub transactions: usize,
-    /// Bytes of raw transactions.
-    pub bytes: usize,
-    /// Accounts with waiting transactions; each takes memory of its own.
-    pub senders: usize,
-    /// How long one may wait, milliseconds.
-    pub expiration_ms: u64,
-    /// How far ahead of its account's nonce one may be.
-    pub nonces_ahead: u64,
-}
-
-impl PoolLimits {
-    /// How many may wait for an earlier nonce.
-    fn queued(&self) -> usize {
-        (self.transactions / 8).max(QUEUED_MIN)
-    }
-}
-
-/// Memory that an account with waiting transactions takes beside them, bytes.
-pub(crate) const SENDER_BYTES: usize = 2048;
-/// Executable transactions that a client of a peer may always have, whatever the pool's size.
-const OF_PEER_MIN: usize = 1024;
-/// Room for the transactions of one account that come in any order, whatever the pool's size.
-const QUEUED_MIN: usize = 64;
 /// How often a transaction may take too long.
 const TRIES: u8 = 3;
 /// Transactions that took too long, remembered.
 const TOO_LONG_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
-
-impl Default for PoolLimits {
-    fn default() -> Self {
-        Self {
-            transactions: 150_000,
-            bytes: 512 << 20,
-            senders: (512 << 20) / SENDER_BYTES,
-            expiration_ms: 600_000,
-            nonces_ahead: 16_384,
-        }
-    }
-}
 
 /// How much is in the pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,7 +39,9 @@ pub struct Pool {
     /// Those that could be included now.
     turns: Turns,
     /// Those that wait for an earlier nonce: they have a share, and go first.
-    queued: Queued,
+    queued: Holdings<(Address, u64)>,
+    /// The keys of `senders`, by the client that brought each.
+    accounts: Holdings<Address>,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
@@ -96,7 +59,8 @@ impl Pool {
             senders: HashMap::new(),
             by_hash: HashMap::new(),
             turns: Turns::default(),
-            queued: Queued::default(),
+            queued: Holdings::new(),
+            accounts: Holdings::new(),
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(TOO_LONG_KEPT),
             next_sequence: 0,
@@ -149,12 +113,10 @@ impl Pool {
         }
     }
 
-    /// Whether gossip from there is not worth reading: that client has an eighth of the pool in executable transactions, or its node a
-    /// quarter. The peer keeps them, and tells of them again.
-    pub fn has_its_share(&self, origin: Origin) -> bool {
-        let share = (self.limits.transactions / 8).max(OF_PEER_MIN);
-        let (of_client, of_node) = self.turns.count(origin);
-        of_client >= share || of_node >= 2 * share
+    /// How many more transactions of a peer's client are worth reading. The peer keeps the others, and tells of them again.
+    pub fn room_for_gossip(&self, origin: Origin) -> usize {
+        let (of_client, of_node) = self.turns.count(origin, self.limits.of_peer_client());
+        self.limits.left_for_gossip(of_client, of_node)
     }
 
     /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
@@ -208,11 +170,11 @@ impl Pool {
         if !is_executable && self.queued.len() >= self.limits.queued() {
             self.drop_queued();
         }
-        let is_full = |pool: &Self| {
-            pool.by_hash.len() >= pool.limits.transactions
-                || pool.bytes + size > pool.limits.bytes
-                || (pool.senders.len() >= pool.limits.senders && !pool.has_of(&sender))
-        };
+        if self.senders.len() >= self.limits.senders && !self.has_of(&sender) {
+            self.drop_account_for(origin)?;
+        }
+        let is_full =
+            |pool: &Self| pool.by_hash.len() >= pool.limits.transactions || pool.bytes + size > pool.limits.bytes;
         while is_full(self) {
             if !is_executable && self.queued.len() < QUEUED_MIN {
                 return Err(PoolError::Full);
@@ -228,9 +190,21 @@ impl Pool {
         Ok(())
     }
 
-    /// Drops one of the client with the most, and what follows it; whether there was one.
+    /// Drops the newest account of the client with the most, unless that is the client that needs the room.
+    fn drop_account_for(&mut self, origin: Origin) -> Result<(), PoolError> {
+        let others = self.accounts.heaviest().filter(|(heaviest, _)| *heaviest != origin);
+        let newest = others.and_then(|(_, mut accounts)| accounts.next_back());
+        let sender = newest.ok_or(PoolError::Full)?;
+        let queue = self.senders.get(&sender);
+        let ids: Vec<U256> = queue.iter().flat_map(|it| it.unordered.keys().copied()).collect();
+        ids.into_iter().for_each(|id| self.take_out(sender, id));
+        self.truncate(sender, 0);
+        Ok(())
+    }
+
+    /// Drops the oldest of the client with the most, and what follows it; whether there was one.
     fn drop_queued(&mut self) -> bool {
-        let oldest = self.queued.oldest_of_heaviest();
+        let oldest = self.queued.heaviest().and_then(|(_, mut places)| places.next());
         if let Some((sender, nonce)) = oldest {
             self.truncate(sender, nonce);
         }
@@ -261,14 +235,14 @@ impl Pool {
         self.bytes += size;
         self.by_hash.insert(hash, (sender, slot));
         let block_limit = recovered.transaction.fisco().map(|fisco| fisco.request.block_limit);
-        let queue = self
-            .senders
-            .entry(sender)
-            .or_insert_with(|| SenderQueue::new(next, origin));
-        // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
-        let origin = queue.origin;
         let arrival = self.next_arrival;
         self.next_arrival += 1;
+        let queue = self.senders.entry(sender).or_insert_with(|| {
+            self.accounts.insert(origin, arrival, sender, 1);
+            SenderQueue::new(next, origin, arrival)
+        });
+        // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
+        let origin = queue.origin;
         let waiting = Waiting {
             recovered,
             since_ms: now_ms,
@@ -286,7 +260,7 @@ impl Pool {
                     .extend(block_limit.map(|limit| (limit, sender, id)));
             }
             Slot::Nonce(nonce) => {
-                self.queued.insert(origin, arrival, sender, nonce, weight(size));
+                self.queued.insert(origin, arrival, (sender, nonce), weight(size));
                 if let Some(old) = queue.waiting.insert(nonce, waiting) {
                     // A replacement keeps the place of what it replaces, so that nonces stay in order.
                     self.bytes -= old.recovered.transaction.raw().len();
@@ -374,9 +348,7 @@ impl Pool {
                 .insert(origin, sequence, sender, Slot::Nonce(nonce), weight(size));
             self.queued.remove(origin, arrival);
         }
-        if queue.is_empty() {
-            self.senders.remove(&sender);
-        }
+        self.forget_if_empty(sender);
         for waiting in gone.into_values() {
             self.forget(origin, &waiting);
         }
@@ -388,11 +360,16 @@ impl Pool {
             return;
         };
         let (gone, origin) = (queue.unordered.remove(&id), queue.origin);
-        if queue.is_empty() {
-            self.senders.remove(&sender);
-        }
+        self.forget_if_empty(sender);
         if let Some(waiting) = gone {
             self.forget(origin, &waiting);
+        }
+    }
+
+    fn forget_if_empty(&mut self, sender: Address) {
+        if let Some(queue) = self.senders.get(&sender).filter(|queue| queue.is_empty()) {
+            self.accounts.remove(queue.origin, queue.arrival);
+            self.senders.remove(&sender);
         }
     }
 
@@ -469,9 +446,7 @@ impl Pool {
             return;
         };
         let (gone, origin) = (queue.waiting.split_off(&nonce), queue.origin);
-        if queue.is_empty() {
-            self.senders.remove(&sender);
-        }
+        self.forget_if_empty(sender);
         for waiting in gone.into_values() {
             self.forget(origin, &waiting);
         }
@@ -503,7 +478,7 @@ impl Pool {
     }
 }
 
-/// What a transaction of so many bytes counts for when clients are compared: the smallest takes about a KiB of memory.
+/// The weight of a transaction of so many bytes when clients are compared: the smallest takes about a KiB of memory.
 const fn weight(bytes: usize) -> usize {
     bytes + 1024
 }

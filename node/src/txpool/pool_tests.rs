@@ -358,9 +358,13 @@ fn accounts_of_a_flood_make_room_when_the_pool_has_its_senders() {
     });
     let taken = (1..=20).filter(|from| pool.insert(transaction(*from, 0, 0), Origin::client(2), 0, 0).is_ok());
     assert_eq!(taken.count(), 10);
+    pool.insert(fisco(10, 7, 500, 0), Origin::client(2), 0, 0).unwrap();
+    for from in 1..=10 {
+        pool.insert(transaction(from, 2, 0), Origin::client(2), 0, 0).unwrap();
+    }
     pool.insert(transaction(30, 0, 0), Origin::client(1), 0, 0).unwrap();
-    pool.insert(transaction(30, 1, 0), Origin::client(1), 0, 0).unwrap();
-    assert_eq!(pool.size().executable, 11);
+    assert!(!pool.has_of(&sender(10)));
+    assert_eq!((pool.size().executable, pool.size().queued), (10, 9));
 }
 
 #[test]
@@ -372,14 +376,28 @@ fn peer_has_its_share_when_its_clients_fill_a_quarter() {
     let origin = |peer: u8, client| Origin::of_peer(althing_types::NodeId::new([peer; 64]), client);
     let mut fill = |client: u8| {
         for nonce in 0..1024 {
-            assert!(!pool.has_its_share(origin(1, client.into())));
+            assert_eq!(pool.room_for_gossip(origin(1, client.into())), 1024 - nonce as usize);
             pool.insert(transaction(client, nonce, 0), origin(1, client.into()), 0, 0)
                 .unwrap();
         }
-        [origin(1, 2), origin(1, 9), origin(2, 2)].map(|origin| pool.has_its_share(origin))
+        [origin(1, 2), origin(1, 9), origin(2, 2)].map(|origin| pool.room_for_gossip(origin))
     };
-    assert_eq!(fill(2), [true, false, false]);
-    assert_eq!(fill(3), [true, true, false]);
+    assert_eq!(fill(2), [0, 1024, 1024]);
+    assert_eq!(fill(3), [0, 8, 1024]);
+}
+
+#[test]
+fn neighbours_keep_their_room_when_later_nonces_come_by_other_nodes() {
+    let mut pool = Pool::new(PoolLimits {
+        transactions: 8192,
+        ..PoolLimits::default()
+    });
+    let origin = |peer: u8, client| Origin::of_peer(althing_types::NodeId::new([peer; 64]), client);
+    for nonce in 0..2048 {
+        let carrier = if nonce == 0 { 1 } else { 2 };
+        pool.insert(transaction(1, nonce, 0), origin(carrier, 2), 0, 0).unwrap();
+    }
+    assert_eq!(pool.room_for_gossip(origin(1, 3)), 1024);
 }
 
 #[test]

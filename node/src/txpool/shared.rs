@@ -10,7 +10,8 @@ use rayon::prelude::*;
 
 use super::account::Slot;
 use super::admission::{Admission, PoolError};
-use super::pool::{Pool, PoolLimits, PoolSize};
+use super::limits::PoolLimits;
+use super::pool::{Pool, PoolSize};
 use super::turns::Origin;
 use crate::clock::Clock;
 use crate::cpu::CpuTimer;
@@ -54,8 +55,8 @@ impl TxPool {
         }
     }
 
-    /// Takes raw transactions in; the answers are in the order given. Runs on the caller's thread, which must not be an asynchronous one:
-    /// in the parallel pool a flood would stand before the checks of a block.
+    /// Takes raw transactions in; the answers are in the order given. Blocks the caller's thread, so it is not for an asynchronous one.
+    /// It does not use the parallel pool, where a flood would stand before the checks of a block.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
         let admitted = raw.into_iter().map(|bytes| self.admit(bytes)).collect();
         self.insert(admitted, origin, ledger)

@@ -25,7 +25,7 @@ const BURST: u64 = 100_000;
 /// The longest rest, milliseconds: half of the usual round. Each node measures for itself, and the others' round runs while a leader waits.
 const REST_MS_MAX: u64 = 1_500;
 /// Clients of one peer that are told apart: the peer chooses their numbers.
-const CLIENTS_OF_PEER: u64 = 256;
+pub(super) const CLIENTS_OF_PEER: u64 = 256;
 /// How long ago others worked, if they still count, milliseconds.
 const LATELY_MS: u64 = 2_000;
 /// Clients without transactions that are remembered.
@@ -131,12 +131,13 @@ impl Turns {
         self.len
     }
 
-    /// How many a client has, and how many all clients of its node.
-    pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
+    /// How many a client has, and how many all clients of its node, each counted up to `share`: later nonces that came by other nodes
+    /// join the line of their account, and must not use up what its node's other clients have.
+    pub(super) fn count(&self, origin: Origin, share: usize) -> (usize, usize) {
         let first = Origin { client: 0, ..origin };
         let of_node = self.lines.range(first..).take_while(|(it, _)| it.peer == origin.peer);
         let of_client = self.lines.get(&origin).map_or(0, |line| line.places.len());
-        (of_client, of_node.map(|(_, line)| line.places.len()).sum())
+        (of_client, of_node.map(|(_, line)| line.places.len().min(share)).sum())
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {

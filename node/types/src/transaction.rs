@@ -29,7 +29,7 @@ pub struct Transaction {
 }
 
 impl Transaction {
-    /// Decodes what a client signed. The signature is not checked here: that is the pool's work, done once and in parallel.
+    /// Decodes what a client signed. The signature is not checked here: that is the pool's work, done once.
     pub fn decode(raw: Bytes, hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a transaction", &raw, TRANSACTION_BYTES_MAX)?;
         let envelope = match is_fisco(&raw) {

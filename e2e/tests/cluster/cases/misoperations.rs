@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::authority::Authority;
 use super::certificates::text;
 use super::consortium::{self, API, PROMISED, Running, bare, delete_kept, group, manifests, node, node_id, uid};
-use super::neighbours::is_repaired;
+use super::neighbours::delete_and_await_repair;
 
 /// How soon what a kubelet or a scheduler has to try first is said.
 const TRIED: Duration = Duration::from_secs(30);
@@ -117,7 +117,7 @@ async fn carry_out(case: &Case, deed: &Deed, before: &mut impl Iterator<Item = V
         Patch(object, change) => case.patch(object, change).await,
         Delete(object) if object.starts_with("secret/") => delete_kept(case, object).await,
         Delete(object) => case.kubectl(&["delete", object, "--wait=false"]).await.map(drop),
-        Repaired(object) => is_repaired(case, object).await,
+        Repaired(object) => delete_and_await_repair(case, object).await,
         Replace(object, fields) => {
             let mut other = bare(case.get(object).await?.context("the object to replace")?);
             for (key, value) in fields.as_object().into_iter().flatten() {

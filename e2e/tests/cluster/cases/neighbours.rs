@@ -13,7 +13,7 @@ use super::consortium::{CONVERGENCE, PROMISED, Running, delete_kept, group, node
 const UNHINDERED: Duration = Duration::from_secs(30);
 
 /// Deletes an object and waits until the operator has made it again.
-pub(super) async fn is_repaired(case: &Case, object: &str) -> anyhow::Result<()> {
+pub(super) async fn delete_and_await_repair(case: &Case, object: &str) -> anyhow::Result<()> {
     let lost = uid(case, object).await?.context("the object to delete")?;
     delete_kept(case, object).await?;
     case.eventually(&format!("{object} to be made again"), PROMISED, || async {
@@ -39,7 +39,7 @@ pub(crate) async fn node_is_repaired_when_a_new_group_names_a_missing_sealer(cas
     let running = Running::start(&case, 1).await?;
     case.apply(&group("group-8", 8, "sealers: [node-0, node-9]")).await?;
     is_not_ready(Object::group(&case, "group-8"), &case).await?;
-    is_repaired(&case, "service/node-0").await?;
+    delete_and_await_repair(&case, "service/node-0").await?;
     Object::node(&case, "node-0").is_ready(PROMISED).await?;
     running.ledger.goes_on(UNHINDERED).await.map(drop)
 }
@@ -52,7 +52,7 @@ pub(crate) async fn node_stays_ready_when_a_new_node_wants_its_service_s_name(ca
     case.apply(&node("shop", "")).await?;
     let newcomer = Object::node(&case, "shop");
     let said = newcomer.says("Stalled", "NameTaken", PROMISED).await?;
-    is_repaired(&case, "poddisruptionbudget/shop-p2p").await?;
+    delete_and_await_repair(&case, "poddisruptionbudget/shop-p2p").await?;
     Object::node(&case, "shop-p2p").is_ready(PROMISED).await?;
     ensure!(said.contains("shop-p2p"), "{said}");
     Ok(())

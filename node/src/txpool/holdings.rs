@@ -1,0 +1,69 @@
+//! Places of one kind in the pool, by the client that holds them. Anybody can take any number, so the client with the most loses first.
+
+use std::collections::BTreeMap;
+
+use althing_types::NodeId;
+
+use super::turns::Origin;
+
+#[derive(Debug)]
+pub(super) struct Holdings<T> {
+    lines: BTreeMap<Origin, Line<T>>,
+    len: usize,
+}
+
+#[derive(Debug)]
+struct Line<T> {
+    /// By arrival, each with its weight.
+    places: BTreeMap<u64, (T, usize)>,
+    weight: usize,
+}
+
+impl<T: Copy> Holdings<T> {
+    pub(super) const fn new() -> Self {
+        Self {
+            lines: BTreeMap::new(),
+            len: 0,
+        }
+    }
+
+    pub(super) const fn len(&self) -> usize {
+        self.len
+    }
+
+    /// `arrival` is a number that no other place has.
+    pub(super) fn insert(&mut self, origin: Origin, arrival: u64, place: T, weight: usize) {
+        let line = self.lines.entry(origin).or_insert_with(|| Line {
+            places: BTreeMap::new(),
+            weight: 0,
+        });
+        line.places.insert(arrival, (place, weight));
+        line.weight += weight;
+        self.len += 1;
+    }
+
+    pub(super) fn remove(&mut self, origin: Origin, arrival: u64) {
+        let Some(line) = self.lines.get_mut(&origin) else {
+            return;
+        };
+        if let Some((_, weight)) = line.places.remove(&arrival) {
+            line.weight -= weight;
+            self.len -= 1;
+        }
+        if line.places.is_empty() {
+            self.lines.remove(&origin);
+        }
+    }
+
+    /// The heaviest client of the heaviest node, and its places by arrival. A peer gains nothing by inventing clients.
+    pub(super) fn heaviest(&self) -> Option<(Origin, impl DoubleEndedIterator<Item = T>)> {
+        let mut nodes: BTreeMap<Option<NodeId>, usize> = BTreeMap::new();
+        for (origin, line) in &self.lines {
+            *nodes.entry(origin.peer()).or_default() += line.weight;
+        }
+        let (node, _) = nodes.into_iter().max_by_key(|(_, weight)| *weight)?;
+        let lines = self.lines.iter().filter(|(origin, _)| origin.peer() == node);
+        let (origin, line) = lines.max_by_key(|(_, line)| line.weight)?;
+        Some((*origin, line.places.values().map(|(place, _)| *place)))
+    }
+}
