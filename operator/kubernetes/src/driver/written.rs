@@ -28,7 +28,7 @@ mod tests {
 
     #[test]
     fn child_counts_as_changed_back_only_when_its_body_is_the_same() {
-        let first = Town::four_agencies().child(ChildKind::StatefulSet, "node-0");
+        let first = Town::four_agencies().child(ChildKind::ConfigMap, "node-0-config");
         let mut second = first.clone();
         second.body["metadata"]["annotations"]["althing.dev/image"] = "node:2".into();
         let mut written = Written::default();

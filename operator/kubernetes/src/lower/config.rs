@@ -16,11 +16,14 @@ pub(super) fn config_map(node: &NodeParts<'_>) -> Child {
     let object = ObjectRef::Node(node.process.node.clone());
     let accepted = node.lowering.desired.accepted.get(&object);
     let accepted = accepted.map(|spec| (annotation::ACCEPTED.to_owned(), spec.clone()));
+    // Not on the StatefulSet: its deletion takes the pod along, which is the only other record, and the API server takes long to write it.
+    let ran_well = node.lowering.live.images.get(&node.process.node);
+    let ran_well = ran_well.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
     node.family.annotated(
         ChildKind::ConfigMap,
         names::config(&node.process.node),
         Fate::Goes,
-        &accepted.into_iter().collect(),
+        &accepted.into_iter().chain(ran_well).collect(),
         content,
     )
 }

@@ -14,7 +14,7 @@ use crate::names::{self, annotation};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveFacts {
     /// The image that each node ran well last. It keeps it when its manifest names none: neither another operator nor a field taken out
-    /// changes what it runs. Read from the annotation of its StatefulSet, not from the template, which somebody may have edited.
+    /// changes what it runs. Read from the annotation of its ConfigMap, not from the pod template, which somebody may have edited.
     pub images: BTreeMap<NodeName, String>,
     /// The volume of each node, once it is there.
     pub volumes: BTreeMap<NodeName, Volume>,
@@ -46,7 +46,7 @@ impl LiveFacts {
                 continue;
             };
             match child.kind {
-                ChildKind::StatefulSet if child.name == names::node(&node) => {
+                ChildKind::ConfigMap if child.name == names::config(&node) => {
                     let image = text(child, &["metadata", "annotations", annotation::IMAGE]);
                     facts.images.extend(image.map(|image| (node, image)));
                 }

@@ -49,14 +49,6 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
         template,
         ..StatefulSetSpec::default()
     };
-    let ran_well = node.lowering.live.images.get(name).cloned();
-    let annotations = ran_well.map(|image| (annotation::IMAGE.to_owned(), image));
-    let annotations: BTreeMap<_, _> = annotations.into_iter().collect();
-    node.family.annotated(
-        ChildKind::StatefulSet,
-        names::node(name),
-        Fate::Goes,
-        &annotations,
-        spec(&set),
-    )
+    node.family
+        .child(ChildKind::StatefulSet, names::node(name), Fate::Goes, spec(&set))
 }

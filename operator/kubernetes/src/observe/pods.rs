@@ -22,8 +22,9 @@ use crate::world::{Item, Kind, PodFacts, StatefulSetFacts, WarningFacts, Warning
 /// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
 const HALTED: SignedDuration = SignedDuration::from_mins(30);
 
-/// How long a new volume may take to be provisioned and bound before its absence is a trouble.
-const PROVISIONING: SignedDuration = SignedDuration::from_secs(60);
+/// How long a new volume may take to be provisioned and bound before its absence is a trouble. Of a thousand claims made at once, most took
+/// over a minute. A provisioner's own warning is told at once.
+const PROVISIONING: SignedDuration = SignedDuration::from_mins(3);
 /// The scheduler's words for a claim that is not bound yet, which every new claim of a class with immediate binding is at first.
 const UNBOUND: &str = "unbound immediate PersistentVolumeClaims";
 

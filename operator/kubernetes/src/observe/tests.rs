@@ -177,7 +177,7 @@ fn unbound_claim_is_a_trouble_only_when_it_lasts() {
     let mut scene = Scene::new();
     scene.pod(BEFORE, Some(NO_VOLUME));
     assert_eq!(scene.trouble(), None, "its volume is being made");
-    scene.pod("2026-06-01T11:58:00Z", Some(NO_VOLUME));
+    scene.pod("2026-06-01T11:56:00Z", Some(NO_VOLUME));
     assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, NO_VOLUME));
     scene.claim("Bound");
     assert_eq!(scene.trouble(), None, "the scheduler has not looked again");

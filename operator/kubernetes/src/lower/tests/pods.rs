@@ -9,12 +9,13 @@ use crate::lower::testing::{Town, applied, node};
 use crate::lower::{LiveFacts, PodProcess};
 use crate::names::annotation;
 
-/// The annotation of the StatefulSet, and the image of its template, after the manifest names this one.
+/// The annotation of the ConfigMap, and the image of the pod template, after the manifest names this one.
 fn image(town: &mut Town, image: Option<&str>) -> (Value, Value) {
     town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.image = image.map(str::to_owned);
     town.converge();
     let set = town.child(ChildKind::StatefulSet, "node-0");
-    let annotated = set.body["metadata"]["annotations"][annotation::IMAGE].clone();
+    let files = town.child(ChildKind::ConfigMap, "node-0-config");
+    let annotated = files.body["metadata"]["annotations"][annotation::IMAGE].clone();
     (
         annotated,
         set.body["spec"]["template"]["spec"]["containers"][0]["image"].clone(),
@@ -64,6 +65,13 @@ fn an_edited_template_does_not_pass_for_a_choice_of_image() {
         LiveFacts::of(&live).images[&node("node-0")],
         "localhost/althing/node:0.1.0"
     );
+}
+
+#[test]
+fn image_is_kept_when_the_stateful_set_is_deleted() {
+    let mut live = applied(&Town::four_agencies().children());
+    live.remove(&(ChildKind::StatefulSet, "node-0".to_owned())).unwrap();
+    assert!(LiveFacts::of(&live).images.contains_key(&node("node-0")));
 }
 
 #[test]
