@@ -330,8 +330,7 @@ fn transactions_that_miss_a_nonce_take_no_room_from_others() {
 
 #[test]
 fn queued_transaction_stays_when_another_client_floods_the_pool() {
-    let peer = althing_types::NodeId::new([1; 64]);
-    let floods: [&dyn Fn(u8) -> Origin; 2] = [&|_| Origin::client(2), &|from| Origin::of_peer(peer, from.into())];
+    let floods: [&dyn Fn(u8) -> Origin; 2] = [&|_| Origin::client(2), &|from| of_peer(1, from.into())];
     for origin in floods {
         let mut pool = Pool::new(PoolLimits {
             transactions: 100,
@@ -367,37 +366,41 @@ fn accounts_of_a_flood_make_room_when_the_pool_has_its_senders() {
     assert_eq!((pool.size().executable, pool.size().queued), (10, 9));
 }
 
+fn pool_with_shares_of_1024() -> Pool {
+    Pool::new(PoolLimits {
+        transactions: 8 * 1024,
+        ..PoolLimits::default()
+    })
+}
+
+fn of_peer(peer: u8, client: u64) -> Origin {
+    Origin::of_peer(althing_types::NodeId::new([peer; 64]), client)
+}
+
 #[test]
 fn peer_has_its_share_when_its_clients_fill_a_quarter() {
-    let mut pool = Pool::new(PoolLimits {
-        transactions: 8192,
-        ..PoolLimits::default()
-    });
-    let origin = |peer: u8, client| Origin::of_peer(althing_types::NodeId::new([peer; 64]), client);
+    let mut pool = pool_with_shares_of_1024();
     let mut fill = |client: u8| {
         for nonce in 0..1024 {
-            assert_eq!(pool.room_for_gossip(origin(1, client.into())), 1024 - nonce as usize);
-            pool.insert(transaction(client, nonce, 0), origin(1, client.into()), 0, 0)
+            assert_eq!(pool.room_for_gossip(of_peer(1, client.into())), 1024 - nonce as usize);
+            pool.insert(transaction(client, nonce, 0), of_peer(1, client.into()), 0, 0)
                 .unwrap();
         }
-        [origin(1, 2), origin(1, 9), origin(2, 2)].map(|origin| pool.room_for_gossip(origin))
+        [of_peer(1, 2), of_peer(1, 9), of_peer(2, 2)].map(|origin| pool.room_for_gossip(origin))
     };
     assert_eq!(fill(2), [0, 1024, 1024]);
     assert_eq!(fill(3), [0, 8, 1024]);
 }
 
 #[test]
-fn neighbours_keep_their_room_when_later_nonces_come_by_other_nodes() {
-    let mut pool = Pool::new(PoolLimits {
-        transactions: 8192,
-        ..PoolLimits::default()
-    });
-    let origin = |peer: u8, client| Origin::of_peer(althing_types::NodeId::new([peer; 64]), client);
+fn neighbours_keep_room_when_nonces_come_by_other_nodes() {
+    let mut pool = pool_with_shares_of_1024();
     for nonce in 0..2048 {
         let carrier = if nonce == 0 { 1 } else { 2 };
-        pool.insert(transaction(1, nonce, 0), origin(carrier, 2), 0, 0).unwrap();
+        pool.insert(transaction(1, nonce, 0), of_peer(carrier, 2), 0, 0)
+            .unwrap();
     }
-    assert_eq!(pool.room_for_gossip(origin(1, 3)), 1024);
+    assert_eq!(pool.room_for_gossip(of_peer(1, 3)), 1024);
 }
 
 #[test]
