@@ -54,7 +54,7 @@ pub mod label {
 pub mod annotation {
     /// On a node's pods: what the pod runs with, as JSON ([`crate::lower::PodProcess`]).
     pub const PROCESS: &str = "althing.dev/process";
-    /// On a node's ConfigMap: the image that the node ran well last. It stays when the operator's default moves on, and when an image is taken
+    /// On a node's ConfigMap and StatefulSet: the image that the node ran well last. It stays when the operator's default moves on, and when an image is taken
     /// out of the manifest.
     pub const IMAGE: &str = "althing.dev/image";
     /// On the record of a group's genesis: the group has ended in this namespace.

@@ -74,7 +74,7 @@ pub enum ObstructionKind {
     VolumeDeleted,
     /// Its machine takes no new process. Who drains the machine wants exactly that.
     MachineClosed,
-    /// What its next process would be made from has not been accepted, so it would come back as it was.
+    /// One of its objects has not been accepted, so that a restart would bring a change only in part. It can still be moved.
     NotAccepted,
     /// Its next pod would not be admitted on any machine.
     PodRefused,

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::DeletionPolicy;
 use althing_operator::edge::Place;
 use althing_operator::in_force;
 use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::name::{GroupName, NodeName};
+use althing_operator::name::{ConsortiumName, GroupName, NodeName};
 use althing_operator::plan::{File, FileContent, Identity, KeyState, NamespacePlan, Step};
 use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 
@@ -212,6 +212,39 @@ fn a_group_number_used_twice_leaves_running_nodes_ready() {
     assert!(status(&plan, "Group/group-8").is(ConditionType::Stalled));
     for object in ["Group/group-1", "Node/node-0", "Node/node-3"] {
         assert!(status(&plan, object).is(ConditionType::Ready), "{object}");
+    }
+}
+
+#[test]
+fn group_of_another_consortium_changes_no_running_node() {
+    for (id, field) in [(1, "spec.groupId"), (9, "spec.genesis.sealers")] {
+        let (all, mut edge) = running();
+        let before = edge.plan(&all, "trade", now());
+        let copied = changed(&all, "trade", |namespace| {
+            let mut other = namespace.consortiums["trade"].clone();
+            other.metadata.name = Some("test".to_owned());
+            other.spec.chain_id += 1;
+            namespace
+                .consortiums
+                .insert(ConsortiumName::new("test").unwrap(), other);
+            let mut group = namespace.groups["group-1"].clone();
+            group.metadata.name = Some("group-9".to_owned());
+            group.spec.consortium = "test".to_owned();
+            group.spec.group_id = id;
+            namespace.groups.insert(GroupName::new("group-9").unwrap(), group);
+        });
+        let plan = edge.plan(&copied, "trade", now());
+        let wrong = status(&plan, "Group/group-9")
+            .condition(ConditionType::Stalled)
+            .unwrap();
+        assert!(wrong.message.contains(field), "{}", wrong.message);
+        let of_node = |plan| {
+            kept(plan)
+                .0
+                .into_iter()
+                .filter(|file| file.at.to_string().contains("node-0"))
+        };
+        assert!(of_node(&before).count() > 0 && of_node(&plan).eq(of_node(&before)));
     }
 }
 

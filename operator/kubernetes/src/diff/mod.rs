@@ -19,6 +19,7 @@ mod fixed;
 mod live;
 mod ownership;
 mod shape;
+mod withheld;
 
 #[cfg(test)]
 mod tests;
@@ -34,6 +35,7 @@ pub use live::{LiveChild, LiveChildren};
 use crate::child::{Child, ChildKind, Owner};
 use crate::names::{annotation, label};
 pub use ownership::{Standing, remedy, standing};
+pub use withheld::Withheld;
 
 /// What is to be done to children.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]

@@ -9,6 +9,7 @@ use super::admission::DryRuns;
 use super::{Backoff, Queue};
 use crate::apply::Writer;
 use crate::ask::{Clients, Reports};
+use crate::diff::Withheld;
 use crate::events::Events;
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
@@ -53,7 +54,7 @@ pub struct Remembered {
     /// Objects and steps that failed.
     pub backoff: Backoff,
     /// Nodes of which something could not be written, and why.
-    pub withheld: BTreeMap<NodeName, String>,
+    pub withheld: BTreeMap<NodeName, Withheld>,
     /// Pods that were tried against admission.
     pub dry_runs: DryRuns,
 }

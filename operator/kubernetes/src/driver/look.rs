@@ -24,7 +24,7 @@ use super::{Backoff, Context, keys, pods, statuses, votes};
 use crate::apply::{Steps, Target, WriteError};
 use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
-use crate::diff::{self, Apply, LiveChildren, Writes};
+use crate::diff::{self, Apply, LiveChildren, Withheld, Writes};
 use crate::lower::{LiveFacts, Lowering, lower};
 use crate::observe::{Gathered, Seen, gather, live_children, observe, proven_images};
 use crate::placement::placement;
@@ -113,7 +113,7 @@ pub(super) struct Look<'a> {
     pub(super) backoff: Backoff,
     pub(super) failures: Failures,
     /// Nodes of which something could not be written, and why: they are not restarted.
-    withheld: BTreeMap<NodeName, String>,
+    withheld: BTreeMap<NodeName, Withheld>,
     pub(super) dry_runs: DryRuns,
     written: Written,
 }
@@ -133,10 +133,13 @@ impl Look<'_> {
                 continue;
             }
             self.failures = Failures::default();
-            if self.write(&picture).await > 0 {
+            let Some(children) = self.write(&picture).await else {
                 continue;
-            }
-            let withheld = self.failures.withheld(&self.backoff);
+            };
+            let failed = self.failures.withheld(&self.backoff).into_iter();
+            let withheld: BTreeMap<_, _> = failed
+                .map(|(node, why)| (node.clone(), Withheld::of(&node, why, &children, &picture.sight.live)))
+                .collect();
             if withheld != self.withheld {
                 // The choice of the next node depends on it.
                 self.withheld = withheld;
@@ -236,8 +239,8 @@ impl Look<'_> {
         })
     }
 
-    /// Writes what is missing; returns how much was written.
-    async fn write(&mut self, picture: &Picture) -> usize {
+    /// Writes what is missing; returns the wanted children when nothing was written, so that the picture still holds.
+    async fn write(&mut self, picture: &Picture) -> Option<Vec<Child>> {
         let live = &picture.sight.live;
         let mut open_budgets = open_budgets(&picture.plan);
         // A template that is about to be written has not been tried yet.
@@ -250,9 +253,8 @@ impl Look<'_> {
             live: &picture.sight.facts,
             open_budgets: &open_budgets,
         };
-        let made = self.steps(picture, &lowering).await;
-        if made > 0 {
-            return made;
+        if self.steps(picture, &lowering).await > 0 {
+            return None;
         }
         for node in picture.gathered.manifests.nodes.keys() {
             let differences = lowering.volume_differences(node);
@@ -261,10 +263,8 @@ impl Look<'_> {
         let mut children = lower(&lowering);
         children.retain(|child| !picture.gathered.leaving.contains(&child.owner.object));
         let writes = diff::writes(&children, live);
-        match self.children(picture, writes).await {
-            0 => keys::settle(self, picture).await,
-            written => written,
-        }
+        let has_written = self.children(picture, writes).await > 0 || keys::settle(self, picture).await > 0;
+        (!has_written).then_some(children)
     }
 
     /// Keys, certificates, requests, records.

@@ -16,7 +16,7 @@ pub(super) fn config_map(node: &NodeParts<'_>) -> Child {
     let object = ObjectRef::Node(node.process.node.clone());
     let accepted = node.lowering.desired.accepted.get(&object);
     let accepted = accepted.map(|spec| (annotation::ACCEPTED.to_owned(), spec.clone()));
-    // Not on the StatefulSet: its deletion takes the pod along, which is the only other record, and the API server takes long to write it.
+    // The StatefulSet's note is not enough: its deletion takes the pod along, which is the only other record.
     let ran_well = node.lowering.live.images.get(&node.process.node);
     let ran_well = ran_well.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
     node.family.annotated(

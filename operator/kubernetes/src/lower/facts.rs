@@ -14,7 +14,7 @@ use crate::names::{self, annotation};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LiveFacts {
     /// The image that each node ran well last. It keeps it when its manifest names none: neither another operator nor a field taken out
-    /// changes what it runs. Read from the annotation of its ConfigMap, not from the pod template, which somebody may have edited.
+    /// changes what it runs. Read from the annotation of its ConfigMap, else of its StatefulSet; not from the pod template, which somebody may have edited.
     pub images: BTreeMap<NodeName, String>,
     /// The volume of each node, once it is there.
     pub volumes: BTreeMap<NodeName, Volume>,
@@ -47,8 +47,12 @@ impl LiveFacts {
             };
             match child.kind {
                 ChildKind::ConfigMap if child.name == names::config(&node) => {
-                    let image = text(child, &["metadata", "annotations", annotation::IMAGE]);
-                    facts.images.extend(image.map(|image| (node, image)));
+                    facts.images.extend(noted_image(child).map(|image| (node, image)));
+                }
+                ChildKind::StatefulSet if child.name == names::node(&node) => {
+                    if let Some(image) = noted_image(child) {
+                        facts.images.entry(node).or_insert(image);
+                    }
                 }
                 ChildKind::PersistentVolumeClaim if child.name == names::data(&node) => {
                     facts.volumes.extend(volume(child).map(|volume| (node, volume)));
@@ -64,6 +68,10 @@ impl LiveFacts {
         }
         facts
     }
+}
+
+fn noted_image(child: &LiveChild) -> Option<String> {
+    text(child, &["metadata", "annotations", annotation::IMAGE]).filter(|image| !image.is_empty())
 }
 
 /// The volume of a claim; none while it has none and can be made again as the manifest says.

@@ -49,6 +49,10 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
         template,
         ..StatefulSetSpec::default()
     };
+    // The ConfigMap has this note too, and either may be deleted. It is empty where it adds nothing, which saves a write for each new node.
+    let ran_well = node.lowering.live.images.get(name);
+    let ran_well = ran_well.filter(|it| *it != image || **it != node.lowering.settings.node_image);
+    let note = BTreeMap::from([(annotation::IMAGE.to_owned(), ran_well.cloned().unwrap_or_default())]);
     node.family
-        .child(ChildKind::StatefulSet, names::node(name), Fate::Goes, spec(&set))
+        .annotated(ChildKind::StatefulSet, names::node(name), Fate::Goes, &note, spec(&set))
 }

@@ -24,6 +24,7 @@ pub use manifests::{Gathered, Unreadable, gather};
 
 use crate::ask::Heard;
 use crate::child::ChildKind;
+use crate::diff::Withheld;
 use crate::lower::leaf;
 use crate::names;
 use crate::secrets::Contents;
@@ -43,7 +44,7 @@ pub struct Seen<'a> {
     /// The machines, where they are watched.
     pub machines: &'a BTreeMap<String, MachineFacts>,
     /// Nodes of which an object could not be written as it should be, and why.
-    pub withheld: &'a BTreeMap<NodeName, String>,
+    pub withheld: &'a BTreeMap<NodeName, Withheld>,
     /// Nodes whose next pod has not passed its dry run, and why.
     pub refused: &'a BTreeMap<NodeName, String>,
     /// The time.

@@ -15,6 +15,7 @@ use serde_json::Value;
 
 use super::{Seen, child};
 use crate::child::ChildKind;
+use crate::diff::Withheld;
 use crate::lower::PodProcess;
 use crate::names;
 use crate::world::{Item, Kind, PodFacts, StatefulSetFacts, WarningFacts, WarningKind};
@@ -173,25 +174,19 @@ impl Pods<'_> {
         let pod = self.pod(node)?;
         let (kind, message) = if let Some(message) = self.volume_lost(node, pod) {
             (ObstructionKind::VolumeDeleted, message)
+        } else if let Some(message) = self.stateful_set_deleted(node) {
+            (ObstructionKind::PodRefused, message)
         } else if let Some(why) = self.seen.refused.get(node) {
             (ObstructionKind::PodRefused, why.clone())
         } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
             (ObstructionKind::PodRefused, message)
-        } else if let Some(why) = self.seen.withheld.get(node) {
-            match self.missing_object(node) {
-                Some(object) => (
-                    ObstructionKind::PodRefused,
-                    format!("its next pod needs {object}, which is missing: {why}"),
-                ),
-                None if self.has_other_template(node, pod) => (
-                    ObstructionKind::PodRefused,
-                    format!(
-                        "its next pod would differ from this one, and its StatefulSet is not kept up to date: {why}"
-                    ),
-                ),
+        } else if let Some(withheld) = self.seen.withheld.get(node) {
+            let why = &withheld.why;
+            match self.unfit_successor(node, pod, withheld) {
+                Some(fault) => (ObstructionKind::PodRefused, format!("{fault}: {why}")),
                 None => (
                     ObstructionKind::NotAccepted,
-                    format!("its pod would come back as it was: {why}"),
+                    format!("a change would reach it only in part: {why}"),
                 ),
             }
         } else {
@@ -200,10 +195,28 @@ impl Pods<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// Whether the node's StatefulSet may make other pods than this one. Revisions also show edits that the operator could not undo.
-    fn has_other_template(&self, node: &NodeName, pod: &PodFacts) -> bool {
-        let set = self.stateful_set(node);
-        !set.is_some_and(|set| set.is_observed && set.revision == pod.revision)
+    /// The reason for which the next pod of a withheld node may not start, if there is one.
+    fn unfit_successor(&self, node: &NodeName, pod: &PodFacts, withheld: &Withheld) -> Option<String> {
+        if let Some(object) = self.missing_object(node) {
+            return Some(format!("its next pod needs {object}, which is missing"));
+        }
+        if let Some(object) = &withheld.stale_mount {
+            return Some(format!("its next pod would mount {object}, which is not up to date"));
+        }
+        // Revisions also show edits that the operator could not undo.
+        let set = self.stateful_set(node).filter(|set| set.is_observed);
+        let is_known = set.is_some_and(|set| withheld.has_wanted_template || set.revision == pod.revision);
+        (!is_known)
+            .then(|| "its next pod would differ from this one, and its StatefulSet is not kept up to date".to_owned())
+    }
+
+    /// A StatefulSet that is being deleted still reports its revisions, but creates no pods.
+    fn stateful_set_deleted(&self, node: &NodeName) -> Option<String> {
+        let finalizers = self.stateful_set(node)?.deletion_waits_for.as_ref()?.join(", ");
+        Some(format!(
+            "StatefulSet {} is being deleted and creates no pods; it is made again when its finalizers are removed: {finalizers}",
+            names::node(node)
+        ))
     }
 
     fn stateful_set(&self, node: &NodeName) -> Option<&StatefulSetFacts> {
@@ -309,10 +322,12 @@ impl Pods<'_> {
 
     /// Of a pod that is not there: why the API server does not let it be made, as the StatefulSet's controller was told.
     fn refused(&self, node: &NodeName) -> Option<Trouble> {
-        let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node))?;
+        let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node));
         Some(Trouble {
             kind: TroubleKind::PodRefused,
-            message: warning.message.clone(),
+            message: self
+                .stateful_set_deleted(node)
+                .or_else(|| Some(warning?.message.clone()))?,
         })
     }
 

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use super::{Seen, observe};
 use crate::ask::Heard;
 use crate::child::ChildKind;
+use crate::diff::Withheld;
 use crate::lower::testing::{Town, node};
 use crate::names;
 use crate::secrets::{Contents, key_places, texts};
@@ -33,7 +34,7 @@ const AFTER: &str = "2026-06-01T12:00:05Z";
 struct Scene {
     world: World,
     manifests: NamespaceManifests,
-    withheld: BTreeMap<NodeName, String>,
+    withheld: BTreeMap<NodeName, Withheld>,
     version: u64,
 }
 
@@ -291,7 +292,7 @@ fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
         ..PodFacts::of(&pod)
     };
     scene.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
-    scene.withheld.insert(node("node-0"), "no more ConfigMaps".to_owned());
+    scene.withheld.insert(node("node-0"), Withheld::default());
     let kind = || scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind;
     assert_eq!(kind(), ObstructionKind::PodRefused);
     let claim = Kind::Child(ChildKind::PersistentVolumeClaim);
@@ -303,7 +304,7 @@ fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
 fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
     let mut scene = Scene::new();
     scene.run(BEFORE);
-    scene.withheld.insert(node("node-0"), "it is invalid".to_owned());
+    scene.withheld.insert(node("node-0"), Withheld::default());
     let set = Kind::Child(ChildKind::StatefulSet);
     scene.world.remove("trade", set, "node-0", Some("set-1"));
     let found = &scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")];
@@ -312,8 +313,8 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
 }
 
 #[test]
-fn eviction_is_obstructed_when_a_stale_template_differs() {
-    let kind = |revision: &str, observed_generation: i64| {
+fn eviction_is_obstructed_when_template_or_mount_is_stale() {
+    let kind = |revision: &str, observed_generation: i64, withheld: Withheld| {
         let (mut scene, town) = (Scene::new(), Town::four_agencies());
         for mut child in town.children() {
             let metadata = scene.metadata(&child.name, "child-1");
@@ -340,12 +341,41 @@ fn eviction_is_obstructed_when_a_stale_template_differs() {
         let pod = serde_json::from_value(json!({ "metadata": metadata })).unwrap();
         let item = Item::Pod(Box::new(PodFacts::of(&pod)));
         scene.put(Some(Entry::of(&pod.metadata, item)));
-        scene.withheld.insert(node("node-0"), "it is frozen".to_owned());
+        scene.withheld.insert(node("node-0"), withheld);
         scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind
     };
-    assert_eq!(kind("first", 2), ObstructionKind::NotAccepted);
-    assert_eq!(kind("second", 2), ObstructionKind::PodRefused);
-    assert_eq!(kind("first", 1), ObstructionKind::PodRefused);
+    let withheld = |has_wanted_template, stale_mount: Option<&str>| Withheld {
+        has_wanted_template,
+        stale_mount: stale_mount.map(str::to_owned),
+        ..Withheld::default()
+    };
+    assert_eq!(kind("first", 2, withheld(false, None)), ObstructionKind::NotAccepted);
+    assert_eq!(kind("second", 2, withheld(false, None)), ObstructionKind::PodRefused);
+    assert_eq!(kind("second", 2, withheld(true, None)), ObstructionKind::NotAccepted);
+    assert_eq!(kind("first", 1, withheld(true, None)), ObstructionKind::PodRefused);
+    let stale = withheld(true, Some("ConfigMap node-0-config"));
+    assert_eq!(kind("first", 2, stale), ObstructionKind::PodRefused);
+}
+
+#[test]
+fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
+    let mut scene = Scene::new();
+    scene.run(BEFORE);
+    let mut set = Town::four_agencies().child(ChildKind::StatefulSet, "node-0").body;
+    set["metadata"] = scene.metadata("node-0", "set-1");
+    set["metadata"]["deletionTimestamp"] = json!(BEFORE);
+    set["metadata"]["finalizers"] = json!(["example.com/never"]);
+    let facts = StatefulSetFacts::of(&serde_json::from_value(set.clone()).unwrap());
+    scene.put(child_entry(
+        ChildKind::StatefulSet,
+        serde_json::from_value(set).unwrap(),
+        Some(facts),
+    ));
+    let observed = || scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
+    assert_eq!(observed().obstructed[&node("node-0")].kind, ObstructionKind::PodRefused);
+    scene.pod_goes();
+    let told = &observed().troubles[&node("node-0")].message;
+    assert!(told.contains("example.com/never"), "{told}");
 }
 
 #[test]

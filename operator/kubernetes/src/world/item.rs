@@ -220,16 +220,20 @@ pub struct StatefulSetFacts {
     pub revision: Option<String>,
     /// When a person restarted it last, as `kubectl rollout restart` notes it on the template.
     pub restarted_at: Option<String>,
+    /// Its finalizers, while it is being deleted.
+    pub deletion_waits_for: Option<Vec<String>>,
 }
 
 impl StatefulSetFacts {
     /// Read from the object.
     pub fn of(set: &StatefulSet) -> Self {
         let observed = set.status.as_ref().and_then(|status| status.observed_generation);
+        let deleted = set.metadata.deletion_timestamp.as_ref();
         Self {
             is_observed: observed.is_some() && observed >= set.metadata.generation,
             revision: set.status.as_ref().and_then(|status| status.update_revision.clone()),
             restarted_at: set.spec.template.metadata.as_ref().and_then(restarted_at),
+            deletion_waits_for: deleted.map(|_| set.metadata.finalizers.clone().unwrap_or_default()),
         }
     }
 }

@@ -73,6 +73,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     {
         members.insert(node("spec.agreed.members", &member.node)?);
     }
+    check_consortium(ctx, &consortium, &sealers, &members)?;
     if spec.genesis.consensus.kind != ConsensusType::PBFT {
         // The others have a place in the format; a node of this version halts the group.
         let found = format!("{:?}", spec.genesis.consensus.kind);
@@ -102,6 +103,37 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     })
 }
 
+/// A node has the chain id and the trust of one consortium, and cannot run a group of another.
+fn check_consortium(
+    ctx: &Context<'_>,
+    consortium: &ConsortiumName,
+    sealers: &[NodeName],
+    members: &BTreeSet<NodeName>,
+) -> Outcome<()> {
+    let manifests = ctx.manifests;
+    let is_declared = |name: &str| manifests.consortiums.contains_key(name);
+    let foreign = members.iter().find_map(|node| {
+        let agency = manifests
+            .agencies
+            .get(manifests.nodes.get(node)?.spec.agency.as_str())?;
+        let other = agency.spec.consortium.as_str();
+        // A Consortium that is missing is reported by the object that names it.
+        (other != consortium.as_str() && is_declared(other) && is_declared(consortium.as_str()))
+            .then_some((node, other))
+    });
+    let Some((node, other)) = foreign else { return Ok(()) };
+    let field = match sealers.contains(node) {
+        true => "spec.genesis.sealers",
+        false => "spec.agreed.members",
+    };
+    let accepted = format!("Nodes of Consortium {consortium}, which spec.consortium names");
+    Err(Hold::field(
+        field,
+        format!("{node}, a Node of Consortium {other}"),
+        &accepted,
+    ))
+}
+
 /// What a committee signed. Whether it counts is for the nodes, which have the block it names.
 fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
@@ -117,7 +149,7 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     }
 }
 
-/// One number names one group of a consortium, and one EVM chain id one ledger: a transaction that is signed for one is valid on every
+/// One number names one group of a namespace, since nodes report by number, and one EVM chain id one ledger: a transaction that is signed for one is valid on every
 /// other of the same id. The group whose genesis is recorded keeps them, the id also beside another of the same; else the first by name.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
@@ -127,13 +159,11 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         .groups
         .iter()
         .filter(|(other, _)| *other != name && wins(other));
-    let is_same =
-        |other: &Group| other.spec.group_id == object.spec.group_id && other.spec.consortium == object.spec.consortium;
-    if let Some((other, _)) = rivals.clone().find(|(_, group)| is_same(group)) {
+    if let Some((other, _)) = rivals.clone().find(|(_, it)| it.spec.group_id == object.spec.group_id) {
         return Err(Hold::field(
             "spec.groupId",
             format!("{}, which Group {other} has", object.spec.group_id),
-            "a number that no other group of the consortium has",
+            "a number that no other Group of this namespace has",
         ));
     }
     let ended = processes::ended(ctx);

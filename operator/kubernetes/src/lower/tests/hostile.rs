@@ -30,6 +30,7 @@ fn rule_8_text_from_a_manifest_reaches_a_body_as_one_text_and_nothing_else() {
     let read: Value = serde_json::from_str(&set.body.to_string()).unwrap();
     assert_eq!(read, set.body, "what is written is what is read");
     let mut patched = clean.body;
+    patched["metadata"]["annotations"][annotation::IMAGE] = json!(town.settings.node_image);
     patched["spec"]["template"]["spec"]["containers"][0]["image"] = json!(NASTY);
     let process = &set.body["spec"]["template"]["metadata"]["annotations"][annotation::PROCESS];
     let container = PodProcess::read(process.as_str().unwrap()).unwrap().container;

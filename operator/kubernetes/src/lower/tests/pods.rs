@@ -75,6 +75,31 @@ fn image_is_kept_when_the_stateful_set_is_deleted() {
 }
 
 #[test]
+fn image_is_kept_when_the_config_map_is_deleted() {
+    let (first, second) = ("localhost/althing/node:0.1.0", "localhost/althing/node:0.2.0");
+    for (default, named) in [(second, None), (first, Some("broken:1"))] {
+        let mut town = Town::four_agencies();
+        town.settings.node_image = default.to_owned();
+        image(&mut town, named);
+        let mut live = applied(&town.children());
+        live.remove(&(ChildKind::ConfigMap, "node-0-config".to_owned()))
+            .unwrap();
+        assert_eq!(LiveFacts::of(&live).images[&node("node-0")], first);
+    }
+}
+
+#[test]
+fn image_note_is_cleared_when_the_default_has_run_well() {
+    let mut town = Town::four_agencies();
+    town.settings.node_image = "node:2".to_owned();
+    image(&mut town, Some("node:2"));
+    let live = applied(&town.children());
+    town.run_well();
+    let due = crate::diff::writes(&town.children(), &live).apply;
+    assert!(due.iter().any(|it| it.child.at() == (ChildKind::StatefulSet, "node-0")));
+}
+
+#[test]
 fn what_a_pod_runs_with_is_read_back_from_its_annotation() {
     let town = Town::four_agencies();
     for process in &town.plan.as_ref().unwrap().desired.processes {
