@@ -48,8 +48,8 @@ pub struct Writes {
     pub conflicts: Vec<Conflict>,
     /// Names that are somebody else's.
     pub taken: Vec<NameTaken>,
-    /// Children that are wanted and being deleted at present.
-    pub leaving: Vec<(ChildKind, String)>,
+    /// Children that are wanted and being deleted at present, with their owners.
+    pub leaving: Vec<(ChildKind, String, ObjectRef)>,
 }
 
 impl Writes {
@@ -182,7 +182,9 @@ impl Writes {
             return;
         };
         match ownership::standing(child, live) {
-            Standing::Leaving => self.leaving.push((child.kind, child.name.clone())),
+            Standing::Leaving => self
+                .leaving
+                .push((child.kind, child.name.clone(), child.owner.object.clone())),
             Standing::Taken(by) => self.taken.push(taken(child, by)),
             Standing::Ours => self.compare(child, live),
         }

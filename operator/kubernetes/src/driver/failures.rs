@@ -10,6 +10,7 @@ use jiff::Timestamp;
 
 use super::Backoff;
 use crate::apply::WriteError;
+use crate::child::ChildKind;
 
 /// The first thing that failed for each object.
 #[derive(Clone, Debug, Default)]
@@ -31,6 +32,18 @@ impl Failures {
     pub(super) fn stalled(&mut self, object: &ObjectRef, reason: Reason, message: String) {
         let progress = Progress::Stalled(Obstacle::new(reason, message));
         self.failed.insert(object.clone(), progress);
+    }
+
+    /// A child is being deleted, and is not written meanwhile. That matters for those that a pod is made from; a claim has its own message.
+    pub(super) fn leaving(&mut self, owner: &ObjectRef, kind: ChildKind, name: &str) {
+        let is_of_pod = matches!(kind, ChildKind::StatefulSet | ChildKind::ConfigMap | ChildKind::Secret);
+        if is_of_pod && matches!(owner, ObjectRef::Node(_)) {
+            let text = format!(
+                "{kind} {name} is being deleted and is made again when it is gone; if it stays, remove its finalizers"
+            );
+            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
+            self.failed.entry(owner.clone()).or_insert(progress);
+        }
     }
 
     /// Something is said beside everything else.
@@ -113,5 +126,20 @@ fn overlaid(status: ObjectStatus, progress: &Progress, before: &[ObjectStatus], 
     ObjectStatus {
         conditions: conditions(&findings, old, generation, now),
         ..status
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_is_withheld_when_its_config_map_is_being_deleted() {
+        let owner = ObjectRef::new("Node", "node-0").unwrap();
+        let mut failures = Failures::default();
+        failures.leaving(&owner, ChildKind::Service, "node-0");
+        assert!(failures.withheld(&Backoff::default()).is_empty());
+        failures.leaving(&owner, ChildKind::ConfigMap, "node-0-config");
+        assert!(failures.withheld(&Backoff::default())["node-0"].contains("node-0-config"));
     }
 }

@@ -308,6 +308,9 @@ impl Look<'_> {
             self.failures
                 .stalled(&taken.owner.object, Reason::NameTaken, taken.to_string());
         }
+        for (kind, name, owner) in &writes.leaving {
+            self.failures.leaving(owner, *kind, name);
+        }
         let (namespace, now) = (self.namespace.as_str(), picture.now);
         let mut written = 0;
         let mut lacking: BTreeSet<ObjectRef> = BTreeSet::new();

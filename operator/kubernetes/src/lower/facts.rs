@@ -50,7 +50,9 @@ impl LiveFacts {
                     facts.images.extend(noted_image(child).map(|image| (node, image)));
                 }
                 ChildKind::StatefulSet if child.name == names::node(&node) => {
-                    if let Some(image) = noted_image(child) {
+                    // A ConfigMap without a note says that no image has run yet; a missing one says nothing.
+                    let is_unknown = !live.contains_key(&(ChildKind::ConfigMap, names::config(&node)));
+                    if let Some(image) = noted_image(child).or_else(|| asked_image(child).filter(|_| is_unknown)) {
                         facts.images.entry(node).or_insert(image);
                     }
                 }
@@ -72,6 +74,15 @@ impl LiveFacts {
 
 fn noted_image(child: &LiveChild) -> Option<String> {
     text(child, &["metadata", "annotations", annotation::IMAGE]).filter(|image| !image.is_empty())
+}
+
+/// The image that the operator asked for when it wrote the pod template.
+fn asked_image(set: &LiveChild) -> Option<String> {
+    let process = text(
+        set,
+        &["spec", "template", "metadata", "annotations", annotation::PROCESS],
+    )?;
+    super::PodProcess::read(&process).ok()?.container?.image
 }
 
 /// The volume of a claim; none while it has none and can be made again as the manifest says.

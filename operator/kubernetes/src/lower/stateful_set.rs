@@ -49,9 +49,8 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
         template,
         ..StatefulSetSpec::default()
     };
-    // The ConfigMap has this note too, and either may be deleted. It is empty where it adds nothing, which saves a write for each new node.
-    let ran_well = node.lowering.live.images.get(name);
-    let ran_well = ran_well.filter(|it| *it != image || **it != node.lowering.settings.node_image);
+    // The ConfigMap has this note too, and either may be deleted. It is empty while the template has that image, which saves a write for each new node.
+    let ran_well = node.lowering.live.images.get(name).filter(|it| *it != image);
     let note = BTreeMap::from([(annotation::IMAGE.to_owned(), ran_well.cloned().unwrap_or_default())]);
     node.family
         .annotated(ChildKind::StatefulSet, names::node(name), Fate::Goes, &note, spec(&set))

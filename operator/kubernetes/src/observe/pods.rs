@@ -322,12 +322,10 @@ impl Pods<'_> {
 
     /// Of a pod that is not there: why the API server does not let it be made, as the StatefulSet's controller was told.
     fn refused(&self, node: &NodeName) -> Option<Trouble> {
-        let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node));
+        let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node))?;
         Some(Trouble {
             kind: TroubleKind::PodRefused,
-            message: self
-                .stateful_set_deleted(node)
-                .or_else(|| Some(warning?.message.clone()))?,
+            message: warning.message.clone(),
         })
     }
 

@@ -371,10 +371,9 @@ fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
         serde_json::from_value(set).unwrap(),
         Some(facts),
     ));
-    let observed = || scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
-    assert_eq!(observed().obstructed[&node("node-0")].kind, ObstructionKind::PodRefused);
-    scene.pod_goes();
-    let told = &observed().troubles[&node("node-0")].message;
+    let found = &scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")];
+    assert_eq!(found.kind, ObstructionKind::PodRefused);
+    let told = &found.message;
     assert!(told.contains("example.com/never"), "{told}");
 }
 

@@ -73,7 +73,10 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     {
         members.insert(node("spec.agreed.members", &member.node)?);
     }
-    check_consortium(ctx, &consortium, &sealers, &members)?;
+    // A recorded group runs: refusing it would hold all of its nodes for the sake of one.
+    if !ctx.observed.genesis.contains_key(name) {
+        check_consortium(ctx, &consortium, &sealers, &members)?;
+    }
     if spec.genesis.consensus.kind != ConsensusType::PBFT {
         // The others have a place in the format; a node of this version halts the group.
         let found = format!("{:?}", spec.genesis.consensus.kind);
@@ -150,7 +153,7 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
 }
 
 /// One number names one group of a namespace, since nodes report by number, and one EVM chain id one ledger: a transaction that is signed for one is valid on every
-/// other of the same id. The group whose genesis is recorded keeps them, the id also beside another of the same; else the first by name.
+/// other of the same id. The group whose genesis is recorded keeps them, the id also beside another of the same, the number beside one of another consortium; else the first by name.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
     let wins = |other: &GroupName| (recorded(other), name) > (recorded(name), other);
@@ -159,7 +162,11 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         .groups
         .iter()
         .filter(|(other, _)| *other != name && wins(other));
-    if let Some((other, _)) = rivals.clone().find(|(_, it)| it.spec.group_id == object.spec.group_id) {
+    let is_same = |other: &Group| {
+        other.spec.group_id == object.spec.group_id
+            && (!recorded(name) || other.spec.consortium == object.spec.consortium)
+    };
+    if let Some((other, _)) = rivals.clone().find(|(_, group)| is_same(group)) {
         return Err(Hold::field(
             "spec.groupId",
             format!("{}, which Group {other} has", object.spec.group_id),

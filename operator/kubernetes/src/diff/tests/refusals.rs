@@ -120,7 +120,11 @@ fn a_child_that_is_being_deleted_is_waited_for() {
         body["metadata"]["labels"] = json!({});
     });
     let writes = case.writes();
-    assert_eq!(writes.leaving, [(PersistentVolumeClaim, "node-0-data".to_owned())]);
+    let owner = althing_operator::status::ObjectRef::new("Node", "node-0").unwrap();
+    assert_eq!(
+        writes.leaving,
+        [(PersistentVolumeClaim, "node-0-data".to_owned(), owner)]
+    );
     assert!(writes.apply.is_empty() && writes.taken.is_empty());
 }
 

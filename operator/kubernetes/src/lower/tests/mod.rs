@@ -19,7 +19,6 @@ use serde_json::{Value, json};
 use super::testing::{Town, applied, node};
 use super::{LiveFacts, Volume, leaf, lower};
 use crate::child::{Child, ChildKind};
-use crate::names::annotation;
 
 const EDITIONS: [Cryptography; 2] = [Cryptography::Standard, Cryptography::Sm];
 
@@ -139,12 +138,8 @@ fn rule_3_no_private_key_is_in_any_child() {
 fn rendering_again_or_by_another_version_of_the_operator_gives_the_same() {
     let mut town = Town::four_agencies();
     town.facts = LiveFacts::of(&applied(&town.children()));
-    let mut first = town.children();
+    let first = town.children();
     assert_eq!(first, town.children());
-    // The note of the image is no part of the pod template.
-    for set in first.iter_mut().filter(|child| child.kind == ChildKind::StatefulSet) {
-        set.body["metadata"]["annotations"][annotation::IMAGE] = town.settings.node_image.clone().into();
-    }
     town.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
     town.converge();
     assert_eq!(first, town.children(), "an operator upgrade restarts no pod");

@@ -89,9 +89,8 @@ fn image_is_kept_when_the_config_map_is_deleted() {
 }
 
 #[test]
-fn image_note_is_cleared_when_the_default_has_run_well() {
+fn image_note_is_cleared_when_the_next_image_has_run_well() {
     let mut town = Town::four_agencies();
-    town.settings.node_image = "node:2".to_owned();
     image(&mut town, Some("node:2"));
     let live = applied(&town.children());
     town.run_well();
