@@ -90,8 +90,12 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
             "something else dials the p2p port, or the peer is damaged; see the log for its address",
         ),
         "limit" => (
-            "a limit is reached: peers, handshakes, or earlier offences",
-            "raise max_nodes_limit if so many peers are wanted; see the log for who it was",
+            "a limit is reached: peers, or handshakes at once",
+            "if the log speaks of peers and so many are wanted, raise max_nodes_limit; else look at the address that it names",
+        ),
+        "penalty" => (
+            "the peer sent malformed or false messages, and was kept out for a while",
+            "ask the peer's agency; if it goes on, vote the node out of its groups and put it on the deny list",
         ),
         "other_edition" => (
             "the peer speaks TLS of the other edition, standard or SM",
@@ -168,6 +172,7 @@ mod tests {
             "wrong_identifier",
             "unsupported_algorithm",
             "no_certificate",
+            "penalty",
         ];
         for reason in reasons {
             assert_ne!(explain(reason), explain("?"), "{reason}");

@@ -95,6 +95,35 @@ async fn node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Resul
     consortium.ready(victim, PATIENCE).await
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn sealers_connect_when_outsiders_hold_every_peer_place() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let manifests = Manifests {
+        nodes: 4,
+        ..Manifests::uniform(2, 1)
+    };
+    let consortium = Consortium::start(&manifests).await?;
+    let members = consortium.members()?;
+    let (victim, other) = (&members[0], &members[1]);
+    victim.stop().await?;
+    other.stop().await?;
+    let file = victim.folder.join("config.ini");
+    let limit = regex::Regex::new(r"max_nodes_limit=\d+")?;
+    let text = std::fs::read_to_string(&file)?;
+    ensure!(limit.is_match(&text), "{text}");
+    std::fs::write(&file, &*limit.replace(&text, "max_nodes_limit=2"))?;
+    let _victim = victim.start_as_it_is()?;
+    until("the outsiders are connected", PATIENCE, || async {
+        victim.metric("althing_network_peers").await == Some(2.0)
+    })
+    .await?;
+    let _other = other.start_as_it_is()?;
+    consortium.ready(victim, PATIENCE).await?;
+    let (raw, hash) = consortium.account("after", &victim.rpc(1)?).await?.nothing(0);
+    victim.rpc(1)?.send_raw(&raw).await?;
+    victim.rpc(1)?.mined(hash, PATIENCE).await.map(drop)
+}
+
 /// Uses the attacked node as an application does, over a new connection each time.
 async fn is_served(account: &Account, sealers: &[Member]) -> anyhow::Result<()> {
     for nonce in 0..BLOCKS {

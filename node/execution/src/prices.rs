@@ -13,9 +13,9 @@ use revm::primitives::hardfork::SpecId;
 pub(crate) const SELF_BALANCE_GAS: u16 = 10;
 /// Gas of a hash whatever its length, which Ethereum gives for 30. Hashes are priced at half the usual time for a unit of gas:
 /// one run of the benchmark took twice as long for them, for a reason that is not known.
-pub(crate) const HASH_GAS: u16 = 100;
-/// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with.
-pub(crate) const WORD_GAS: u64 = 26;
+pub(crate) const HASH_GAS: u16 = 120;
+/// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with. SM3 is the slowest.
+pub(crate) const WORD_GAS: u64 = 34;
 /// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_GAS: u64 = 24;

@@ -66,7 +66,7 @@ impl Attempt {
                 "the peer sent malformed frames and stays out for {} ms",
                 out.as_millis()
             );
-            return Err(Refusal::new(RefusalReason::Limit, detail).of(node_id));
+            return Err(Refusal::new(RefusalReason::Penalty, detail).of(node_id));
         }
         self.shared.watch_genesis(&node_id, &hello.groups);
         Ok(())

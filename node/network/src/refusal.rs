@@ -31,7 +31,7 @@ pub enum RefusalReason {
     Duplicate,
     /// What it sent is not what the protocol says.
     Malformed,
-    /// A limit is reached: peers, handshakes at once, or the peer is being kept out for earlier offences.
+    /// A limit is reached: peers, or handshakes at once.
     Limit,
     /// It has no suite, group or signature of TLS in common with us: a node of the other edition.
     OtherEdition,
@@ -47,11 +47,13 @@ pub enum RefusalReason {
     UnsupportedAlgorithm,
     /// It shows no certificate.
     NoCertificate,
+    /// It is kept out for a while, because it sent something malformed or false.
+    Penalty,
 }
 
 impl RefusalReason {
     /// Every reason, for metrics that show zeros from the start.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::ForeignChain,
         Self::Expired,
         Self::NotYetValid,
@@ -71,6 +73,7 @@ impl RefusalReason {
         Self::WrongIdentifier,
         Self::UnsupportedAlgorithm,
         Self::NoCertificate,
+        Self::Penalty,
     ];
 
     /// The word of this reason in metrics and logs, e.g. `foreign_chain`.
@@ -95,6 +98,7 @@ impl RefusalReason {
             Self::WrongIdentifier => "wrong_identifier",
             Self::UnsupportedAlgorithm => "unsupported_algorithm",
             Self::NoCertificate => "no_certificate",
+            Self::Penalty => "penalty",
         }
     }
 

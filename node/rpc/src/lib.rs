@@ -37,6 +37,7 @@ mod metrics;
 mod path;
 mod read_turns;
 mod request;
+mod result_buffer;
 mod server;
 mod session;
 mod shares;

@@ -31,6 +31,7 @@ use crate::limits::Limits;
 use crate::metrics::{Metrics, Refusal};
 use crate::read_turns::ReadTurns;
 use crate::request::error_json;
+use crate::result_buffer::ResultBuffers;
 use crate::session::Shared;
 use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
@@ -156,6 +157,7 @@ pub async fn serve(
         bodies: Shares::new(ROOMS),
         subscriptions: Shares::new(limits.subscriptions),
         unread: UnreadAnswers::default(),
+        results: ResultBuffers::default(),
         read_turns: ReadTurns::default(),
         numbers: std::hash::RandomState::new(),
         metrics,

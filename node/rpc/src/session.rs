@@ -15,6 +15,7 @@ use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::read_turns::ReadTurns;
+use crate::result_buffer::ResultBuffers;
 use crate::server::Origins;
 use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
@@ -54,6 +55,8 @@ pub(crate) struct Shared {
     pub(crate) subscriptions: Shares,
     /// Answers that clients have not taken yet.
     pub(crate) unread: UnreadAnswers,
+    /// The buffers in which results are written.
+    pub(crate) results: ResultBuffers,
     /// The order in which requests are decoded.
     pub(crate) read_turns: ReadTurns,
     /// By what clients are numbered for the pool, and through it for peers, who learn nobody's address.
@@ -143,7 +146,8 @@ impl<'a> Call<'a> {
 
     /// The JSON of a result.
     pub(crate) fn answer(&self, value: &(impl Serialize + ?Sized)) -> Answer {
-        json(value)
+        let limit = self.limits().response_bytes as usize;
+        self.session.shared.results.write(value, limit)
     }
 }
 

@@ -67,6 +67,12 @@ impl Client {
         }
     }
 
+    /// The same connection as a browser uses it for a page of this origin.
+    pub(crate) fn of_page(self, origin: &str) -> Self {
+        let headers = format!("{}origin: {origin}\r\ncontent-type: application/json\r\n", self.headers);
+        Self { headers, ..self }
+    }
+
     /// The server has to call itself `localhost`.
     pub(crate) fn tls(port: u16, config: &Arc<ClientConfig>) -> Self {
         let name = ServerName::try_from("localhost").unwrap();

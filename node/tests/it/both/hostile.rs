@@ -157,6 +157,38 @@ fn an_outsider_is_not_heard_in_a_group() {
 }
 
 #[test]
+fn log_stays_short_when_a_peer_keeps_announcing_other_ledgers() {
+    let folder = Folder::new();
+    let mut running = Running::start(&folder.file("config.ini"), folder.ports);
+    let outsider = Outsider::beside(&folder, &running);
+    running.until("a thousand are counted", |running| {
+        for number in 0..50 {
+            outsider.network.set_groups(vec![ServedGroup {
+                group: GroupId::try_from(1).unwrap(),
+                genesis_hash: B256::repeat_byte(number),
+            }]);
+        }
+        let page = running.page("/metrics");
+        let counted = page
+            .lines()
+            .find_map(|line| line.strip_prefix("althing_network_genesis_differs_total "));
+        counted.unwrap().parse::<u64>().unwrap() >= 1000
+    });
+    let lines = running.times_said("another ledger");
+    assert!((1..300).contains(&lines), "{lines} lines");
+}
+
+#[test]
+fn web_page_stops_no_group_even_with_the_token() {
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    let mut page = Client::with_token(folder.ports.rpc, &running.token()).of_page("https://example.com");
+    let refused = page.ask("stopGroup", json!([1])).unwrap();
+    assert_eq!(refused["error"]["code"], 4100, "{refused}");
+    assert_eq!(page.ask("eth_blockNumber", json!([])).unwrap()["result"], "0x0");
+}
+
+#[test]
 fn silent_connections_keep_nobody_from_the_metrics_port() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);

@@ -100,6 +100,13 @@ impl Running {
         format!("/proc/{}/root{}", self.child.id(), path.display()).into()
     }
 
+    /// The most resident memory that it has had, bytes.
+    pub(crate) fn peak_bytes(&self) -> u64 {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();
+        let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+        line.trim_end_matches("kB").trim().parse::<u64>().unwrap() << 10
+    }
+
     /// The admin token of this start.
     pub(crate) fn token(&self) -> String {
         fs::read_to_string(self.path_inside(&self.token_file)).unwrap()

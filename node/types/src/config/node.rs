@@ -49,7 +49,7 @@ pub struct RpcConfig {
     pub default_group: Option<GroupId>,
     /// `tls_cert`, `tls_key`, `tls_client_ca`, `tls_client_auth`: plain HTTP without.
     pub tls: Option<RpcTls>,
-    /// `cors_origin.N`: the origins browsers may call from; none by default.
+    /// `cors_origin.N`: the origins browsers may call from; all where none is named.
     pub cors_origins: Vec<String>,
     /// `max_connections`.
     pub max_connections: u32,

@@ -40,10 +40,10 @@ fn a_short_hash_and_a_small_event_cost_little_and_long_ones_their_time_and_room(
         used
     };
     // PUSH2 3, PUSH0 2, then the words of memory at 3 gas each and a little more.
-    assert_eq!(of(32, &[0x20]), 5 + 100 + 26 + 3);
+    assert_eq!(of(32, &[0x20]), 5 + 120 + 34 + 3);
     assert_eq!(of(32, &[0xa0]), 5 + 375 + 8 * 32 + 3);
     let (words, memory) = (512, 512 * 3 + 512 * 512 / 512);
-    assert_eq!(of(16_384, &[0x20]), 5 + 100 + 26 * words + memory);
+    assert_eq!(of(16_384, &[0x20]), 5 + 120 + 34 * words + memory);
     assert_eq!(of(16_384, &[0xa0]), 5 + 375 + 8 * 16_384 + 24 * (16_384 - 128) + memory);
 }
 
@@ -86,7 +86,7 @@ fn block_is_over_its_limit_when_it_loads_too_much_code() {
 fn create2_costs_the_hash_of_its_code() {
     // PUSH0 salt, PUSH2 32 KiB, PUSH0, PUSH0, then CREATE2 or CREATE.
     let used = |code: &[u8]| called(code, place(1), &[], 1_000_000).1;
-    assert_eq!(used(&hex!("5f6180005f5ff5")) - used(&hex!("5f6180005f5ff0")), 26 * 1024);
+    assert_eq!(used(&hex!("5f6180005f5ff5")) - used(&hex!("5f6180005f5ff0")), 34 * 1024);
 }
 
 #[test]

@@ -59,7 +59,7 @@ async fn a_malformed_or_over_long_frame_costs_its_sender() {
         again.write(&frame(0, 1, &hello(b.node_id, Lane::Bulk))).await;
         let (_, module, _) = within("answer", again.read_frame()).await.unwrap();
         assert_eq!(module, 2, "the answer is a refusal");
-        until("it is counted", || serving.refused(RefusalReason::Limit) == 1).await;
+        until("it is counted", || serving.refused(RefusalReason::Penalty) == 1).await;
     }
 }
 

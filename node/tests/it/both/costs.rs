@@ -1,0 +1,54 @@
+//! Bounds on the work, the memory and the disk that one transaction or call can take of a running node.
+
+use alloy_primitives::{TxKind, hex};
+use serde_json::{Value, json};
+
+use super::account::Account;
+use super::folder::Folder;
+use super::running::Running;
+use super::voted::number;
+
+/// The gas that FISCO's clients ask for.
+const GAS: u64 = 300_000_000;
+
+/// The receipt of a transaction that runs `code` with all the gas it may ask for.
+fn receipt_of(code: &[u8]) -> Value {
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    let hash = Account::new(&running, 1).send_to(TxKind::Create, code.to_vec(), GAS);
+    let (hash, mut receipt) = (hash.unwrap(), Value::Null);
+    running.until("the transaction is in a block", |running| {
+        let answer = running.ask("eth_getTransactionReceipt", json!([hash]));
+        assert!(answer["error"].is_null(), "{answer}");
+        receipt = answer["result"].clone();
+        !receipt.is_null()
+    });
+    receipt
+}
+
+#[test]
+fn loop_of_p256_checks_ends_within_a_tenth_of_a_round() {
+    // STATICCALL to P256VERIFY with 160 bytes, again and again.
+    let used = number(&receipt_of(&hex!("5b5f5f60a05f6101005afa505f56"))["gasUsed"]);
+    assert!(used <= 40_000_000, "it used {used} gas");
+}
+
+#[test]
+fn transaction_writes_less_than_two_mib_of_events() {
+    // Events of 32 KiB while there is gas for one more.
+    let receipt = receipt_of(&hex!("5b6180005fa05a62200000105f57"));
+    let bytes = receipt["logs"].as_array().unwrap().len() << 15;
+    assert!((1..2 << 20).contains(&bytes), "{bytes} bytes of events");
+}
+
+#[test]
+fn call_takes_less_than_256_mib_when_it_loops_over_tstore() {
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    // Its remaining gas as key and value, again and again.
+    let call = json!({"data": "0x5b5a805d5f56", "gas": format!("{GAS:#x}")});
+    let answer = running.ask("eth_call", json!([call, "latest"]));
+    let peak = running.peak_bytes() >> 20;
+    assert!(peak < 256, "{peak} MiB");
+    assert!(answer["error"]["message"].as_str().unwrap().contains("gas"), "{answer}");
+}
