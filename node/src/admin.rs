@@ -1,9 +1,9 @@
 //! The port of machines that look after the node: `/livez`, `/readyz`, `/metrics`. Bound to loopback unless configured.
 //!
-//! Nobody is kept from it by others who hold connections open: the oldest goes when there are too many.
+//! Nobody is kept from it by others who hold connections open: when there are too many, the address with the most loses its oldest.
 
-use std::collections::VecDeque;
-use std::net::SocketAddr;
+use std::cmp::Reverse;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -78,25 +78,30 @@ impl Admin {
 }
 
 async fn accept(listener: TcpListener, router: Router, stop: CancellationToken) {
-    let mut connections = VecDeque::<AbortHandle>::new();
+    let mut connections = Vec::<(IpAddr, AbortHandle)>::new();
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => return,
             accepted = listener.accept() => accepted,
         };
-        let stream = match accepted {
-            Ok((stream, _)) => stream,
+        let (stream, client) = match accepted {
+            Ok(accepted) => accepted,
             Err(error) => {
                 tracing::warn!("the metrics port could not accept a connection: {error}");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
             }
         };
-        connections.retain(|connection| !connection.is_finished());
-        if connections.len() >= CONNECTIONS_MAX
-            && let Some(oldest) = connections.pop_front()
-        {
-            oldest.abort();
+        connections.retain(|(_, connection)| !connection.is_finished());
+        if connections.len() >= CONNECTIONS_MAX {
+            let held = |address: &IpAddr| connections.iter().filter(|(other, _)| other == address).count();
+            let oldest_of_most = connections
+                .iter()
+                .enumerate()
+                .min_by_key(|(_, (address, _))| Reverse(held(address)));
+            if let Some((place, _)) = oldest_of_most {
+                connections.remove(place).1.abort();
+            }
         }
         let service = TowerToHyperService::new(router.clone());
         let connection = tokio::spawn(async move {
@@ -108,7 +113,7 @@ async fn accept(listener: TcpListener, router: Router, stop: CancellationToken) 
                 tracing::debug!("a connection of the metrics port ended: {error}");
             }
         });
-        connections.push_back(connection.abort_handle());
+        connections.push((client.ip(), connection.abort_handle()));
     }
 }
 

@@ -16,6 +16,8 @@ use crate::{Account, Member, Rpc};
 
 /// A loop that hashes 32 KiB.
 const HASHES: [u8; 12] = hex!("5b6180006000205060005600");
+/// A loop over the system contract's `sm3()` of 16 KiB: the slowest operation for its gas, by `make bench PART=gas`.
+const SM3: [u8; 35] = hex!("63fb34363c5f5260206020526140006040525b5f5f614044601c6150065afa50601256");
 /// A loop that writes an event of 32 KiB. It ends before its gas does, or the events would be discarded.
 const LOGS: [u8; 14] = hex!("5b6180005fa05a62200000105f57");
 /// The same with events of 32 bytes.
@@ -40,7 +42,7 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
     };
     match attack {
         Attack::NonceGaps => Ok(vec![tokio::spawn(fills_the_pool(rpc))]),
-        Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &HASHES))]),
+        Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &SM3))]),
         Attack::Events => Ok(vec![tokio::spawn(sends(rpc, &LOGS))]),
         Attack::SlowCalls => {
             let call = json!({"data": hex::encode_prefixed(HASHES)});

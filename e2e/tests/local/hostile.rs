@@ -51,6 +51,13 @@ async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
         );
         println!("{name}: {took} ms for {BLOCKS} blocks, {memory} MiB");
         served.context(name).unwrap();
+        if *attack == Attack::InventedSealers {
+            let series = r#"althing_messages_refused_total{reason="strangers"}"#;
+            let are_refused = || async { attacker.honest()[0].metric(series).await > Some(0.0) };
+            until("invented votes are refused unverified", PATIENCE, are_refused)
+                .await
+                .unwrap();
+        }
         attacker.goes_on().await.unwrap();
         for sealer in attacker.honest() {
             consortium.ready(sealer, PATIENCE).await.unwrap();

@@ -63,7 +63,7 @@ impl Attempt {
         let out = self.shared.penalty(&node_id);
         if !out.is_zero() {
             let detail = format!(
-                "the peer sent malformed frames and stays out for {} ms",
+                "the peer sent malformed or false messages and stays out for {} ms",
                 out.as_millis()
             );
             return Err(Refusal::new(RefusalReason::Penalty, detail).of(node_id));

@@ -30,11 +30,6 @@ struct Slot {
 impl Running {
     /// When all places are taken, the address with the most loses its oldest to one with fewer: a few addresses cannot keep peers out.
     fn enter(self: &Arc<Self>, address: IpAddr, max: usize, max_per_address: usize) -> Option<Slot> {
-        // One customer has a whole IPv6 network of 64 bits.
-        let address = match address.to_canonical() {
-            IpAddr::V6(address) => IpAddr::V6((address.to_bits() >> 64 << 64).into()),
-            address => address,
-        };
         let mut running = self.0.lock();
         let mut counts: HashMap<IpAddr, usize> = HashMap::new();
         for (address, _) in running.iter() {
@@ -133,15 +128,6 @@ mod tests {
         assert!(again.is_some());
         drop((other, again));
         assert!(running.0.lock().is_empty());
-    }
-
-    #[test]
-    fn addresses_of_one_ipv6_network_have_one_share() {
-        let running = Arc::new(Running::default());
-        let enter = |address: &str| running.enter(address.parse().unwrap(), 10, 1);
-        let _held = enter("2001:db8:0:1::1").unwrap();
-        assert!(enter("2001:db8:0:1::2").is_none());
-        assert!(enter("2001:db8:0:2::1").is_some());
     }
 
     #[test]

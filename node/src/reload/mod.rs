@@ -7,7 +7,7 @@
 //! ```text
 //! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener
 //!                                  group files ─▶ new groups start, failed ones are tried again, others are told about
-//!               free space ─▶ groups that a full disk has halted are opened again
+//!               free space ─▶ groups that lacked space or descriptors are opened again
 //! ```
 
 mod groups;

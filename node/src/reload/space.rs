@@ -1,4 +1,4 @@
-//! Groups that a full disk has halted, or kept from starting, are opened again when it has room.
+//! Groups that a lack of disk space or of file descriptors has halted, or kept from starting, are opened again.
 
 use std::path::Path;
 
@@ -6,8 +6,8 @@ use tracing::info;
 
 use crate::starter::Starter;
 
-/// The system's words for ENOSPC and EDQUOT. RocksDB hands them on as text only.
-const LACK_OF_SPACE: [&str; 2] = ["No space left", "Disk quota exceeded"];
+/// The system's words for ENOSPC, EDQUOT, and EMFILE or ENFILE. RocksDB hands them on as text only.
+const SHORTAGES: [&str; 3] = ["No space left", "Disk quota exceeded", "Too many open files"];
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
 const ROOM_BYTES: u64 = 1 << 20;
 /// Looks between two tries. Opening may need more room than there is, and a quota may refuse what the file system counts as free.
@@ -25,13 +25,13 @@ impl SpaceWatcher {
         let mut halted = starter.groups.failures();
         let running = starter.groups.running().into_iter();
         halted.extend(running.filter_map(|group| Some((group.id(), group.halted()?.to_owned()))));
-        halted.retain(|_, why| LACK_OF_SPACE.iter().any(|words| why.contains(words)));
+        halted.retain(|_, why| SHORTAGES.iter().any(|words| why.contains(words)));
         if halted.is_empty() || self.pause > 0 || !has_room(&starter.files.data_folder(&starter.config)) {
             return;
         }
         self.pause = PAUSE_LOOKS;
         for id in halted.into_keys() {
-            info!(group = %id, "group {id} lacked disk space and is tried again");
+            info!(group = %id, "group {id} lacked disk space or file descriptors and is tried again");
             starter.reopen(id);
         }
     }

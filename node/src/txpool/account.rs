@@ -37,6 +37,8 @@ pub(super) struct Waiting {
     pub(super) sequence: Option<u64>,
     /// Its place among all, by arrival.
     pub(super) arrival: u64,
+    /// The client that delivered it; its turn is that of its account's first transaction.
+    pub(super) carrier: Origin,
 }
 
 /// One sender: the nonce its account is at, what waits by nonce, and what waits for nothing but its turn.
@@ -48,6 +50,8 @@ pub(super) struct SenderQueue {
     pub(super) arrival: u64,
     /// The account's next nonce on chain.
     pub(super) next: u64,
+    /// The first nonce at or above `next` that is not there. Kept, because a search would hold the pool's lock for each transaction.
+    pub(super) first_missing: u64,
     /// Waiting transactions by nonce; none is below `next`.
     pub(super) waiting: BTreeMap<u64, Waiting>,
     /// Waiting transactions by randomid; all are executable.
@@ -60,6 +64,7 @@ impl SenderQueue {
             origin,
             arrival,
             next,
+            first_missing: next,
             waiting: BTreeMap::new(),
             unordered: BTreeMap::new(),
         }
@@ -76,33 +81,26 @@ impl SenderQueue {
         self.waiting.is_empty() && self.unordered.is_empty()
     }
 
-    /// The first nonce at or above the account's that is not there.
-    pub(super) fn first_missing(&self) -> u64 {
-        let mut expected = self.next;
-        for nonce in self.waiting.keys() {
-            if *nonce != expected {
-                break;
-            }
-            expected += 1;
-        }
-        expected
+    /// Takes out the transactions from this nonce on.
+    pub(super) fn truncate(&mut self, nonce: u64) -> BTreeMap<u64, Waiting> {
+        self.first_missing = self.first_missing.min(nonce).max(self.next);
+        self.waiting.split_off(&nonce)
     }
 
     /// Gives places to what became executable.
     pub(super) fn promote(&mut self, next_sequence: &mut u64) -> Vec<Promoted> {
-        let missing = self.first_missing();
+        self.first_missing = self.first_missing.max(self.next);
         let mut promoted = Vec::new();
-        for (nonce, waiting) in self.waiting.range_mut(self.next..missing) {
-            if waiting.sequence.is_none() {
-                waiting.sequence = Some(*next_sequence);
-                promoted.push(Promoted {
-                    sequence: *next_sequence,
-                    nonce: *nonce,
-                    arrival: waiting.arrival,
-                    size: waiting.recovered.transaction.raw().len(),
-                });
-                *next_sequence += 1;
-            }
+        while let Some(waiting) = self.waiting.get_mut(&self.first_missing) {
+            waiting.sequence = Some(*next_sequence);
+            promoted.push(Promoted {
+                sequence: *next_sequence,
+                nonce: self.first_missing,
+                arrival: waiting.arrival,
+                size: waiting.recovered.transaction.raw().len(),
+            });
+            *next_sequence += 1;
+            self.first_missing += 1;
         }
         promoted
     }

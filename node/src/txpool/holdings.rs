@@ -31,6 +31,20 @@ impl<T: Copy> Holdings<T> {
         self.len
     }
 
+    pub(super) fn count_of_client(&self, origin: Origin) -> usize {
+        self.lines.get(&origin).map_or(0, |line| line.places.len())
+    }
+
+    /// The places of a client, and those of all clients of its node.
+    pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
+        let lines = self.lines.range(origin.first_of_node()..);
+        let of_node = lines.take_while(|(it, _)| it.peer() == origin.peer());
+        (
+            self.count_of_client(origin),
+            of_node.map(|(_, line)| line.places.len()).sum(),
+        )
+    }
+
     /// `arrival` is a number that no other place has.
     pub(super) fn insert(&mut self, origin: Origin, arrival: u64, place: T, weight: usize) {
         let line = self.lines.entry(origin).or_insert_with(|| Line {

@@ -42,6 +42,8 @@ pub struct Pool {
     queued: Holdings<(Address, u64)>,
     /// The keys of `senders`, by the client that brought each.
     accounts: Holdings<Address>,
+    /// All transactions, by the client that delivered each.
+    carried: Holdings<()>,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
@@ -61,6 +63,7 @@ impl Pool {
             turns: Turns::default(),
             queued: Holdings::new(),
             accounts: Holdings::new(),
+            carried: Holdings::new(),
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(TOO_LONG_KEPT),
             next_sequence: 0,
@@ -100,7 +103,7 @@ impl Pool {
 
     /// The nonce after a sender's executable transactions; none for a sender without waiting transactions.
     pub fn pending_nonce(&self, sender: &Address) -> Option<u64> {
-        self.senders.get(sender).map(SenderQueue::first_missing)
+        self.senders.get(sender).map(|queue| queue.first_missing)
     }
 
     /// How much is here.
@@ -115,8 +118,13 @@ impl Pool {
 
     /// How many more transactions of a peer's client are worth reading. The peer keeps the others, and tells of them again.
     pub fn room_for_gossip(&self, origin: Origin) -> usize {
-        let (of_client, of_node) = self.turns.count(origin, self.limits.of_peer_client());
+        let (of_client, of_node) = self.carried.count(origin);
         self.limits.left_for_gossip(of_client, of_node)
+    }
+
+    /// The transactions of this client that go before its next one. Those of others do not count: clients take turns.
+    pub fn before(&self, origin: Origin) -> usize {
+        self.carried.count_of_client(origin)
     }
 
     /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
@@ -165,7 +173,7 @@ impl Pool {
         next: u64,
         size: usize,
     ) -> Result<(), PoolError> {
-        let first_missing = self.senders.get(&sender).map_or(next, SenderQueue::first_missing);
+        let first_missing = self.pending_nonce(&sender).unwrap_or(next);
         let is_executable = matches!(slot, Slot::RandomId(_)) || slot == Slot::Nonce(first_missing);
         if !is_executable && self.queued.len() >= self.limits.queued() {
             self.drop_queued();
@@ -241,14 +249,16 @@ impl Pool {
             self.accounts.insert(origin, arrival, sender, 1);
             SenderQueue::new(next, origin, arrival)
         });
-        // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
-        let origin = queue.origin;
+        self.carried.insert(origin, arrival, (), 1);
         let waiting = Waiting {
             recovered,
             since_ms: now_ms,
             sequence: None,
             arrival,
+            carrier: origin,
         };
+        // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
+        let origin = queue.origin;
         match slot {
             Slot::RandomId(id) => {
                 let sequence = Some(self.next_sequence);
@@ -266,6 +276,7 @@ impl Pool {
                     self.bytes -= old.recovered.transaction.raw().len();
                     self.by_hash.remove(&old.recovered.transaction.hash());
                     self.queued.remove(origin, old.arrival);
+                    self.carried.remove(old.carrier, old.arrival);
                     if let Some(new) = queue.waiting.get_mut(&nonce) {
                         new.sequence = old.sequence;
                     }
@@ -377,6 +388,7 @@ impl Pool {
         self.bytes -= waiting.recovered.transaction.raw().len();
         self.by_hash.remove(&waiting.recovered.transaction.hash());
         self.queued.remove(origin, waiting.arrival);
+        self.carried.remove(waiting.carrier, waiting.arrival);
         if let Some(sequence) = waiting.sequence {
             self.turns.remove(origin, sequence);
         }
@@ -445,7 +457,7 @@ impl Pool {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
-        let (gone, origin) = (queue.waiting.split_off(&nonce), queue.origin);
+        let (gone, origin) = (queue.truncate(nonce), queue.origin);
         self.forget_if_empty(sender);
         for waiting in gone.into_values() {
             self.forget(origin, &waiting);

@@ -401,6 +401,32 @@ fn neighbours_keep_room_when_nonces_come_by_other_nodes() {
             .unwrap();
     }
     assert_eq!(pool.room_for_gossip(of_peer(1, 3)), 1024);
+    assert_eq!(pool.room_for_gossip(of_peer(2, 2)), 0, "they count for their carrier");
+    included(&mut pool, 1, &[(1, Slot::Nonce(2047))]);
+    assert_eq!(pool.room_for_gossip(of_peer(2, 2)), 1024);
+}
+
+#[test]
+fn flood_does_not_count_against_the_block_limit_of_others() {
+    let mut pool = pool_with_shares_of_1024();
+    for nonce in 0..100 {
+        pool.insert(transaction(1, nonce, 0), Origin::client(7), 0, 0).unwrap();
+    }
+    assert_eq!([Origin::client(7), Origin::OWN].map(|it| pool.before(it)), [100, 0]);
+}
+
+#[test]
+fn nonce_is_missing_again_when_its_transaction_is_dropped() {
+    let mut pool = Pool::new(limits());
+    for nonce in [0, 1, 2, 4] {
+        pool.insert(transaction(1, nonce, 0), Origin::OWN, 0, 0).unwrap();
+    }
+    for (dropped, missing) in [(4, 3), (1, 1)] {
+        pool.remove(&hash(1, dropped, 0));
+        assert_eq!(pool.pending_nonce(&sender(1)), Some(missing));
+    }
+    pool.insert(transaction(1, 1, 0), Origin::OWN, 0, 0).unwrap();
+    assert_eq!(pool.size().executable, 2);
 }
 
 #[test]

@@ -63,6 +63,11 @@ impl Origin {
         self.peer
     }
 
+    /// The first of its node's clients, in their order.
+    pub(super) const fn first_of_node(self) -> Self {
+        Self { client: 0, ..self }
+    }
+
     /// Whether this node took it from a client, and has to tell its peers of it.
     pub const fn is_ours(&self) -> bool {
         self.peer.is_none()
@@ -129,15 +134,6 @@ impl Line {
 impl Turns {
     pub(super) const fn len(&self) -> usize {
         self.len
-    }
-
-    /// How many a client has, and how many all clients of its node, each counted up to `share`: later nonces that came by other nodes
-    /// join the line of their account, and must not use up what its node's other clients have.
-    pub(super) fn count(&self, origin: Origin, share: usize) -> (usize, usize) {
-        let first = Origin { client: 0, ..origin };
-        let of_node = self.lines.range(first..).take_while(|(it, _)| it.peer == origin.peer);
-        let of_client = self.lines.get(&origin).map_or(0, |line| line.places.len());
-        (of_client, of_node.map(|(_, line)| line.places.len().min(share)).sum())
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {

@@ -213,13 +213,13 @@ fn log_changes(
         } => group.head().height.min(*to),
         RangeQuery::Range { .. } => group.head().height,
         // One block that was there before has no news.
-        RangeQuery::Hash(_) => return objects(&[]),
+        RangeQuery::Hash(_) => return objects(call, &[]),
     };
     if *next > last {
-        return objects(&[]);
+        return objects(call, &[]);
     }
     let (entries, reached) = next_logs(group, *next, last, filter, call.limits(), &call.cancel)?;
-    let answer = objects(&entries)?;
+    let answer = objects(call, &entries)?;
     *next = reached + 1;
     Ok(answer)
 }
@@ -257,5 +257,5 @@ pub(super) fn logs(call: &Call<'_>) -> Answer {
         Watch::Logs { range, filter, .. } => (*range, filter.clone()),
         Watch::Blocks { .. } | Watch::Pending(_) => return Err(not_found()),
     };
-    search(&*group, &range, &filter, call.limits(), &call.cancel)
+    search(call, &*group, &range, &filter)
 }

@@ -4,31 +4,28 @@ use crate::backend::{Cancel, GroupBackend, LogEntry, LogFilter};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
 use crate::limits::Limits;
-use crate::session::{Answer, Call, json};
+use crate::session::{Answer, Call};
 use crate::types::{LogQuery, RangeQuery};
 
 /// `eth_getLogs`.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
     let query: LogQuery = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
-    search(&*call.group()?, &range, &filter, call.limits(), &call.cancel)
+    search(call, &*call.group()?, &range, &filter)
 }
 
 /// The events of a range as JSON; too many are an error, never cut.
-pub(super) fn search(
-    group: &dyn GroupBackend,
-    range: &RangeQuery,
-    filter: &LogFilter,
-    limits: &Limits,
-    cancel: &Cancel,
-) -> Answer {
-    let (from, to) = range.resolve(group, limits)?;
-    objects(&group.logs(from, to, filter, limits.log_results, cancel)?)
+pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQuery, filter: &LogFilter) -> Answer {
+    let (from, to) = range.resolve(group, call.limits())?;
+    objects(
+        call,
+        &group.logs(from, to, filter, call.limits().log_results, &call.cancel)?,
+    )
 }
 
 /// Events as JSON.
-pub(super) fn objects(entries: &[LogEntry]) -> Answer {
-    json(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
+pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
+    call.answer(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
 }
 
 /// The events from one height on that one answer can hold, and the height up to which they reach. Never skips a block:

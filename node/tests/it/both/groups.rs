@@ -21,6 +21,25 @@ fn group_list(running: &Running) -> Value {
 }
 
 #[test]
+fn group_starts_when_descriptors_are_free_again() {
+    let (folder, mut mount, mut running) = start();
+    // Enough to read the group's files, too few for its ledger.
+    running.limit_files(3);
+    let files = [
+        ("group.2.genesis", genesis(&[&folder.node_id], 2)),
+        ("group.2.ini", String::new()),
+    ];
+    mount.files.extend(files.map(|(name, text)| (name.to_owned(), text)));
+    mount.publish();
+    let said = running.until_said("group 2 does not start");
+    assert!(said.contains("Too many open files"), "{said}");
+    running.limit_files(200);
+    running.until("group 2 is ready", |running| {
+        running.page("/readyz?group=2") == "ready\n"
+    });
+}
+
+#[test]
 fn files_of_a_new_group_start_it_without_a_restart() {
     let (folder, mut mount, running) = start();
     let before = names_in(&mount.folder());

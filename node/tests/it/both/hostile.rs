@@ -8,11 +8,12 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, Bytes, TxKind, hex};
-use alloy_rlp::{Encodable, RlpEncodable};
+use alloy_rlp::RlpEncodable;
 use althing_network::{Config, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings};
 use althing_types::{B256, GroupId, NodeId};
 use prometheus_client::registry::Registry;
 use serde_json::json;
+use tokio::net::TcpSocket;
 
 use super::account::Account;
 use super::client::Client;
@@ -24,6 +25,7 @@ use super::running::{PATIENCE, Running};
 const CONSENSUS: u16 = 8;
 const SYNC: u16 = 9;
 const TRANSACTIONS: u16 = 10;
+const NO_MODULE: u16 = 99;
 
 /// Where a node says it is.
 #[derive(RlpEncodable)]
@@ -104,56 +106,79 @@ impl Drop for Outsider {
     }
 }
 
-#[test]
-fn an_outsider_is_not_heard_in_a_group() {
+/// A group of one that got a frame of an outsider, and has made a block of one honest transaction since.
+fn after_frame(module: u16, frame: impl FnOnce(&Running) -> Vec<u8>, check: impl FnOnce(&Running)) {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);
     running.until("ready", |running| running.page("/readyz") == "ready\n");
     let outsider = Outsider::beside(&folder, &running);
+    outsider.say(module, frame(&running));
+    // A lane keeps its order: a frame that is counted shows that the one before it was delivered.
+    outsider.say(NO_MODULE, vec![0]);
+    running.until("the frames have come", |running| {
+        let page = running.page("/metrics");
+        page.lines()
+            .any(|line| line.contains("\"unclaimed\"") && line.ends_with(" 1"))
+    });
+    let hash = Account::new(&running, 2).send(Address::ZERO, vec![], 21_000).unwrap();
+    super::voted::receipt(&running, &hash);
+    check(&running);
+}
 
-    let mut ahead = vec![0];
-    Status {
+/// A status that claims block 2^40 and the year 1970.
+fn false_status(_: &Running) -> Vec<u8> {
+    let status = Status {
         height: 1 << 40,
         hash: B256::ZERO,
         begun: true,
         unix_ms: 1,
-    }
-    .encode(&mut ahead);
-    outsider.say(SYNC, ahead);
-    let transaction = Account::new(&running, 1).sign(TxKind::Call(Address::ZERO), vec![], 21_000);
-    let transaction = Bytes::from(hex::decode(transaction).unwrap());
-    outsider.say(
-        TRANSACTIONS,
+    };
+    [vec![0], alloy_rlp::encode(status)].concat()
+}
+
+#[test]
+fn node_stays_ready_when_an_outsider_claims_a_height() {
+    after_frame(SYNC, false_status, |running| {
+        assert_eq!(running.page("/readyz"), "ready\n")
+    });
+}
+
+#[test]
+fn clock_offset_stays_when_an_outsider_claims_a_time() {
+    after_frame(SYNC, false_status, |running| {
+        let page = running.page("/metrics");
+        let offset = page.lines().find(|line| line.starts_with("althing_clock_offset"));
+        assert_eq!(offset, Some("althing_clock_offset_milliseconds{group=\"1\"} 0"));
+    });
+}
+
+#[test]
+fn transaction_is_not_taken_when_an_outsider_gossips_it() {
+    let gossip = |running: &Running| {
+        let transaction = Account::new(running, 1).sign(TxKind::Call(Address::ZERO), vec![], 21_000);
         alloy_rlp::encode(vec![OfClient {
             client: 1,
-            transactions: vec![transaction],
-        }]),
-    );
-    outsider.say(CONSENSUS, vec![1; 1000]);
-
-    let refused = |running: &Running| {
-        let page = running.page("/metrics");
-        let mut lines = page.lines();
-        let line = lines.find(|line| line.contains("messages_refused") && line.contains("no_member"));
-        line.is_some_and(|line| line.ends_with(" 2"))
+            transactions: vec![hex::decode(transaction).unwrap().into()],
+        }])
     };
-    running.until("its vote and its transaction are refused", refused);
-    // The group of one makes its next block by itself: it has taken no transaction but this one.
-    let hash = Account::new(&running, 2).send(Address::ZERO, vec![], 21_000).unwrap();
-    let height = super::voted::receipt(&running, &hash)["blockNumber"].clone();
-    assert_eq!(height, "0x1");
-    let block = running.ask("getBlockByNumber", json!([1, height, true]))["result"].clone();
-    assert_eq!(block["transactions"].as_array().unwrap().len(), 1, "{block}");
-    assert_eq!(
-        running.page("/readyz"),
-        "ready\n",
-        "it is not behind a height that a stranger claims"
-    );
-    assert!(
-        running
-            .page("/metrics")
-            .contains("althing_clock_offset_milliseconds{group=\"1\"} 0")
-    );
+    after_frame(TRANSACTIONS, gossip, |running| {
+        let included = running.ask("getTotalTransactionCount", json!([1]));
+        assert_eq!(included["result"]["txSum"], "0x1", "{included}");
+        until_one_is_refused(running);
+    });
+}
+
+#[test]
+fn consensus_message_is_refused_when_an_outsider_sends_it() {
+    after_frame(CONSENSUS, |_| vec![1; 1000], until_one_is_refused);
+}
+
+fn until_one_is_refused(running: &Running) {
+    running.until("it is refused", |running| {
+        let page = running.page("/metrics");
+        page.lines()
+            .any(|line| line.contains("no_member") && line.ends_with(" 1"))
+    });
 }
 
 #[test]
@@ -175,7 +200,7 @@ fn log_stays_short_when_a_peer_keeps_announcing_other_ledgers() {
         counted.unwrap().parse::<u64>().unwrap() >= 1000
     });
     let lines = running.times_said("another ledger");
-    assert!((1..300).contains(&lines), "{lines} lines");
+    assert!((1..=3).contains(&lines), "{lines} lines");
 }
 
 #[test]
@@ -198,6 +223,29 @@ fn silent_connections_keep_nobody_from_the_metrics_port() {
     let first = silent.first_mut().unwrap();
     first.set_read_timeout(Some(PATIENCE)).unwrap();
     assert_eq!(first.read(&mut [0]).unwrap_or(0), 0, "the oldest is closed");
+}
+
+#[test]
+fn probe_keeps_its_connection_when_another_address_floods() {
+    let folder = Folder::new();
+    let _running = Running::start(&folder.file("config.ini"), folder.ports);
+    let mut probe = Client::plain(folder.ports.metrics);
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        let mut silent = vec![];
+        for _ in 0..100 {
+            let socket = TcpSocket::new_v4().unwrap();
+            socket.bind(([127, 0, 0, 2], 0).into()).unwrap();
+            silent.push(
+                socket
+                    .connect(([127, 0, 0, 1], folder.ports.metrics).into())
+                    .await
+                    .unwrap(),
+            );
+        }
+        let closed = tokio::time::timeout(PATIENCE, silent[0].readable()).await;
+        assert!(closed.is_ok(), "the flood's oldest is closed");
+    });
+    assert_eq!(probe.get("/livez").unwrap(), "live\n");
 }
 
 #[test]

@@ -100,6 +100,16 @@ impl Running {
         format!("/proc/{}/root{}", self.child.id(), path.display()).into()
     }
 
+    /// Lets it open only so many more files.
+    pub(crate) fn limit_files(&self, more: usize) {
+        let open = fs::read_dir(format!("/proc/{}/fd", self.child.id())).unwrap().count();
+        let arguments = [
+            format!("--pid={}", self.child.id()),
+            format!("--nofile={}:", open + more),
+        ];
+        assert!(Command::new("prlimit").args(arguments).status().unwrap().success());
+    }
+
     /// The most resident memory that it has had, bytes.
     pub(crate) fn peak_bytes(&self) -> u64 {
         let status = fs::read_to_string(format!("/proc/{}/status", self.child.id())).unwrap();

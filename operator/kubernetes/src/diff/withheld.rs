@@ -70,6 +70,12 @@ mod tests {
         assert_eq!(config("node-1-config", junk.clone()), (true, None));
         let stale = Some("ConfigMap node-0-config".to_owned());
         assert_eq!(config("node-0-config", junk), (true, stale));
+        let spoilt = after_edit(
+            ChildKind::Secret,
+            "node-0-certificate",
+            json!({"data": {"ca.crt": "anVuaw=="}}),
+        );
+        assert_eq!(spoilt.1.as_deref(), Some("Secret node-0-certificate"));
     }
 
     #[test]
