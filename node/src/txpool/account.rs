@@ -86,32 +86,4 @@ impl SenderQueue {
         self.first_missing = self.first_missing.min(nonce).max(self.next);
         self.waiting.split_off(&nonce)
     }
-
-    /// Gives places to what became executable.
-    pub(super) fn promote(&mut self, next_sequence: &mut u64) -> Vec<Promoted> {
-        self.first_missing = self.first_missing.max(self.next);
-        let mut promoted = Vec::new();
-        while let Some(waiting) = self.waiting.get_mut(&self.first_missing) {
-            waiting.sequence = Some(*next_sequence);
-            promoted.push(Promoted {
-                sequence: *next_sequence,
-                nonce: self.first_missing,
-                arrival: waiting.arrival,
-                size: waiting.recovered.transaction.raw().len(),
-            });
-            *next_sequence += 1;
-            self.first_missing += 1;
-        }
-        promoted
-    }
-}
-
-/// A transaction that became executable.
-pub(super) struct Promoted {
-    /// Its place.
-    pub(super) sequence: u64,
-    pub(super) nonce: u64,
-    pub(super) arrival: u64,
-    /// Its bytes.
-    pub(super) size: usize,
 }

@@ -136,11 +136,11 @@ impl Admission {
 
     /// Whether blocks until its limit can hold a transaction that so many go before. A client that is refused now can sign another one; one
     /// whose transaction is dropped later waits for it.
-    pub fn check_room(&self, transaction: &Transaction, before: usize) -> Result<(), PoolError> {
+    pub fn check_room(&self, transaction: &Transaction, before: impl FnOnce() -> usize) -> Result<(), PoolError> {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());
         };
-        let blocks = before as u64 / u64::from(self.in_force.config().transactions.max(1));
+        let blocks = before() as u64 / u64::from(self.in_force.config().transactions.max(1));
         Ok(self.used.check_limit(fisco, blocks)?)
     }
 }

@@ -31,7 +31,13 @@ impl<T: Copy> Holdings<T> {
         self.len
     }
 
-    pub(super) fn count_of_client(&self, origin: Origin) -> usize {
+    /// The places that are served before a client's next one when each client has a turn in each round.
+    pub(super) fn before(&self, origin: Origin) -> usize {
+        let rounds = self.count_of_client(origin) + 1;
+        self.lines.values().map(|line| line.places.len().min(rounds)).sum()
+    }
+
+    fn count_of_client(&self, origin: Origin) -> usize {
         self.lines.get(&origin).map_or(0, |line| line.places.len())
     }
 

@@ -42,7 +42,7 @@ impl PoolLimits {
         (self.transactions / 8).max(QUEUED_MIN)
     }
 
-    /// The transactions that a client of a peer may have: an eighth of the pool.
+    /// The executable transactions that a client of a peer may have: an eighth of the pool.
     pub(super) fn of_peer_client(&self) -> usize {
         (self.transactions / 8).max(SHARE_MIN)
     }

@@ -8,7 +8,7 @@ use althing_execution::InvalidReason;
 use althing_types::{Address, B256, Recovered, U256};
 use lru::LruCache;
 
-use super::account::{Promoted, SenderQueue, Slot, Waiting};
+use super::account::{SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
 use super::holdings::Holdings;
 use super::limits::{PoolLimits, QUEUED_MIN};
@@ -42,7 +42,7 @@ pub struct Pool {
     queued: Holdings<(Address, u64)>,
     /// The keys of `senders`, by the client that brought each.
     accounts: Holdings<Address>,
-    /// All transactions, by the client that delivered each.
+    /// The executable ones, by the client that delivered each. Others must not use up its share of gossip, or their missing nonce is never read.
     carried: Holdings<()>,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
@@ -122,9 +122,9 @@ impl Pool {
         self.limits.left_for_gossip(of_client, of_node)
     }
 
-    /// The transactions of this client that go before its next one. Those of others do not count: clients take turns.
+    /// The transactions that go before this client's next one, when clients take turns.
     pub fn before(&self, origin: Origin) -> usize {
-        self.carried.count_of_client(origin)
+        self.carried.before(origin)
     }
 
     /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
@@ -249,13 +249,13 @@ impl Pool {
             self.accounts.insert(origin, arrival, sender, 1);
             SenderQueue::new(next, origin, arrival)
         });
-        self.carried.insert(origin, arrival, (), 1);
+        let carrier = origin;
         let waiting = Waiting {
             recovered,
             since_ms: now_ms,
             sequence: None,
             arrival,
-            carrier: origin,
+            carrier,
         };
         // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
         let origin = queue.origin;
@@ -265,6 +265,7 @@ impl Pool {
                 queue.unordered.insert(id, Waiting { sequence, ..waiting });
                 self.turns
                     .insert(origin, self.next_sequence, sender, slot, weight(size));
+                self.carried.insert(carrier, arrival, (), 1);
                 self.next_sequence += 1;
                 self.limits_of_blocks
                     .extend(block_limit.map(|limit| (limit, sender, id)));
@@ -283,20 +284,32 @@ impl Pool {
                     if let Some(sequence) = old.sequence {
                         self.turns.insert(origin, sequence, sender, slot, weight(size));
                         self.queued.remove(origin, arrival);
+                        self.carried.insert(carrier, arrival, (), 1);
                     }
                 }
-                for Promoted {
-                    sequence,
-                    nonce,
-                    arrival,
-                    size,
-                } in queue.promote(&mut self.next_sequence)
-                {
-                    self.turns
-                        .insert(origin, sequence, sender, Slot::Nonce(nonce), weight(size));
-                    self.queued.remove(origin, arrival);
-                }
+                self.promote(sender);
             }
+        }
+    }
+
+    /// Gives turns to the transactions of a sender that became executable.
+    fn promote(&mut self, sender: Address) {
+        let Some(queue) = self.senders.get_mut(&sender) else {
+            return;
+        };
+        queue.first_missing = queue.first_missing.max(queue.next);
+        while let Some(waiting) = queue.waiting.get_mut(&queue.first_missing) {
+            let (slot, size) = (
+                Slot::Nonce(queue.first_missing),
+                waiting.recovered.transaction.raw().len(),
+            );
+            waiting.sequence = Some(self.next_sequence);
+            self.turns
+                .insert(queue.origin, self.next_sequence, sender, slot, weight(size));
+            self.queued.remove(queue.origin, waiting.arrival);
+            self.carried.insert(waiting.carrier, waiting.arrival, (), 1);
+            self.next_sequence += 1;
+            queue.first_missing += 1;
         }
     }
 
@@ -348,17 +361,7 @@ impl Pool {
         let gone = std::mem::replace(&mut queue.waiting, kept);
         queue.next = next;
         let origin = queue.origin;
-        for Promoted {
-            sequence,
-            nonce,
-            arrival,
-            size,
-        } in queue.promote(&mut self.next_sequence)
-        {
-            self.turns
-                .insert(origin, sequence, sender, Slot::Nonce(nonce), weight(size));
-            self.queued.remove(origin, arrival);
-        }
+        self.promote(sender);
         self.forget_if_empty(sender);
         for waiting in gone.into_values() {
             self.forget(origin, &waiting);

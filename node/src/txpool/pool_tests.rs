@@ -407,12 +407,27 @@ fn neighbours_keep_room_when_nonces_come_by_other_nodes() {
 }
 
 #[test]
-fn flood_does_not_count_against_the_block_limit_of_others() {
+fn flood_goes_before_a_client_only_for_as_many_turns() {
     let mut pool = pool_with_shares_of_1024();
     for nonce in 0..100 {
         pool.insert(transaction(1, nonce, 0), Origin::client(7), 0, 0).unwrap();
     }
-    assert_eq!([Origin::client(7), Origin::OWN].map(|it| pool.before(it)), [100, 0]);
+    assert_eq!([Origin::client(7), Origin::OWN].map(|it| pool.before(it)), [100, 1]);
+    for nonce in 0..10 {
+        pool.insert(transaction(2, nonce, 0), Origin::OWN, 0, 0).unwrap();
+    }
+    assert_eq!(pool.before(Origin::OWN), 21);
+}
+
+#[test]
+fn missing_nonce_has_room_when_later_ones_fill_the_share() {
+    let (mut pool, client) = (pool_with_shares_of_1024(), of_peer(1, 2));
+    for nonce in 1..=1024 {
+        pool.insert(transaction(1, nonce, 0), client, 0, 0).unwrap();
+    }
+    assert_eq!(pool.room_for_gossip(client), 1024);
+    pool.insert(transaction(1, 0, 0), client, 0, 0).unwrap();
+    assert_eq!(pool.room_for_gossip(client), 0);
 }
 
 #[test]

@@ -80,7 +80,8 @@ impl TxPool {
                 let recovered = admitted?;
                 let hash = recovered.transaction.hash();
                 self.admission.used.check_id(&recovered)?;
-                self.admission.check_room(&recovered.transaction, pool.before(origin))?;
+                self.admission
+                    .check_room(&recovered.transaction, || pool.before(origin))?;
                 let nonce = self.account_nonce(&pool, &recovered, &state)?;
                 pool.insert(recovered.clone(), origin, nonce, now_ms)?;
                 entered.push(recovered);
