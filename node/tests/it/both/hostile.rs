@@ -1,7 +1,7 @@
 //! Peers that lie: with a certificate of the consortium, and with no place in the group.
 
 use std::fs;
-use std::io::Read;
+use std::io::{ErrorKind, Read};
 use std::net::TcpStream;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
@@ -146,9 +146,14 @@ fn node_stays_ready_when_an_outsider_claims_a_height() {
 #[test]
 fn clock_offset_stays_when_an_outsider_claims_a_time() {
     after_frame(SYNC, false_status, |running| {
-        let page = running.page("/metrics");
-        let offset = page.lines().find(|line| line.starts_with("althing_clock_offset"));
-        assert_eq!(offset, Some("althing_clock_offset_milliseconds{group=\"1\"} 0"));
+        // The offset is computed twice a second, and an unchanged one leaves no trace.
+        let began = Instant::now();
+        running.until("it was computed three times", |running| {
+            let page = running.page("/metrics");
+            let offset = page.lines().find(|line| line.starts_with("althing_clock_offset"));
+            assert_eq!(offset, Some("althing_clock_offset_milliseconds{group=\"1\"} 0"));
+            began.elapsed() > Duration::from_millis(1500)
+        });
     });
 }
 
@@ -222,7 +227,11 @@ fn silent_connections_keep_nobody_from_the_metrics_port() {
     assert_eq!(running.page("/livez"), "live\n");
     let first = silent.first_mut().unwrap();
     first.set_read_timeout(Some(PATIENCE)).unwrap();
-    assert_eq!(first.read(&mut [0]).unwrap_or(0), 0, "the oldest is closed");
+    let read = first.read(&mut [0]).map_err(|error| error.kind());
+    assert!(
+        matches!(read, Ok(0) | Err(ErrorKind::ConnectionReset)),
+        "the oldest is not closed: {read:?}"
+    );
 }
 
 #[test]
