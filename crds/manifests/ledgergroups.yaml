@@ -340,9 +340,7 @@ spec:
                 - timestamp
                 type: object
               groupId:
-                description: >-
-                  The group's number, 1 to 32767, unique in its consortium and its namespace.
-                  Immutable.
+                description: The group's number, 1 to 32767, unique in its consortium. Immutable.
                 format: int32
                 maximum: 32767.0
                 minimum: 1.0

@@ -64,7 +64,7 @@ pub struct GroupSpec {
     /// The Consortium of this namespace. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub consortium: String,
-    /// The group's number, 1 to 32767, unique in its consortium and its namespace. Immutable.
+    /// The group's number, 1 to 32767, unique in its consortium. Immutable.
     #[schemars(range(min = 1, max = 32767))]
     pub group_id: i32,
     /// The fixed config, rendered once into a canonical document. From then on immutable as a whole, but for a hash that is added.
