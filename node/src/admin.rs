@@ -1,6 +1,6 @@
 //! The port of machines that look after the node: `/livez`, `/readyz`, `/metrics`. Bound to loopback unless configured.
 //!
-//! Nobody is kept from it by others who hold connections open: when there are too many, the address with the most loses its oldest.
+//! When there are too many connections, the address with the most loses its oldest, so that a flood displaces no probe.
 
 use std::cmp::Reverse;
 use std::net::{IpAddr, SocketAddr};

@@ -16,7 +16,7 @@ use crate::{Account, Member, Rpc};
 
 /// A loop that hashes 32 KiB.
 const HASHES: [u8; 12] = hex!("5b6180006000205060005600");
-/// A loop over the system contract's `sm3()` of 16 KiB: the slowest operation for its gas, by `make bench PART=gas`.
+/// A loop over the system contract's `sm3()` of 16 KiB: one of the slowest operations for its gas, by `make bench PART=gas`.
 const SM3: [u8; 35] = hex!("63fb34363c5f5260206020526140006040525b5f5f614044601c6150065afa50601256");
 /// A loop that writes an event of 32 KiB. It ends before its gas does, or the events would be discarded.
 const LOGS: [u8; 14] = hex!("5b6180005fa05a62200000105f57");

@@ -42,7 +42,8 @@ pub struct Pool {
     queued: Holdings<(Address, u64)>,
     /// The keys of `senders`, by the client that brought each.
     accounts: Holdings<Address>,
-    /// The executable ones, by the client that delivered each. Others must not use up its share of gossip, or their missing nonce is never read.
+    /// Executable transactions, by the client that delivered each. Queued ones are left out: they would use up the share of gossip that
+    /// their missing nonce needs.
     carried: Holdings<()>,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,

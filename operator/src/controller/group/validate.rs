@@ -152,8 +152,9 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     }
 }
 
-/// One number names one group of a namespace, since nodes report by number, and one EVM chain id one ledger: a transaction that is signed for one is valid on every
-/// other of the same id. The group whose genesis is recorded keeps them, the id also beside another of the same, the number beside one of another consortium; else the first by name.
+/// A number is used once in a namespace, because nodes report by number. An EVM chain id is used once, because a transaction is valid on
+/// every ledger with its id. A recorded group keeps both against a new one; else the first by name does. Two recorded groups may
+/// share an id, and a number if their consortia differ.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
     let wins = |other: &GroupName| (recorded(other), name) > (recorded(name), other);
