@@ -64,7 +64,10 @@ impl Scene {
 
     /// Waits until proofs of life, which is all there is, have made so many blocks.
     async fn proofs_make(&self, blocks: u64) {
-        let height = self.rpc.height().await.unwrap() + blocks;
+        self.proofs_reach(self.rpc.height().await.unwrap() + blocks).await;
+    }
+
+    async fn proofs_reach(&self, height: u64) {
         until("blocks with proofs of life", CARRIED_OUT, || async {
             self.rpc.height().await.is_ok_and(|found| found >= height)
         })
@@ -174,11 +177,13 @@ async fn a_wiped_sealer_of_an_idle_group_votes_again_without_any_client() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     scene.commits("before").await;
+    // Read before the restart: the node's first block can be written before `up` returns, and only one more follows.
+    let before = scene.rpc.height().await.unwrap();
     scene.nodes[3].kill().await.unwrap();
     wipe(&scene.nodes[3]);
     scene.consortium.up().await.unwrap();
     // It abstains through two more blocks, which its own proofs make.
-    scene.proofs_make(2).await;
+    scene.proofs_reach(before + 2).await;
     scene.nodes[2].kill().await.unwrap();
     scene.commits("with its vote").await;
 }
