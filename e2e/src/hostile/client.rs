@@ -43,6 +43,7 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
     match attack {
         Attack::NonceGaps => Ok(vec![tokio::spawn(fills_the_pool(rpc))]),
         Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &SM3))]),
+        Attack::SlowBursts => Ok(vec![tokio::spawn(sends_bursts(rpc))]),
         Attack::Events => Ok(vec![tokio::spawn(sends(rpc, &LOGS))]),
         Attack::SlowCalls => {
             let call = json!({"data": hex::encode_prefixed(HASHES)});
@@ -92,6 +93,22 @@ async fn sends(rpc: Rpc, code: &'static [u8]) -> anyhow::Result<()> {
         let (raw, _) = account.sign(0, TxKind::Create, code.to_vec().into(), GAS);
         let _ = rpc.send_raw(&raw).await;
         tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    Ok(())
+}
+
+/// Alternates between transactions that do nothing and those that take longest.
+async fn sends_bursts(rpc: Rpc) -> anyhow::Result<()> {
+    let chain_id = rpc.quantity("eth_chainId", json!([])).await?;
+    let bursts: [(&[u8], u64); 2] = [(&[], 60), (&SM3, 5)];
+    for (number, (code, count)) in bursts.into_iter().cycle().enumerate() {
+        let account = Account::of(&format!("attacker with bursts {number}"), chain_id)?;
+        let sign = |nonce| account.sign(nonce, TxKind::Create, code.to_vec().into(), GAS);
+        // The first nonce comes last, so that all become executable together.
+        for nonce in (0..count).rev() {
+            let _ = rpc.send_raw(&sign(nonce).0).await;
+        }
+        let _ = rpc.mined(sign(count - 1).1, Duration::from_secs(20)).await;
     }
     Ok(())
 }

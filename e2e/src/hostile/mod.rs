@@ -69,6 +69,8 @@ pub enum Attack {
     UnreadSubscriptions,
     /// Transactions that compute for as long as they may.
     SlowTransactions,
+    /// Short transactions, by which the nodes estimate this client, and then several of the longest at once.
+    SlowBursts,
     /// WebSocket frames without a payload, as many as fit into the attacker's bytes.
     EmptyFrames,
     /// Blocks with a true header and another body, from a [`LyingSealer`].

@@ -38,9 +38,10 @@ impl Limits {
         self.gas_of_round(1, 4)
     }
 
-    /// Gas that one of them may use, whatever it asks for: two fifths of that, so that others have room beside it.
+    /// Gas that one of them may use, whatever it asks for: a fifth of that. Other clients wait for it twice, at the leader and at the
+    /// voters. It is more than Ethereum gives a transaction (2^24, EIP-7825).
     pub fn gas_of_one(&self) -> u64 {
-        self.gas_of_round(1, 10)
+        self.gas_of_round(1, 20)
     }
 
     fn gas_of_round(&self, part: u64, of: u64) -> u64 {

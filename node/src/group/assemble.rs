@@ -22,6 +22,7 @@ use super::audience::members;
 use super::recovery::Carried;
 use super::{InForce, UsedIds};
 use crate::cpu::CpuTimer;
+use crate::txpool::Offer;
 
 /// A block with everything that committing it needs.
 #[derive(Debug)]
@@ -218,7 +219,7 @@ impl Assembler {
         ledger: &Ledger,
         parent: &Parent,
         first: Option<Recovered>,
-        offered: &[Recovered],
+        offered: Offer,
         proposer: &NodeId,
         wall_ms: u64,
     ) -> Result<(Sealed, Leftovers, StageTimes), AssembleError> {
@@ -232,13 +233,7 @@ impl Assembler {
         let cpu = CpuTimer::start();
         let (transactions, executed, leftovers) = within(2 * budget, |is_over| {
             let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
-            let began = Instant::now();
-            fill(
-                builder,
-                &state,
-                first,
-                offered.iter().take_while(|_| began.elapsed() < budget),
-            )
+            fill(builder, &state, first, offered, Instant::now() + budget)
         })?;
         drop(used);
         let execute = cpu.seconds();
@@ -411,11 +406,12 @@ fn within<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
 }
 
 /// Puts transactions into a block until it is full: what is in it, what that did, and what the pool need not offer again.
-fn fill<'o>(
+fn fill(
     mut builder: BlockBuilder<'_>,
     state: &dyn StateReader,
     first: Option<Recovered>,
-    offered: impl Iterator<Item = &'o Recovered>,
+    mut offered: Offer,
+    deadline: Instant,
 ) -> Result<(Vec<Recovered>, Executed, Leftovers), AssembleError> {
     let mut leftovers = Leftovers::default();
     if let Some(first) = first {
@@ -424,14 +420,17 @@ fn fill<'o>(
             return Err(invalid(format!("its first transaction cannot be in it: {pushed:?}")));
         }
     }
-    for recovered in offered {
+    while let Some((origin, recovered)) = offered.take().filter(|_| Instant::now() < deadline) {
         let hash = recovered.transaction.hash();
         if calls_recover(&recovered.transaction) {
             leftovers.unusable.push(hash);
             continue;
         }
         let cpu = CpuTimer::start();
-        match builder.try_push(recovered)? {
+        let pushed = builder.try_push(&recovered)?;
+        let micros = (cpu.seconds() * 1e6) as u64;
+        offered.charge(origin, micros);
+        match pushed {
             PushOutcome::Included { .. } => {}
             PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
             // A deployment in FISCO's format before it in this block took its nonce: it goes when that block is written.
@@ -442,7 +441,7 @@ fn fill<'o>(
                 leftovers.interrupted = Some(Interrupted {
                     hash,
                     sender: recovered.sender,
-                    micros: (cpu.seconds() * 1e6) as u64,
+                    micros,
                     was_alone: builder.transactions().is_empty(),
                 });
                 break;

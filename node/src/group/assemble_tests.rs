@@ -24,6 +24,7 @@ use super::blocks::{BlockCache, read};
 use super::own_account::OwnAccount;
 use super::recovery::recording;
 use super::testing::{self, Edition};
+use crate::txpool::{Offer, Origin};
 
 sol! {
     function setValueByKey(string key, string value) returns (int256);
@@ -98,7 +99,7 @@ impl Scene {
     }
 
     pub(super) fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> Sealed {
-        let built = assembler.build(&self.ledger, &self.parent(), None, offered, &sealer(), 0);
+        let built = assembler.build(&self.ledger, &self.parent(), None, offered.into(), &sealer(), 0);
         built.unwrap().0
     }
 
@@ -314,7 +315,7 @@ fn the_block_above_is_begun_with_what_records_a_recovery_that_the_committee_sign
     assert_eq!(limit, recovery.decides());
     let built = scene
         .assembler
-        .build(&scene.ledger, &head, Some(first), &[], &sealer(), 0);
+        .build(&scene.ledger, &head, Some(first), Offer::default(), &sealer(), 0);
     let (sealed, ..) = built.unwrap();
     let carried = sealed.carried.as_ref().map(|carried| carried.digest);
     assert_eq!(carried, Some(recovery.digest(suite().hash_fn())));
@@ -327,7 +328,9 @@ fn a_recovery_that_a_client_sends_is_in_no_block_and_leaves_the_pool() {
     let scene = Scene::new();
     let offered = [unsigned_recovery(&scene)];
     let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene.assembler.build(ledger, &parent, None, &offered, &sealer(), 0);
+    let built = scene
+        .assembler
+        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
     let (sealed, leftovers, _) = built.unwrap();
     assert!(sealed.block.transactions.is_empty());
     assert_eq!(leftovers.unusable, [offered[0].transaction.hash()]);
@@ -338,7 +341,9 @@ fn a_block_that_begins_with_a_recovery_that_does_not_count_is_no_block() {
     let scene = Scene::new();
     let first = unsigned_recovery(&scene);
     let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene.assembler.build(ledger, &parent, Some(first), &[], &sealer(), 0);
+    let built = scene
+        .assembler
+        .build(ledger, &parent, Some(first), Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err().to_string();
     assert!(
         why.contains("does not count") && why.contains("without a committee"),
@@ -435,7 +440,9 @@ fn a_nonce_that_a_deployment_of_the_same_block_takes_is_no_reason_to_forget_what
     let mut offered = vec![fisco(1, 500, TxKind::Create, &[])];
     offered.extend(scene.transfers(2));
     let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene.assembler.build(ledger, &parent, None, &offered, &sealer(), 0);
+    let built = scene
+        .assembler
+        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
     let (sealed, leftovers, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|t| t.hash()).collect();
     assert_eq!(
@@ -456,7 +463,9 @@ fn what_can_never_be_in_a_block_leaves_the_pool() {
     scene.write(sealed);
     let offered = [call(7, b""), fisco(8, 1, TxKind::Create, &[]), call(9, b"")];
     let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene.assembler.build(ledger, &parent, None, &offered, &sealer(), 0);
+    let built = scene
+        .assembler
+        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
     let (sealed, leftovers, _) = built.unwrap();
     assert_eq!(sealed.block.transactions.len(), 1);
     assert_eq!(
@@ -473,7 +482,7 @@ fn randomids_of_another_height_make_no_block() {
     scene.assembler.used().follow(vec![]);
     let built = scene
         .assembler
-        .build(&scene.ledger, &scene.parent(), None, &[], &sealer(), 0);
+        .build(&scene.ledger, &scene.parent(), None, Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err();
     assert!(matches!(why, AssembleError::Fatal(_)), "{why}");
 }
@@ -509,9 +518,27 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let hash = slow.transaction.hash();
     let built = scene
         .assembler
-        .build(&scene.ledger, &scene.parent(), None, &[slow], &sealer(), 0);
+        .build(&scene.ledger, &scene.parent(), None, [slow][..].into(), &sealer(), 0);
     let (sealed, leftovers, _) = built.unwrap();
     assert!(sealed.block.transactions.is_empty());
     let interrupted = leftovers.interrupted.unwrap();
     assert_eq!((interrupted.hash, interrupted.was_alone), (hash, true));
+}
+
+#[test]
+fn block_leaves_out_a_client_when_its_allowance_is_used() {
+    let scene = Scene::new();
+    let (greedy, other) = (Origin::client(1), Origin::client(2));
+    let clients = [greedy, greedy, other, greedy, other];
+    let offered = (0..5).map(|id| call(id, b""));
+    let waiting: Vec<_> = clients.into_iter().zip(offered).collect();
+    let expected = [0, 2, 4].map(|index| waiting[index].1.transaction.hash());
+    let offer = Offer::new(waiting, [(greedy, 1), (other, u64::MAX)].into());
+    let built = scene
+        .assembler
+        .build(&scene.ledger, &scene.parent(), None, offer, &sealer(), 0);
+    let (sealed, leftovers, _) = built.unwrap();
+    let included: Vec<_> = sealed.block.transactions.iter().map(|one| one.hash()).collect();
+    assert_eq!(included, expected);
+    assert!(leftovers.unusable.is_empty(), "the rest waits for a later block");
 }

@@ -166,7 +166,7 @@ impl Executor {
         }
         let parts = &self.parts;
         let count = parts.assembler.in_force().config().transactions;
-        let offered = parts.pool.executable(count as usize);
+        let offered = parts.pool.offer(count as usize);
         let first = self.first(slot);
         if offered.is_empty() && slot.view == 0 && first.is_none() {
             return self.tell(CoreEvent::Built { slot, fresh: None });
@@ -174,7 +174,7 @@ impl Executor {
         let wall_ms = parts.clock.unix_ms();
         let built = parts
             .assembler
-            .build(&parts.ledger, &head, first, &offered, &parts.own, wall_ms);
+            .build(&parts.ledger, &head, first, offered, &parts.own, wall_ms);
         match built {
             Ok((sealed, leftovers, times)) => {
                 parts.pool.with(|pool| {

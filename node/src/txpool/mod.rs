@@ -13,6 +13,7 @@ mod account;
 mod admission;
 mod holdings;
 mod limits;
+mod offer;
 mod pool;
 #[cfg(test)]
 mod pool_tests;
@@ -25,6 +26,7 @@ pub use account::Slot;
 pub use admission::{Admission, PoolError};
 pub use limits::PoolLimits;
 pub(crate) use limits::SENDER_BYTES;
+pub use offer::Offer;
 pub use pool::{Pool, PoolSize};
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};

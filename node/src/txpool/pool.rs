@@ -12,6 +12,7 @@ use super::account::{SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
 use super::holdings::Holdings;
 use super::limits::{PoolLimits, QUEUED_MIN};
+use super::offer::Offer;
 use super::turns::{Origin, Turns};
 
 /// How often a transaction may take too long.
@@ -324,6 +325,14 @@ impl Pool {
     pub fn executable(&self) -> impl Iterator<Item = &Recovered> {
         let places = self.turns.in_order();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
+    }
+
+    /// The first `limit` of them, with their clients' allowances.
+    pub fn offer(&self, limit: usize) -> Offer {
+        let with_client =
+            |recovered: &Recovered| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
+        let waiting = self.executable().take(limit).filter_map(with_client);
+        Offer::new(waiting.collect(), self.turns.allowances())
     }
 
     /// Transactions that wait for an earlier nonce.

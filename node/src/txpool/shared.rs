@@ -11,6 +11,7 @@ use rayon::prelude::*;
 use super::account::Slot;
 use super::admission::{Admission, PoolError};
 use super::limits::PoolLimits;
+use super::offer::Offer;
 use super::pool::{Pool, PoolSize};
 use super::turns::Origin;
 use crate::clock::Clock;
@@ -154,8 +155,8 @@ impl TxPool {
     }
 
     /// The next executable transactions, for the sealer.
-    pub fn executable(&self, limit: usize) -> Vec<Recovered> {
-        self.lock().executable().take(limit).cloned().collect()
+    pub fn offer(&self, limit: usize) -> Offer {
+        self.lock().offer(limit)
     }
 
     /// Forgets what the block of this height took up, and what no block after it takes; its transactions took so many

@@ -126,6 +126,10 @@ impl Line {
         self.over.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
     }
 
+    fn worked_lately(&self, now_ms: u64) -> bool {
+        self.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < LATELY_MS)
+    }
+
     fn rests(&self, now_ms: u64) -> bool {
         self.over_at(now_ms) > BURST
     }
@@ -175,11 +179,10 @@ impl Turns {
     /// Counts what a transaction of a client took in a block.
     pub(super) fn charge(&mut self, origin: Origin, micros: u64) {
         let now_ms = self.now_ms;
-        let is_lately = |line: &Line| line.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < LATELY_MS);
         let has_others = self
             .lines
             .iter()
-            .any(|(other, line)| *other != origin && is_lately(line));
+            .any(|(other, line)| *other != origin && line.worked_lately(now_ms));
         let Some(line) = self.lines.get_mut(&origin) else {
             return;
         };
@@ -207,14 +210,20 @@ impl Turns {
         places.map(|place| (place.sender, place.slot))
     }
 
+    /// Microseconds that each client may take of the next block; no entry while a client is the only one.
+    pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
+        let is_there = |(_, line): &(&Origin, &Line)| !line.places.is_empty() || line.worked_lately(self.now_ms);
+        let there = self.lines.iter().filter(is_there);
+        if there.clone().nth(1).is_none() {
+            return BTreeMap::new();
+        }
+        // A client that does not rest begins one transaction at least.
+        let allowance = |line: &Line| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
+        there.map(|(origin, line)| (*origin, allowance(line))).collect()
+    }
+
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client.
     pub(super) fn in_order(&self) -> impl Iterator<Item = (Address, Slot)> {
-        let now_ms = self.now_ms;
-        let is_there = |line: &&Line| {
-            let is_lately = line.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < LATELY_MS);
-            !line.places.is_empty() || is_lately
-        };
-        let is_alone = self.lines.values().filter(is_there).nth(1).is_none();
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
         let awake = self.lines.iter().filter(|(_, line)| !line.rests(self.now_ms));
         for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
@@ -225,10 +234,6 @@ impl Turns {
             round.lines.push(Turn {
                 places: line.places.values(),
                 usual: line.usual,
-                left: match is_alone {
-                    true => u64::MAX,
-                    false => BURST - line.over_at(now_ms),
-                },
             });
         }
         let taken = rounds.keys().map(|node| self.taken_by_node(*node));
@@ -270,8 +275,6 @@ impl Turns {
 struct Turn<'a> {
     places: std::collections::btree_map::Values<'a, u64, Place>,
     usual: u64,
-    /// What it may still take of this block.
-    left: u64,
 }
 
 /// The turns among the clients of one node.
@@ -287,11 +290,7 @@ impl Round<'_> {
         while let Some(Reverse((taken, number))) = self.next.pop() {
             let turn = self.lines.get_mut(number)?;
             let Some(place) = turn.places.next() else { continue };
-            // It may begin what it cannot finish within its part: that is counted afterwards.
-            turn.left = turn.left.saturating_sub(turn.usual);
-            if turn.left > 0 {
-                self.next.push(Reverse((taken.saturating_add(turn.usual), number)));
-            }
+            self.next.push(Reverse((taken.saturating_add(turn.usual), number)));
             return Some((*place, turn.usual));
         }
         None
@@ -350,15 +349,19 @@ mod tests {
         assert_eq!(order(&turns), [2, 2]);
         assert_eq!(turns.all().count(), 4, "peers are told of all");
         turns.now_ms += REST_MS_MAX;
-        assert_eq!(order(&turns), [2, 2, 1]);
+        assert_eq!(order(&turns), [2, 2, 1, 1]);
+        assert_eq!(turns.allowances()[&Origin::client(1)], 1);
     }
 
     #[test]
-    fn nobody_fills_a_block_alone_that_others_want_a_part_of() {
-        let mut turns = turns(&[(1, 9), (2, 2)]);
+    fn client_has_an_allowance_only_when_others_are_there() {
+        let mut turns = turns(&[(1, 9)]);
+        assert_eq!(turns.allowances(), BTreeMap::new());
+        insert(&mut turns, Origin::client(2), 100, 2);
+        turns.charge(Origin::client(2), 0);
         turns.charge(Origin::client(1), 40_000);
-        turns.now_ms += 10_000;
-        assert_eq!(order(&turns), [2, 2, 1, 1, 1], "it has 100 ms of a block");
+        let expected = [(Origin::client(1), BURST - 40_000), (Origin::client(2), BURST)];
+        assert_eq!(turns.allowances(), expected.into());
     }
 
     #[test]

@@ -30,7 +30,7 @@ fn receipt_of(code: &[u8]) -> Value {
 fn loop_of_p256_checks_ends_at_the_gas_cap() {
     // STATICCALL to P256VERIFY with 160 bytes, again and again.
     let used = number(&receipt_of(&hex!("5b5f5f60a05f6101005afa505f56"))["gasUsed"]);
-    assert!(used <= 40_000_000, "it used {used} gas");
+    assert!(used <= 20_000_000, "it used {used} gas");
 }
 
 #[test]

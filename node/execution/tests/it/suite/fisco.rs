@@ -222,8 +222,8 @@ fn a_leader_leaves_out_what_is_used_and_a_transaction_that_did_not_fit_uses_noth
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
     let small = made(request(5, Some(place(2))), sender(1));
     assert!(matches!(builder.try_push(&small), Ok(PushOutcome::Included { .. })));
-    // A block has room for two of them.
-    for id in [6, 8] {
+    // A block has room for four of them beside that.
+    for id in [6, 8, 9, 10] {
         let other = made(request(id, Some(place(1))), sender(1));
         assert!(matches!(builder.try_push(&other), Ok(PushOutcome::Included { .. })));
     }

@@ -1,7 +1,7 @@
 //! What costs more here than at Ethereum, because nobody pays for gas.
 
 use alloy_primitives::hex;
-use althing_execution::{ExecutionError, Limit, intrinsic_gas, status};
+use althing_execution::{ExecutionError, Limit, execute_block, intrinsic_gas, status};
 use althing_types::{Address, Receipt};
 
 use super::support::*;
@@ -51,9 +51,14 @@ fn a_short_hash_and_a_small_event_cost_little_and_long_ones_their_time_and_room(
 fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
     // PUSH3 how often; then again and again: itself as key and value, TSTORE, less one, until it is 0.
     let write = |times: &[u8; 3]| [&[0x62][..], times, &hex!("5b80805d60019003806004570000")].concat();
+    // Gas ends a transaction earlier, unless the group has voted for longer rounds.
+    let mut block = context(1);
+    block.limits.timeout_ms = 9_000;
     for (times, expected) in [([3, 0xff, 0xff], status::OK), ([4, 0, 1], status::OUT_OF_GAS)] {
-        let (receipt, _) = called(&write(&times), place(1), &[], 55_000_000);
-        assert_eq!(receipt.status, expected);
+        let state = state_with(&[(place(1), &write(&times))]);
+        let writes = [Tx::call(sender(1), 0, place(1), vec![]).gas(55_000_000).make()];
+        let executed = execute_block(&rules(), &state, &NONE_USED, &block, &writes, &NEVER).unwrap();
+        assert_eq!(executed.receipts[0].status, expected);
     }
 }
 

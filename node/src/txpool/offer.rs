@@ -1,0 +1,53 @@
+//! The transactions that a leader tries for one block, and the time that each client may take of it.
+//!
+//! The order of turns rests on what a client's transactions took before, which the client controls. The limit within a block therefore rests on
+//! what they take now.
+
+use std::collections::BTreeMap;
+
+use althing_types::Recovered;
+
+use super::turns::Origin;
+
+/// Transactions in the order of their turns.
+#[derive(Debug, Default)]
+pub struct Offer {
+    waiting: std::vec::IntoIter<(Origin, Recovered)>,
+    /// Microseconds that each client has left. A client without an entry has no limit.
+    left: BTreeMap<Origin, u64>,
+}
+
+impl Offer {
+    pub(crate) fn new(waiting: Vec<(Origin, Recovered)>, left: BTreeMap<Origin, u64>) -> Self {
+        Self {
+            waiting: waiting.into_iter(),
+            left,
+        }
+    }
+
+    /// Whether no transaction is left.
+    pub fn is_empty(&self) -> bool {
+        self.waiting.as_slice().is_empty()
+    }
+
+    /// The next transaction of a client that has time left. It may take longer than that: the excess makes the client rest afterwards.
+    pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
+        self.waiting.find(|(origin, _)| self.left.get(origin) != Some(&0))
+    }
+
+    /// Counts the microseconds that a client's transaction took.
+    pub(crate) fn charge(&mut self, origin: Origin, micros: u64) {
+        if let Some(left) = self.left.get_mut(&origin) {
+            *left = left.saturating_sub(micros);
+        }
+    }
+}
+
+/// Transactions of one client without a limit.
+#[cfg(test)]
+impl From<&[Recovered]> for Offer {
+    fn from(transactions: &[Recovered]) -> Self {
+        let waiting = transactions.iter().map(|recovered| (Origin::OWN, recovered.clone()));
+        Self::new(waiting.collect(), BTreeMap::new())
+    }
+}
