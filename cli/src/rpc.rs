@@ -79,8 +79,12 @@ impl NodeClient {
             .header("content-type", "application/json")
             .body(body.to_string());
         if let Some(file) = &self.token_file {
-            let token = std::fs::read_to_string(file)
-                .with_context(|| format!("read {}, which the node writes at each start", file.display()))?;
+            let token = std::fs::read_to_string(file).with_context(|| {
+                format!(
+                    "read {}, which the node writes at each start; restart the node if it is gone",
+                    file.display()
+                )
+            })?;
             request = request.bearer_auth(token);
         }
         let (_, text) = read(request).await.with_context(|| format!("ask {url}"))?;

@@ -2,6 +2,7 @@
 
 use althing_operator::edge::local::listener_on;
 use althing_operator::plan::ProcessState;
+use serde_json::{Value, json};
 
 use super::{Finding, Patient, log};
 use crate::metrics::HALTED;
@@ -15,8 +16,22 @@ pub(super) async fn examine(patient: &Patient<'_>, client: &NodeClient) -> Vec<F
         // Of a halted group there is a finding of its own, with what the log says.
         Some(_) if patient.samples(HALTED).any(|sample| sample.value > 0.0) => Vec::new(),
         Some(pid) if patient.facts.state != ProcessState::Ready => vec![not_ready(patient, client, pid).await],
-        Some(_) => Vec::new(),
+        Some(_) => refuses_clients(patient, client).await.into_iter().collect(),
     }
+}
+
+/// Readiness is asked at the metrics port, and says nothing about the port of clients.
+async fn refuses_clients(patient: &Patient<'_>, client: &NodeClient) -> Option<Finding> {
+    let error = client.call::<Value>("/", "getClientVersion", json!([])).await.err()?;
+    let port = patient.node.process.ports.rpc;
+    Some(Finding::problem(
+        format!("{}, rpc port {port}", patient.name()),
+        "does not answer clients of this machine",
+        format!("{error:#}"),
+        format!(
+            "look for a program that holds its connections (ss -tnp dport = :{port}) and stop it; the node's groups go on meanwhile"
+        ),
+    ))
 }
 
 fn dead(patient: &Patient<'_>) -> Vec<Finding> {

@@ -131,6 +131,25 @@ async fn sealers_connect_when_outsiders_hold_every_peer_place() -> anyhow::Resul
     victim.rpc(1)?.mined(hash, PATIENCE).await.map(drop)
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_reports_a_node_when_its_connections_are_held() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(1, 1)).await?;
+    let node = &consortium.members()?[0];
+    let addresses = reqwest::Url::parse(&node.web_socket(1))?.socket_addrs(|| None)?;
+    let mut held = vec![];
+    for _ in 0..1_100 {
+        held.push(tokio::net::TcpStream::connect(&addresses[..]).await?);
+    }
+    let said = consortium.althing()?.arg("doctor").output().await?;
+    let text = String::from_utf8_lossy(&said.stdout);
+    ensure!(
+        !said.status.success() && text.contains("does not answer clients"),
+        "{text}"
+    );
+    Ok(())
+}
+
 /// Uses the attacked node as an application does, over a new connection each time.
 async fn is_served(account: &Account, sealers: &[Member]) -> anyhow::Result<()> {
     for nonce in 0..BLOCKS {

@@ -91,14 +91,15 @@ impl Access {
             Self::Token => return Ok(()),
             Self::Loopback => {
                 let message = format!(
-                    "{method} administers the node and needs the header `Authorization: Bearer TOKEN`; the node writes a new \
-                     token to {ADMIN_TOKEN_FILE} in its data folder at each start. `althing console` sends it by itself"
+                    "{method} administers the node and needs the header `Authorization: Bearer TOKEN`, which is missing or wrong; the node writes a new \
+                     token to {ADMIN_TOKEN_FILE} in its data folder at each start, and `althing console` reads it there. If that file was changed, restart the node"
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
             Self::Page => {
                 let message = format!(
-                    "{method} administers the node and is not served to web pages; ask by a program of this machine"
+                    "{method} administers the node and is not served to web pages; ask at 127.0.0.1 or localhost (the header `Host`), \
+                     without the header `Origin`"
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }

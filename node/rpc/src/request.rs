@@ -36,12 +36,11 @@ pub(crate) fn prepare(
         });
     }
     let websocket = request.headers().contains_key(header::UPGRADE);
-    // Browsers hold fetches to CORS, and WebSockets to nothing: that check is the server's.
+    // CORS covers neither WebSockets nor a page whose DNS name leads to this machine.
     if let Some(origin) = request
         .headers()
         .get(header::ORIGIN)
         .filter(|origin| !connection.shared.origins.accept(origin))
-        && websocket
     {
         let shown = String::from_utf8_lossy(origin.as_bytes())
             .chars()

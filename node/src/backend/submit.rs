@@ -34,7 +34,7 @@ fn refusal(error: PoolError) -> SubmitError {
             accepted: expected,
         },
         PoolError::Sender(error @ SenderError::Signature(_)) => SubmitError::Signature(error.to_string()),
-        PoolError::Unprotected { .. } | PoolError::TipAboveCap | PoolError::TooLong => {
+        PoolError::Unprotected { .. } | PoolError::TipAboveCap | PoolError::TooLong | PoolError::Recovery => {
             SubmitError::Invalid(error.to_string())
         }
     }

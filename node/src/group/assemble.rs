@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use althing_crypto::Suite;
 use althing_execution::{
     BlockBuilder, BlockContext, ChainIds, Executed, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
-    beneficiary, calls_recover, carried_recovery, changed_governance, check_recovery, execute_block, governance,
+    beneficiary, carried_recovery, changed_governance, check_recovery, execute_block, governance,
 };
 use althing_governance::{RecoveryFault, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, Prepared};
@@ -422,10 +422,6 @@ fn fill(
     }
     while let Some((origin, recovered)) = offered.take().filter(|_| Instant::now() < deadline) {
         let hash = recovered.transaction.hash();
-        if calls_recover(&recovered.transaction) {
-            leftovers.unusable.push(hash);
-            continue;
-        }
         let cpu = CpuTimer::start();
         let pushed = builder.try_push(&recovered)?;
         let micros = (cpu.seconds() * 1e6) as u64;

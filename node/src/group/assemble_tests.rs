@@ -270,7 +270,7 @@ fn what_was_voted_on_is_read_from_the_ledger_after_a_restart() {
 }
 
 /// A call of `recover` about the newest block, which nobody signed.
-fn unsigned_recovery(scene: &Scene) -> Recovered {
+pub(super) fn unsigned_recovery(scene: &Scene) -> Recovered {
     let head = scene.parent();
     let recovery = Recovery {
         genesis: scene.ledger.genesis_hash(),
@@ -321,19 +321,6 @@ fn the_block_above_is_begun_with_what_records_a_recovery_that_the_committee_sign
     assert_eq!(carried, Some(recovery.digest(suite().hash_fn())));
     assert_eq!(sealed.senders, [account.address()]);
     scene.verify(&sealed).unwrap();
-}
-
-#[test]
-fn a_recovery_that_a_client_sends_is_in_no_block_and_leaves_the_pool() {
-    let scene = Scene::new();
-    let offered = [unsigned_recovery(&scene)];
-    let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene
-        .assembler
-        .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
-    let (sealed, leftovers, _) = built.unwrap();
-    assert!(sealed.block.transactions.is_empty());
-    assert_eq!(leftovers.unusable, [offered[0].transaction.hash()]);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use althing_consensus::{Candidate, Domains, Fresh, Head, Outcome, Recovered as D
 use althing_crypto::Suite;
 use althing_ledger::{Committed, Ledger};
 use althing_rpc::backend::GroupEvent;
-use althing_types::{Address, B256, Block, CommitCertificate, NodeId, Recovered, SealerSet};
+use althing_types::{B256, Block, CommitCertificate, NodeId, Recovered, SealerSet};
 use crossbeam_channel::{Receiver, Sender};
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
@@ -27,7 +27,7 @@ use crate::clock::Clock;
 use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
 use crate::sync::{SyncEvent, SyncedBlock};
-use crate::txpool::{TxPool, taken_by};
+use crate::txpool::{Cost, TxPool, costs_of, taken_by};
 
 /// Candidates kept at once; consensus discards what it no longer needs.
 const CANDIDATES_MAX: usize = 16;
@@ -180,7 +180,7 @@ impl Executor {
                 parts.pool.with(|pool| {
                     if let Some(interrupted) = leftovers.interrupted {
                         // Its client waits longer for the next.
-                        pool.charge(std::iter::once((interrupted.sender, interrupted.micros)));
+                        pool.charge(std::iter::once((interrupted.sender, Cost::of_time(interrupted.micros))));
                         let hash = interrupted.hash;
                         if interrupted.was_alone && pool.was_too_long(hash) {
                             warn!(%hash, "a transaction takes more time or loads more code than a block may, and is dropped");
@@ -349,12 +349,8 @@ impl Executor {
         let taken = taken_by(&block, &senders, &executed.changes);
         let random_ids = self.parts.assembler.used().of_block(&block, &senders);
         let transactions = block.transactions.len();
-        let of_gas = seconds * 1e6 / executed.gas_used.max(1) as f64;
-        let micros = executed
-            .receipts
-            .iter()
-            .map(|receipt| (receipt.gas_used as f64 * of_gas) as u64);
-        let taken_micros: Vec<(Address, u64)> = senders.iter().copied().zip(micros).collect();
+        let limits = self.parts.assembler.in_force().limits();
+        let costs = costs_of(&block, &senders, &executed, seconds, &limits);
         let committed = Committed {
             block,
             hash,
@@ -380,7 +376,7 @@ impl Executor {
         if less_gas {
             parts.pool.with(|pool| pool.drop_above_gas(next_config.gas));
         }
-        parts.pool.included(height, taken.into_iter(), taken_micros.into_iter());
+        parts.pool.included(height, taken.into_iter(), costs.into_iter());
         let seconds = started.elapsed().as_secs_f64();
         parts.metrics.committed(height, transactions, seconds);
         parts.metrics.stage("commit", cpu.seconds());

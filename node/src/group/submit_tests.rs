@@ -1,28 +1,31 @@
-//! A block is committed between the admission of a transaction and its insertion into the pool.
+//! The admission of a transaction, and its insertion into the pool when a block is committed between the two.
 
 use althing_execution::InvalidReason;
 use althing_types::{Recovered, U256};
 use prometheus_client::registry::Registry;
 
-use super::standard::{Scene, call};
+use super::standard::{Scene, call, unsigned_recovery};
 use super::testing::Edition;
 use crate::clock::Clock;
 use crate::metrics::NodeMetrics;
 use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
 
-/// The errors of inserting `admitted` after a block with `committed`, and how many transactions are executable then.
-fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered]) -> (Vec<PoolError>, usize) {
-    let admission = Admission {
+fn admission(scene: &Scene) -> Admission {
+    Admission {
         suite: Edition::Standard.suite(),
         rules: scene.assembler.rules().clone(),
         in_force: scene.assembler.in_force().clone(),
         used: scene.assembler.used().clone(),
         ids: *scene.assembler.ids(),
         senders: Senders::default(),
-    };
+    }
+}
+
+/// The errors of inserting `admitted` after a block with `committed`, and how many transactions are executable then.
+fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered]) -> (Vec<PoolError>, usize) {
     let metrics = NodeMetrics::register(&mut Registry::default()).group(scene.ledger.genesis().group_id);
     let pool = TxPool::new(
-        admission,
+        admission(&scene),
         PoolLimits::default(),
         Clock::start(),
         metrics,
@@ -62,4 +65,11 @@ fn pool_refuses_a_randomid_when_a_block_just_used_it() {
     let calls = [call(1, b"one"), call(2, b"two")];
     let used = InvalidReason::RandomIdUsed(U256::from(1));
     assert_eq!(insert_after(Scene::new(), &calls[..1], &calls), (vec![used.into()], 1));
+}
+
+#[test]
+fn admission_refuses_a_call_of_recover() {
+    let scene = Scene::new();
+    let raw = unsigned_recovery(&scene).transaction.raw().clone();
+    assert_eq!(admission(&scene).admit(raw).map(drop), Err(PoolError::Recovery));
 }

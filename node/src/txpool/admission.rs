@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use alloy_consensus::Transaction as _;
 use althing_crypto::Suite;
-use althing_execution::{ChainIds, InvalidReason, Rules, SenderError, check_stateless, is_replay_protected, recover};
+use althing_execution::{
+    ChainIds, InvalidReason, Rules, SenderError, calls_recover, check_stateless, is_replay_protected, recover,
+};
 use althing_types::transaction::Envelope;
 use althing_types::{Bytes, DecodeError, Recovered, Transaction, U256};
 
@@ -45,6 +47,9 @@ pub enum PoolError {
     /// It was tried, and stopped.
     #[error("transaction takes longer than a block may; divide its work")]
     TooLong,
+    /// A leader makes that call itself, from the document in its folder.
+    #[error("recover() is not called by a transaction; install the recovery on the nodes (althing recover)")]
+    Recovery,
     /// No room.
     #[error("txpool is full")]
     Full,
@@ -76,6 +81,7 @@ impl PoolError {
             Self::Unprotected { .. } => "unprotected",
             Self::TipAboveCap => "tip_above_cap",
             Self::TooLong => "too_long",
+            Self::Recovery => "recovery",
             Self::Full => "full",
             Self::NotReady(_) => "not_ready",
             Self::Invalid(InvalidReason::RandomIdUsed(_)) => "randomid_used",
@@ -112,6 +118,9 @@ impl Admission {
         check_stateless(&self.rules, &self.in_force.limits(), &self.ids, &transaction)?;
         if !is_replay_protected(&transaction) {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
+        }
+        if calls_recover(&transaction) {
+            return Err(PoolError::Recovery);
         }
         match transaction.envelope() {
             Envelope::Ethereum(envelope) => {

@@ -11,6 +11,7 @@
 
 mod account;
 mod admission;
+mod cost;
 mod holdings;
 mod limits;
 mod offer;
@@ -24,6 +25,7 @@ mod turns;
 
 pub use account::Slot;
 pub use admission::{Admission, PoolError};
+pub use cost::{Cost, costs_of};
 pub use limits::PoolLimits;
 pub(crate) use limits::SENDER_BYTES;
 pub use offer::Offer;

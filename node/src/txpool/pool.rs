@@ -10,6 +10,7 @@ use lru::LruCache;
 
 use super::account::{SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
+use super::cost::Cost;
 use super::holdings::Holdings;
 use super::limits::{PoolLimits, QUEUED_MIN};
 use super::offer::Offer;
@@ -494,10 +495,10 @@ impl Pool {
     }
 
     /// Counts what transactions of these senders took in a block, microseconds. To be said before they are forgotten.
-    pub fn charge(&mut self, taken: impl Iterator<Item = (Address, u64)>) {
-        for (sender, micros) in taken {
+    pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
+        for (sender, cost) in taken {
             if let Some(queue) = self.senders.get(&sender) {
-                self.turns.charge(queue.origin, micros);
+                self.turns.charge(queue.origin, cost);
             }
         }
     }

@@ -10,6 +10,7 @@ use rayon::prelude::*;
 
 use super::account::Slot;
 use super::admission::{Admission, PoolError};
+use super::cost::Cost;
 use super::limits::PoolLimits;
 use super::offer::Offer;
 use super::pool::{Pool, PoolSize};
@@ -159,16 +160,16 @@ impl TxPool {
         self.lock().offer(limit)
     }
 
-    /// Forgets what the block of this height took up, and what no block after it takes; its transactions took so many
-    /// microseconds of these senders' clients.
+    /// Forgets what the block of this height took up, and what no block after it takes; the clients of these senders are
+    /// charged with the costs.
     pub fn included(
         &self,
         height: u64,
         taken: impl Iterator<Item = (Address, Slot)>,
-        taken_micros: impl Iterator<Item = (Address, u64)>,
+        costs: impl Iterator<Item = (Address, Cost)>,
     ) {
         let mut pool = self.lock();
-        pool.charge(taken_micros);
+        pool.charge(costs);
         pool.included(height, taken);
     }
 

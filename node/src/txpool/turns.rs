@@ -1,5 +1,5 @@
 //! Whose transactions come next. Nobody pays on this ledger, and accounts cost nothing, so that the order goes by clients: who took
-//! less of the group's time lately goes first, and a client with many or long transactions delays its own.
+//! less of the group's blocks lately goes first, and a client with many or long transactions delays its own.
 //!
 //! ```text
 //! a round of turns among: this node's clients, each peer ──▶ within each: its clients ──▶ within each: by arrival
@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use althing_types::{Address, NodeId};
 
 use super::account::Slot;
+use super::cost::Cost;
 
 /// Time by which one client may be ahead of another, microseconds: what was saved up longer ago does not count.
 const AHEAD_MAX: u64 = 1_000_000;
@@ -97,7 +98,7 @@ pub(super) struct Turns {
     pub(super) now_ms: u64,
 }
 
-/// Times are microseconds of execution.
+/// Microseconds: `taken` and `usual` of room in blocks, `over` of processor time ([`Cost`]).
 #[derive(Debug, Default)]
 struct Line {
     places: BTreeMap<u64, Place>,
@@ -177,7 +178,7 @@ impl Turns {
     }
 
     /// Counts what a transaction of a client took in a block.
-    pub(super) fn charge(&mut self, origin: Origin, micros: u64) {
+    pub(super) fn charge(&mut self, origin: Origin, Cost { time, room }: Cost) {
         let now_ms = self.now_ms;
         let has_others = self
             .lines
@@ -186,13 +187,13 @@ impl Turns {
         let Some(line) = self.lines.get_mut(&origin) else {
             return;
         };
-        let over = line.over_at(now_ms).saturating_add(if has_others { micros } else { 0 });
+        let over = line.over_at(now_ms).saturating_add(if has_others { time } else { 0 });
         line.over = over.min(BURST + REST_MS_MAX * 1000 / PARTS);
         line.taken_ms = Some(now_ms);
-        line.taken = line.taken.saturating_add(micros);
-        line.usual = micros.max((line.usual.saturating_mul(7).saturating_add(micros)) / 8);
+        line.taken = line.taken.saturating_add(room);
+        line.usual = room.max((line.usual.saturating_mul(7).saturating_add(room)) / 8);
         self.most_taken = self.most_taken.max(line.taken);
-        let of_node = self.taken_by_node(origin.peer).saturating_add(micros);
+        let of_node = self.taken_by_node(origin.peer).saturating_add(room);
         self.taken_by_nodes.insert(origin.peer, of_node);
     }
 
@@ -334,18 +335,18 @@ mod tests {
     #[test]
     fn a_client_with_long_transactions_waits_for_those_with_short_ones() {
         let mut turns = turns(&[(1, 3), (2, 3)]);
-        turns.charge(Origin::client(1), 30_000);
-        turns.charge(Origin::client(2), 30);
+        turns.charge(Origin::client(1), Cost::of_time(30_000));
+        turns.charge(Origin::client(2), Cost::of_time(30));
         assert_eq!(order(&turns), [2, 2, 2, 1, 1, 1]);
     }
 
     #[test]
     fn who_takes_more_than_its_part_rests_while_others_work_however_short_its_transactions_are() {
         let mut turns = turns(&[(1, 2), (2, 2)]);
-        (0..20).for_each(|_| turns.charge(Origin::client(1), 100_000));
+        (0..20).for_each(|_| turns.charge(Origin::client(1), Cost::of_time(100_000)));
         assert!(order(&turns).contains(&1), "nobody else was there");
-        turns.charge(Origin::client(2), 30);
-        (0..20).for_each(|_| turns.charge(Origin::client(1), 100_000));
+        turns.charge(Origin::client(2), Cost::of_time(30));
+        (0..20).for_each(|_| turns.charge(Origin::client(1), Cost::of_time(100_000)));
         assert_eq!(order(&turns), [2, 2]);
         assert_eq!(turns.all().count(), 4, "peers are told of all");
         turns.now_ms += REST_MS_MAX;
@@ -358,16 +359,24 @@ mod tests {
         let mut turns = turns(&[(1, 9)]);
         assert_eq!(turns.allowances(), BTreeMap::new());
         insert(&mut turns, Origin::client(2), 100, 2);
-        turns.charge(Origin::client(2), 0);
-        turns.charge(Origin::client(1), 40_000);
+        turns.charge(Origin::client(2), Cost::of_time(0));
+        turns.charge(Origin::client(1), Cost::of_time(40_000));
         let expected = [(Origin::client(1), BURST - 40_000), (Origin::client(2), BURST)];
         assert_eq!(turns.allowances(), expected.into());
     }
 
     #[test]
+    fn client_goes_last_without_a_rest_when_it_fills_blocks() {
+        let mut turns = turns(&[(1, 3), (2, 2)]);
+        turns.charge(Origin::client(2), Cost::of_time(20_000));
+        (0..5).for_each(|_| turns.charge(Origin::client(1), Cost { time: 5, room: 150_000 }));
+        assert_eq!(order(&turns), [2, 2, 1, 1, 1]);
+    }
+
+    #[test]
     fn who_was_idle_is_ahead_by_little() {
         let mut turns = turns(&[(1, 3)]);
-        turns.charge(Origin::client(1), 10 * AHEAD_MAX);
+        turns.charge(Origin::client(1), Cost::of_time(10 * AHEAD_MAX));
         insert(&mut turns, Origin::client(2), 100, 2);
         assert_eq!(turns.lines[&Origin::client(2)].taken, 9 * AHEAD_MAX);
     }
@@ -388,11 +397,11 @@ mod tests {
     #[test]
     fn a_peer_goes_last_and_makes_room_when_it_invents_clients() {
         let mut turns = turns(&[(2, 3)]);
-        turns.charge(Origin::client(2), 50_000);
+        turns.charge(Origin::client(2), Cost::of_time(50_000));
         for number in 10..30 {
             let invented = Origin::of_peer(NodeId::new([1; 64]), number);
             insert(&mut turns, invented, number, 1);
-            turns.charge(invented, 20_000);
+            turns.charge(invented, Cost::of_time(20_000));
         }
         assert_eq!(order(&turns)[..2], [2, 2]);
         let (dropped, _) = turns.last_of_longest(Origin::client(2), 500).unwrap();

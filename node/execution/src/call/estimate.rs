@@ -38,7 +38,8 @@ pub enum GasEstimate {
 ///
 /// One run with all that is allowed tells whether it can succeed and what it used; a second with a little more than that
 /// (a 64th stays behind in every inner call) usually succeeds and is the answer's upper end; then the interval is halved
-/// until it is narrow. A request that runs out of gas with everything it may have is [`CallError::Allowance`].
+/// until it is narrow. A request that runs out of gas with everything it may have is [`CallError::Allowance`] or
+/// [`CallError::TransactionCap`].
 pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<GasEstimate, CallError> {
     let mut high = allowance(context, request);
     if is_plain_transfer(context, request)? && high >= TRANSFER_GAS && succeeds(context, request, TRANSFER_GAS)? {
@@ -61,7 +62,11 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
             reason: HaltReason::OutOfGas(_),
             ..
         } => {
-            return Err(CallError::Allowance { allowance: high });
+            let limits = &context.block.limits;
+            return Err(match high == limits.gas_of_one() && high < limits.gas {
+                true => CallError::TransactionCap(high),
+                false => CallError::Allowance { allowance: high },
+            });
         }
         ExecutionResult::Halt { reason, gas, .. } => {
             let (status, gas_used) = (halt_status(&reason), gas.tx_gas_used());

@@ -118,6 +118,11 @@ pub enum CallError {
         /// The gas it was given.
         allowance: u64,
     },
+    /// It needs more gas than any transaction of the group may use. Tools match the words before the colon.
+    #[error(
+        "gas required exceeds allowance ({0}): no transaction of this group may use more; divide the work, or vote for a longer consensus_timeout"
+    )]
+    TransactionCap(u64),
     /// It loads more code than a block may.
     #[error("the call loads more than {CODE_BYTES_MAX} bytes of contracts; divide it")]
     TooMuchCode,

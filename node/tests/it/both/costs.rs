@@ -52,3 +52,16 @@ fn call_takes_less_than_256_mib_when_it_loops_over_tstore() {
     assert!(peak < 256, "{peak} MiB");
     assert!(answer["error"]["message"].as_str().unwrap().contains("gas"), "{answer}");
 }
+
+#[test]
+fn estimate_names_the_setting_when_it_ends_at_the_gas_cap() {
+    let folder = Folder::new();
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    let answer = running.ask("eth_estimateGas", json!([{"data": "0x5b5f5f60a05f6101005afa505f56"}]));
+    let message = answer["error"]["message"].as_str().unwrap();
+    assert!(
+        message.starts_with("gas required exceeds allowance (19999950)"),
+        "{message}"
+    );
+    assert!(message.contains("consensus_timeout"), "{message}");
+}

@@ -263,6 +263,12 @@ async fn a_wallets_preflight_is_answered_and_a_foreign_origin_is_not_let_in() {
             .header("sec-websocket-version", "13")
             .header("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ==");
         assert_eq!(upgrade.send().await.unwrap().status().as_u16(), status, "{origin}");
+        let post = reqwest::Client::new()
+            .post(closed.url("/"))
+            .header("origin", origin)
+            .header("content-type", "application/json")
+            .body(json!({"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"}).to_string());
+        assert_eq!(post.send().await.unwrap().status() == 403, status == 403, "{origin}");
     }
 }
 
