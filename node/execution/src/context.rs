@@ -33,6 +33,11 @@ impl Limits {
         }
     }
 
+    /// The time in which a block is to execute, milliseconds: a quarter of a round.
+    pub const fn execution_ms(&self) -> u64 {
+        self.timeout_ms / 4
+    }
+
     /// Gas that all transactions of a block together may use: it executes within a quarter of a round (LEDGER.md 2).
     pub fn gas_together(&self) -> u64 {
         self.gas_of_round(1, 4)

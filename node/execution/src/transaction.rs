@@ -230,9 +230,14 @@ pub fn check_stateless(
         return Err(InvalidReason::NonceExhausted);
     }
     let needed = intrinsic_gas_of(rules, &environment);
-    let found = found.min(limits.gas_of_one());
     if found < needed {
         return Err(InvalidReason::IntrinsicGas { found, needed });
+    }
+    let cap = limits.gas_of_one();
+    if cap < needed {
+        return Err(InvalidReason::Other(format!(
+            "its bytes need {needed} gas, and no transaction of this group may use more than {cap}; divide it, or vote for a longer consensus_timeout"
+        )));
     }
     Ok(())
 }

@@ -227,7 +227,7 @@ impl Assembler {
         let config = self.in_force.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
         // No transaction begins after a quarter of the round; the one under way may take as long again.
-        let budget = Duration::from_millis(config.timeout_ms / 4);
+        let budget = Duration::from_millis(context.limits.execution_ms());
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();

@@ -180,7 +180,8 @@ impl Executor {
                 parts.pool.with(|pool| {
                     if let Some(interrupted) = leftovers.interrupted {
                         // Its client waits longer for the next.
-                        pool.charge(std::iter::once((interrupted.sender, Cost::of_time(interrupted.micros))));
+                        let cost = Cost::new(interrupted.micros, 0, 0, &parts.assembler.in_force().limits());
+                        pool.charge(std::iter::once((interrupted.sender, cost)));
                         let hash = interrupted.hash;
                         if interrupted.was_alone && pool.was_too_long(hash) {
                             warn!(%hash, "a transaction takes more time or loads more code than a block may, and is dropped");

@@ -3,33 +3,31 @@
 use althing_execution::{Executed, Limits};
 use althing_types::{Address, Block};
 
-/// Both figures are microseconds.
+/// The room of a whole block.
+pub(super) const BLOCK: u64 = 1_000_000;
+
+/// Two measures, since a transaction can take much room in no time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
-    /// Processor time. Others wait that long, so it decides when a client rests.
+    /// Processor time, microseconds. Others wait that long, so it decides when a client rests.
     pub(super) time: u64,
-    /// Its part of a block, as a part of the block's time. Others lack that room, so it decides the order of turns.
+    /// Millionths of a block. Others lack that room, so it decides the order of turns.
     pub(super) room: u64,
 }
 
 impl Cost {
     /// Of a transaction that took so many microseconds, gas and bytes. Any limit ends a block, so the largest part counts: `INVALID` uses
-    /// all its gas in no time.
-    fn new(time: u64, gas: u64, bytes: usize, limits: &Limits) -> Self {
-        let block_time = u128::from(limits.timeout_ms) * 1000 / 4;
-        let part = |used: u64, of: u64| block_time * u128::from(used) / u128::from(of.max(1));
-        let room = part(gas, limits.gas_together())
-            .max(part(bytes as u64, limits.bytes))
-            .max(part(1, limits.transactions.into()));
-        Self {
-            time,
-            room: u64::try_from(room).unwrap_or(u64::MAX).max(time),
-        }
-    }
-
-    /// Of a transaction that took so many microseconds and is in no block.
-    pub const fn of_time(time: u64) -> Self {
-        Self { time, room: time }
+    /// all its gas in no time. Loaded code counts by its time only.
+    pub fn new(time: u64, gas: u64, bytes: usize, limits: &Limits) -> Self {
+        let parts = [
+            (time, limits.execution_ms().saturating_mul(1000)),
+            (gas, limits.gas_together()),
+            (bytes as u64, limits.bytes),
+            (1, limits.transactions.into()),
+        ];
+        let parts = parts.map(|(used, of)| used.saturating_mul(BLOCK) / of.max(1));
+        let room = parts.into_iter().max().unwrap_or_default();
+        Self { time, room }
     }
 }
 
@@ -66,9 +64,9 @@ mod tests {
             timeout_ms: 3_000,
         };
         let room = |time, gas, bytes| Cost::new(time, gas, bytes, &limits).room;
-        assert_eq!(room(10, 21_000, 100), 750, "one of a thousand");
-        assert_eq!(room(10, limits.gas_of_one(), 100), 150_000);
-        assert_eq!(room(10, 21_000, 1 << 20), 187_500);
-        assert_eq!(room(9_000, 21_000, 100), 9_000);
+        assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");
+        assert_eq!(room(10, limits.gas_of_one(), 100), BLOCK / 5);
+        assert_eq!(room(10, 21_000, 1 << 20), BLOCK / 4);
+        assert_eq!(room(375_000, 21_000, 100), BLOCK / 2);
     }
 }

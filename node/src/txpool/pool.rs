@@ -494,7 +494,7 @@ impl Pool {
             .collect()
     }
 
-    /// Counts what transactions of these senders took in a block, microseconds. To be said before they are forgotten.
+    /// Counts what transactions of these senders cost. To be said before they are forgotten.
     pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
         for (sender, cost) in taken {
             if let Some(queue) = self.senders.get(&sender) {

@@ -13,12 +13,13 @@ use std::collections::{BTreeMap, BinaryHeap};
 use althing_types::{Address, NodeId};
 
 use super::account::Slot;
-use super::cost::Cost;
+use super::cost::{BLOCK, Cost};
 
-/// Time by which one client may be ahead of another, microseconds: what was saved up longer ago does not count.
-const AHEAD_MAX: u64 = 1_000_000;
-/// What a transaction of a client without a history is taken to need, microseconds.
-const USUAL: u64 = 500;
+/// Room by which one client, or one node, may be ahead of another: that of the largest transaction. Any more would be saved up, and spent
+/// on blocks that hold nothing of the others.
+const AHEAD_MAX: u64 = BLOCK / 5;
+/// The room that a transaction of a client without a history is taken to need.
+const USUAL: u64 = BLOCK / 1000;
 /// Of so many parts of the time a client has one, while others work.
 const PARTS: u64 = 4;
 /// What a client may take at once, microseconds.
@@ -88,22 +89,22 @@ impl Origin {
 #[derive(Debug, Default)]
 pub(super) struct Turns {
     lines: BTreeMap<Origin, Line>,
-    /// The time that all clients of a node took together, so that a peer gains nothing by inventing clients.
+    /// The room that all clients of a node took together, so that a peer gains nothing by inventing clients.
     taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
     idle: usize,
-    /// The most that any client has taken, counted as below.
-    most_taken: u64,
+    /// For each node, the most that one of its clients has taken. Nodes advance at different speeds, so their clients are not compared.
+    most_taken: BTreeMap<Option<NodeId>, u64>,
     /// The time, on the node's monotonic clock.
     pub(super) now_ms: u64,
 }
 
-/// Microseconds: `taken` and `usual` of room in blocks, `over` of processor time ([`Cost`]).
+/// `taken` and `usual` are room, `over` is time ([`Cost`]).
 #[derive(Debug, Default)]
 struct Line {
     places: BTreeMap<u64, Place>,
     bytes: usize,
-    /// From where the others were when it came.
+    /// It counts as no less than [`Turns::least_taken`].
     taken: u64,
     /// What one of its transactions may take: as much as the last, or as a moving average.
     usual: u64,
@@ -142,17 +143,14 @@ impl Turns {
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {
-        let oldest = self.most_taken.saturating_sub(AHEAD_MAX);
         let line = self.lines.entry(origin).or_insert_with(|| {
             self.idle += 1;
             Line {
-                taken: oldest,
                 usual: USUAL,
                 ..Line::default()
             }
         });
         self.idle -= usize::from(line.places.is_empty());
-        line.taken = line.taken.max(oldest);
         line.bytes += bytes;
         self.len += 1;
         if let Some(replaced) = line.places.insert(sequence, Place { sender, slot, bytes }) {
@@ -184,17 +182,26 @@ impl Turns {
             .lines
             .iter()
             .any(|(other, line)| *other != origin && line.worked_lately(now_ms));
+        let least = self.least_taken(origin.peer);
         let Some(line) = self.lines.get_mut(&origin) else {
             return;
         };
         let over = line.over_at(now_ms).saturating_add(if has_others { time } else { 0 });
         line.over = over.min(BURST + REST_MS_MAX * 1000 / PARTS);
         line.taken_ms = Some(now_ms);
-        line.taken = line.taken.saturating_add(room);
+        line.taken = line.taken.max(least).saturating_add(room);
         line.usual = room.max((line.usual.saturating_mul(7).saturating_add(room)) / 8);
-        self.most_taken = self.most_taken.max(line.taken);
+        let most = self.most_taken.entry(origin.peer).or_default();
+        *most = line.taken.max(*most);
         let of_node = self.taken_by_node(origin.peer).saturating_add(room);
         self.taken_by_nodes.insert(origin.peer, of_node);
+    }
+
+    /// The least that a client of a node counts as having taken.
+    fn least_taken(&self, node: Option<NodeId>) -> u64 {
+        self.most_taken
+            .get(&node)
+            .map_or(0, |most| most.saturating_sub(AHEAD_MAX))
     }
 
     fn taken_by_node(&self, node: Option<NodeId>) -> u64 {
@@ -229,9 +236,10 @@ impl Turns {
         let awake = self.lines.iter().filter(|(_, line)| !line.rests(self.now_ms));
         for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
             let round = rounds.entry(origin.peer).or_default();
+            let taken = line.taken.max(self.least_taken(origin.peer));
             round
                 .next
-                .push(Reverse((line.taken.saturating_add(line.usual), round.lines.len())));
+                .push(Reverse((taken.saturating_add(line.usual), round.lines.len())));
             round.lines.push(Turn {
                 places: line.places.values(),
                 usual: line.usual,
@@ -307,6 +315,10 @@ mod tests {
         turns.insert(origin, sequence, sender, Slot::Nonce(sequence), 100);
     }
 
+    const fn of_time(time: u64) -> Cost {
+        Cost { time, room: time }
+    }
+
     fn turns(lines: &[(u8, u64)]) -> Turns {
         let mut turns = Turns::default();
         let mut sequence = 0;
@@ -335,18 +347,18 @@ mod tests {
     #[test]
     fn a_client_with_long_transactions_waits_for_those_with_short_ones() {
         let mut turns = turns(&[(1, 3), (2, 3)]);
-        turns.charge(Origin::client(1), Cost::of_time(30_000));
-        turns.charge(Origin::client(2), Cost::of_time(30));
+        turns.charge(Origin::client(1), of_time(30_000));
+        turns.charge(Origin::client(2), of_time(30));
         assert_eq!(order(&turns), [2, 2, 2, 1, 1, 1]);
     }
 
     #[test]
     fn who_takes_more_than_its_part_rests_while_others_work_however_short_its_transactions_are() {
         let mut turns = turns(&[(1, 2), (2, 2)]);
-        (0..20).for_each(|_| turns.charge(Origin::client(1), Cost::of_time(100_000)));
+        (0..20).for_each(|_| turns.charge(Origin::client(1), of_time(100_000)));
         assert!(order(&turns).contains(&1), "nobody else was there");
-        turns.charge(Origin::client(2), Cost::of_time(30));
-        (0..20).for_each(|_| turns.charge(Origin::client(1), Cost::of_time(100_000)));
+        turns.charge(Origin::client(2), of_time(30));
+        (0..20).for_each(|_| turns.charge(Origin::client(1), of_time(100_000)));
         assert_eq!(order(&turns), [2, 2]);
         assert_eq!(turns.all().count(), 4, "peers are told of all");
         turns.now_ms += REST_MS_MAX;
@@ -359,8 +371,8 @@ mod tests {
         let mut turns = turns(&[(1, 9)]);
         assert_eq!(turns.allowances(), BTreeMap::new());
         insert(&mut turns, Origin::client(2), 100, 2);
-        turns.charge(Origin::client(2), Cost::of_time(0));
-        turns.charge(Origin::client(1), Cost::of_time(40_000));
+        turns.charge(Origin::client(2), of_time(0));
+        turns.charge(Origin::client(1), of_time(40_000));
         let expected = [(Origin::client(1), BURST - 40_000), (Origin::client(2), BURST)];
         assert_eq!(turns.allowances(), expected.into());
     }
@@ -368,17 +380,43 @@ mod tests {
     #[test]
     fn client_goes_last_without_a_rest_when_it_fills_blocks() {
         let mut turns = turns(&[(1, 3), (2, 2)]);
-        turns.charge(Origin::client(2), Cost::of_time(20_000));
+        turns.charge(Origin::client(2), of_time(20_000));
         (0..5).for_each(|_| turns.charge(Origin::client(1), Cost { time: 5, room: 150_000 }));
         assert_eq!(order(&turns), [2, 2, 1, 1, 1]);
     }
 
     #[test]
-    fn who_was_idle_is_ahead_by_little() {
-        let mut turns = turns(&[(1, 3)]);
-        turns.charge(Origin::client(1), Cost::of_time(10 * AHEAD_MAX));
-        insert(&mut turns, Origin::client(2), 100, 2);
-        assert_eq!(turns.lines[&Origin::client(2)].taken, 9 * AHEAD_MAX);
+    fn client_is_in_the_third_block_at_the_latest() {
+        let burns = Cost {
+            time: 5,
+            room: BLOCK / 5,
+        };
+        let peer = Origin::of_peer(NodeId::new([1; 64]), 2);
+        let attackers = [Origin::client(1), Origin::client(2), peer];
+        for (blocks_before, own_use) in [(0, 50), (1, 50), (100, 0), (100, 50)] {
+            let (mut turns, honest) = (Turns::default(), Origin::client(3));
+            insert(&mut turns, honest, 0, 3);
+            (0..own_use).for_each(|_| turns.charge(honest, of_time(20_000)));
+            turns.remove(honest, 0);
+            for (index, origin) in (0..).zip(attackers) {
+                (0..600).for_each(|sequence| insert(&mut turns, origin, sequence, index));
+            }
+            let commit = |turns: &mut Turns| {
+                let block: Vec<_> = turns.in_order().take(5).collect();
+                let index = |sender: Address| usize::from(sender.0.0[19]);
+                for (sender, slot) in &block {
+                    if let (Some(origin), Slot::Nonce(sequence)) = (attackers.get(index(*sender)), slot) {
+                        turns.charge(*origin, burns);
+                        turns.remove(*origin, *sequence);
+                    }
+                }
+                block.iter().any(|(sender, _)| index(*sender) == 3)
+            };
+            (0..blocks_before).for_each(|_| assert!(!commit(&mut turns)));
+            insert(&mut turns, honest, 1, 3);
+            // Another node and another client of this one may each fill a block before their costs are known.
+            assert!((0..3).any(|_| commit(&mut turns)), "{blocks_before}, {own_use}");
+        }
     }
 
     #[test]
@@ -397,11 +435,11 @@ mod tests {
     #[test]
     fn a_peer_goes_last_and_makes_room_when_it_invents_clients() {
         let mut turns = turns(&[(2, 3)]);
-        turns.charge(Origin::client(2), Cost::of_time(50_000));
+        turns.charge(Origin::client(2), of_time(50_000));
         for number in 10..30 {
             let invented = Origin::of_peer(NodeId::new([1; 64]), number);
             insert(&mut turns, invented, number, 1);
-            turns.charge(invented, Cost::of_time(20_000));
+            turns.charge(invented, of_time(20_000));
         }
         assert_eq!(order(&turns)[..2], [2, 2]);
         let (dropped, _) = turns.last_of_longest(Origin::client(2), 500).unwrap();
