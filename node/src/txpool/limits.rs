@@ -41,17 +41,13 @@ impl PoolLimits {
     pub(super) fn queued(&self) -> usize {
         (self.transactions / 8).max(QUEUED_MIN)
     }
+}
 
-    /// The executable transactions that a client of a peer may have: an eighth of the pool.
-    pub(super) fn of_peer_client(&self) -> usize {
-        (self.transactions / 8).max(SHARE_MIN)
-    }
-
-    /// How many more a peer's client may bring that has so many, and its node so many. A node has two clients' shares. Beyond them each
-    /// of its clients still has an equal part of two more, so that a flood shuts out neither its neighbours nor proofs of liveness.
-    pub(super) fn left_for_gossip(&self, of_client: usize, of_node: usize) -> usize {
-        let share = self.of_peer_client();
-        let left = share.saturating_sub(of_client).min((2 * share).saturating_sub(of_node));
-        left.max((2 * share / CLIENTS_OF_PEER as usize).saturating_sub(of_client))
-    }
+/// How many more transactions, or accounts, a peer's client may bring where the pool holds `limit`, when it has so many and its node so many. A
+/// client's share is an eighth, and a node has two. Beyond them each of its clients still has an equal part of two more, so that a flood shuts out
+/// neither its neighbours nor proofs of liveness.
+pub(super) fn left_for_gossip(limit: usize, (of_client, of_node): (usize, usize)) -> usize {
+    let share = (limit / 8).max(SHARE_MIN);
+    let left = share.saturating_sub(of_client).min((2 * share).saturating_sub(of_node));
+    left.max((2 * share / CLIENTS_OF_PEER as usize).saturating_sub(of_client))
 }

@@ -12,7 +12,7 @@ use super::account::{SenderQueue, Slot, Waiting};
 use super::admission::PoolError;
 use super::cost::Cost;
 use super::holdings::Holdings;
-use super::limits::{PoolLimits, QUEUED_MIN};
+use super::limits::{PoolLimits, QUEUED_MIN, left_for_gossip};
 use super::offer::Offer;
 use super::turns::{Origin, Turns};
 
@@ -121,8 +121,9 @@ impl Pool {
 
     /// How many more transactions of a peer's client are worth reading. The peer keeps the others, and tells of them again.
     pub fn room_for_gossip(&self, origin: Origin) -> usize {
-        let (of_client, of_node) = self.carried.count(origin);
-        self.limits.left_for_gossip(of_client, of_node)
+        // Accounts run out long before transactions do. Without a share of them a flood would be verified only to displace its own.
+        let accounts = left_for_gossip(self.limits.senders, self.accounts.count(origin));
+        left_for_gossip(self.limits.transactions, self.carried.count(origin)).min(accounts)
     }
 
     /// The transactions that go before this client's next one, when clients take turns.

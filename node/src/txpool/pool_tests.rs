@@ -492,3 +492,19 @@ fn gossip_frame_is_refused_when_it_has_too_many_items() {
     frame.extend(empty_client.repeat(1025));
     assert!(crate::gossip::decode(&frame).is_err());
 }
+
+#[test]
+fn gossip_is_not_read_when_its_client_has_its_share_of_accounts() {
+    let mut pool = Pool::new(PoolLimits {
+        senders: 8 * 1024,
+        ..PoolLimits::default()
+    });
+    let client = Origin::of_peer(althing_types::NodeId::new([1; 64]), 2);
+    for number in 0..1024_u64 {
+        assert_eq!(pool.room_for_gossip(client), 1024 - number as usize);
+        let mut first = fisco(1, number, 500, 0);
+        first.sender = Address::left_padding_from(&number.to_be_bytes());
+        pool.insert(first, client, 0, 0).unwrap();
+    }
+    assert_eq!(pool.room_for_gossip(client), 0);
+}
