@@ -162,6 +162,7 @@ impl Scene {
             bytes: 4 << 20,
             gas: genesis.gas_limit,
             timeout_ms: 3000,
+            heartbeat_ms: 0,
         };
         let block = BlockContext {
             number: 1,

@@ -30,10 +30,6 @@ import (
 
 const tooLittle = "ERC20: transfer amount exceeds balance"
 
-// gasOfTrade is said outright: a pair writes its price accumulators only when a second has passed since its last
-// trade, so an exact estimate on a chain with blocks below a second can be too low.
-const gasOfTrade = 300_000
-
 // session is one run: a client, an account and what it deployed.
 type session struct {
 	ctx     context.Context
@@ -346,7 +342,6 @@ func (s *session) trade() error {
 		return fmt.Errorf("addLiquidity: %w", err)
 	}
 	opts := s.signer(s.key)
-	opts.GasLimit = gasOfTrade
 	path := []common.Address{s.token.address, other.address}
 	receipt, err := s.mined(router.Transact(opts, "swapExactTokensForTokens", units(10), zero, path, s.owner, deadline))
 	if err != nil {

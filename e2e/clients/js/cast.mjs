@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 
 import { rpcUrl, wsUrl } from './lib/chain.mjs';
 import {
-  amountOut, erc20, farDeadline, gasOfTrade, supply, tooLittle, uniswapFactory, uniswapRouter, units, weth,
+  amountOut, erc20, farDeadline, supply, tooLittle, uniswapFactory, uniswapRouter, units, weth,
 } from './lib/contracts.mjs';
 import { contains, end, onEnd, promise, same } from './lib/promises.mjs';
 
@@ -117,7 +117,7 @@ await promise('trades on Uniswap v2: factory, router, pair, a swap', async () =>
   const before = await uint(other, 'balanceOf(address)(uint256)', owner);
   const receipt = await mined(
     router, 'swapExactTokensForTokens(uint256,uint256,address[],address,uint256)',
-    text(units(10)), '0', `[${token},${other}]`, owner, text(farDeadline), '--gas-limit', text(gasOfTrade),
+    text(units(10)), '0', `[${token},${other}]`, owner, text(farDeadline),
   );
   const paid = (await uint(other, 'balanceOf(address)(uint256)', owner)) - before;
   same(paid, amountOut(units(10), units(100), units(400)), 'amount out');

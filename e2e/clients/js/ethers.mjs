@@ -9,7 +9,7 @@ import {
 
 import { rpcUrl, wsUrl } from './lib/chain.mjs';
 import {
-  amountOut, erc20, farDeadline, gasOfTrade, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
+  amountOut, erc20, farDeadline, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
 } from './lib/contracts.mjs';
 import { contains, end, onEnd, promise, same } from './lib/promises.mjs';
 
@@ -117,7 +117,7 @@ await promise('trades on Uniswap v2: factory, router, pair, a swap', async () =>
   const pair = new Contract(await factory.getPair(tokenAddress, otherAddress), uniswapPair.abi, wallet);
   const path = [tokenAddress, otherAddress];
   const receipt = await mined(router.swapExactTokensForTokens(
-    units(10), 0n, path, wallet.address, farDeadline, { gasLimit: gasOfTrade },
+    units(10), 0n, path, wallet.address, farDeadline,
   ));
   const owned = (block) => other.balanceOf(wallet.address, { blockTag: block });
   const paid = (await owned(receipt.blockNumber)) - (await owned(receipt.blockNumber - 1));

@@ -8,7 +8,7 @@ import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts';
 
 import { rpcUrl, wsUrl } from './lib/chain.mjs';
 import {
-  amountOut, erc20, farDeadline, gasOfTrade, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
+  amountOut, erc20, farDeadline, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
 } from './lib/contracts.mjs';
 import { contains, end, onEnd, promise, same } from './lib/promises.mjs';
 
@@ -145,7 +145,7 @@ await promise('trades on Uniswap v2: factory, router, pair, a swap', async () =>
   const before = await read(other, 'balanceOf', account.address);
   const path = [token.address, other.address];
   const args = [units(10), 0n, path, account.address, farDeadline];
-  const trade = { ...router, functionName: 'swapExactTokensForTokens', args, gas: gasOfTrade };
+  const trade = { ...router, functionName: 'swapExactTokensForTokens', args };
   const receipt = await mined(await writer.writeContract(trade));
   const paid = (await read(other, 'balanceOf', account.address)) - before;
   same(paid, amountOut(units(10), units(100), units(400)), 'amount out');

@@ -4,7 +4,7 @@ import { Web3 } from 'web3';
 
 import { rpcUrl, wsUrl } from './lib/chain.mjs';
 import {
-  amountOut, erc20, farDeadline, gasOfTrade, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
+  amountOut, erc20, farDeadline, supply, tooLittle, uniswapFactory, uniswapPair, uniswapRouter, units, weth,
 } from './lib/contracts.mjs';
 import { contains, end, onEnd, promise, same } from './lib/promises.mjs';
 
@@ -116,7 +116,7 @@ await promise('trades on Uniswap v2: factory, router, pair, a swap', async () =>
   const pair = new web3.eth.Contract(uniswapPair.abi, await factory.methods.getPair(one, two).call());
   const before = await other.methods.balanceOf(from).call();
   const trade = router.methods.swapExactTokensForTokens(units(10), 0n, [one, two], from, farDeadline);
-  const receipt = await mined(trade.send({ from, gas: gasOfTrade.toString() }));
+  const receipt = await mined(trade.send({ from }));
   const paid = (await other.methods.balanceOf(from).call()) - before;
   same(paid, amountOut(units(10), units(100), units(400)), 'amount out');
   const range = { fromBlock: receipt.blockNumber, toBlock: receipt.blockNumber };

@@ -18,10 +18,6 @@ SUPPLY = 10**24
 FAR_DEADLINE = 4_102_444_800
 """A block time far enough ahead for the router's deadline."""
 
-GAS_OF_TRADE = 300_000
-"""Said outright: a pair writes its price accumulators only when a second has passed since its last trade, so on a
-chain with blocks below a second an exact estimate can be two storage writes short of what is mined."""
-
 TOO_LITTLE = "ERC20: transfer amount exceeds balance"
 
 

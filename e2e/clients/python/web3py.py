@@ -14,7 +14,7 @@ from web3 import AsyncWeb3, HTTPProvider, Web3, WebSocketProvider
 from web3.exceptions import ContractLogicError
 
 from contracts import (
-    ERC20, FACTORY, FAR_DEADLINE, GAS_OF_TRADE, PAIR, ROUTER, SUPPLY, TOO_LITTLE, WETH, amount_out, artifact, units,
+    ERC20, FACTORY, FAR_DEADLINE, PAIR, ROUTER, SUPPLY, TOO_LITTLE, WETH, amount_out, artifact, units,
 )
 
 RPC_URL = os.environ.get("ALTHING_RPC_URL", "http://127.0.0.1:8545/group/1")
@@ -144,7 +144,7 @@ class Session:
         pair = self.w3.eth.contract(address=factory.functions.getPair(one, two).call(), abi=artifact(PAIR)["abi"])
         before = other.functions.balanceOf(me).call()
         trade = router.functions.swapExactTokensForTokens(units(10), 0, [one, two], me, FAR_DEADLINE)
-        receipt = self.send(trade, gas=GAS_OF_TRADE)
+        receipt = self.send(trade)
         paid = other.functions.balanceOf(me).call() - before
         same(paid, amount_out(units(10), units(100), units(400)), "amount out")
         same(len(pair.events.Swap().get_logs(block_hash=receipt["blockHash"])), 1, "Swap events")

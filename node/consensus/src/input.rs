@@ -59,6 +59,8 @@ pub enum Reason {
     Pool,
     /// The pool can fill a block by count, bytes or gas: the pause after the parent's commit is not waited for.
     Full,
+    /// The group's heartbeat is due: the leader builds a block even without transactions, and the round timer runs.
+    Heartbeat,
     /// This transaction, already forwarded to the current leader, still waits. It runs the round timer, and is retired
     /// as a reason after three heights that were decided without it although a round of theirs ran out of time here; until
     /// it, or another that waits with it, is turned off. The shell names a few of its transactions, those that a leader

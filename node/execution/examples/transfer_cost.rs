@@ -73,6 +73,7 @@ fn main() {
         bytes: 4 << 20,
         gas: 300_000_000,
         timeout_ms: 3_000,
+        heartbeat_ms: 0,
     };
     let context = BlockContext {
         number: 1,

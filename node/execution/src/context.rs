@@ -15,6 +15,8 @@ pub struct Limits {
     pub gas: u64,
     /// How long view 0 may last, milliseconds.
     pub timeout_ms: u64,
+    /// The heartbeat in force, milliseconds; 0 for none. It limits nothing, but contracts may read it.
+    pub heartbeat_ms: u64,
 }
 
 /// Milliseconds of the shortest round by which gas is counted: what a contract of full length needs is there in any group.
@@ -30,6 +32,7 @@ impl Limits {
             bytes: block_bytes,
             gas: config.gas,
             timeout_ms: config.timeout_ms,
+            heartbeat_ms: config.heartbeat_ms,
         }
     }
 
@@ -119,6 +122,7 @@ impl BlockContext {
             transactions: self.limits.transactions,
             gas: self.limits.gas,
             timeout_ms: self.limits.timeout_ms,
+            heartbeat_ms: self.limits.heartbeat_ms,
         }
     }
 
@@ -153,6 +157,7 @@ mod tests {
             bytes: 1,
             gas: 1,
             timeout_ms: 3_000,
+            heartbeat_ms: 0,
         };
         let block = BlockContext {
             number: 1,

@@ -13,6 +13,8 @@ pub const TX_COUNT_LIMIT: &str = "tx_count_limit";
 pub const TX_GAS_LIMIT: &str = "tx_gas_limit";
 /// Seconds that view 0 may last.
 pub const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
+/// Seconds without a block after which an empty one is made; 0 for none. FISCO has no such key.
+pub const HEARTBEAT: &str = "heartbeat";
 
 /// A key with the values it takes.
 struct Key {
@@ -21,7 +23,7 @@ struct Key {
     accepted: &'static str,
 }
 
-const KEYS: [Key; 3] = [
+const KEYS: [Key; 4] = [
     Key {
         name: TX_COUNT_LIMIT,
         values: 1..=althing_types::codec::BLOCK_TRANSACTIONS_MAX as u64,
@@ -40,6 +42,11 @@ const KEYS: [Key; 3] = [
         values: 3..=60,
         accepted: "3 to 60 seconds",
     },
+    Key {
+        name: HEARTBEAT,
+        values: 0..=3_600,
+        accepted: "1 to 3600 seconds, or 0 for no empty blocks",
+    },
 ];
 
 /// Whether a key takes a value: what a vote for it is held to.
@@ -53,7 +60,7 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), Refusal> {
         accepted,
     };
     let found = KEYS.iter().find(|found| found.name == key);
-    let found = found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout"))?;
+    let found = found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat"))?;
     // One way of writing a number: what is voted on has one identity.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
     match number.is_some_and(|number| found.values.contains(&number)) {
@@ -85,6 +92,8 @@ pub struct SystemConfig {
     pub gas: u64,
     /// How long view 0 may last, milliseconds.
     pub timeout_ms: u64,
+    /// The time without a block after which an empty one is made, milliseconds; 0 for none.
+    pub heartbeat_ms: u64,
 }
 
 impl From<&Genesis> for SystemConfig {
@@ -93,6 +102,7 @@ impl From<&Genesis> for SystemConfig {
             transactions: genesis.consensus.max_transactions,
             gas: genesis.gas_limit,
             timeout_ms: genesis.consensus.timeout_ms,
+            heartbeat_ms: genesis.consensus.heartbeat_ms.unwrap_or_default(),
         }
     }
 }
@@ -104,6 +114,7 @@ impl SystemConfig {
             TX_COUNT_LIMIT => Some(self.transactions.to_string()),
             TX_GAS_LIMIT => Some(self.gas.to_string()),
             CONSENSUS_TIMEOUT => Some(thousandths_text(self.timeout_ms)),
+            HEARTBEAT => Some(thousandths_text(self.heartbeat_ms)),
             _ => None,
         }
     }
@@ -118,6 +129,7 @@ impl Governance {
             transactions: transactions.unwrap_or(genesis.transactions),
             gas: voted(TX_GAS_LIMIT).unwrap_or(genesis.gas),
             timeout_ms: voted(CONSENSUS_TIMEOUT).map_or(genesis.timeout_ms, |seconds| seconds.saturating_mul(1_000)),
+            heartbeat_ms: voted(HEARTBEAT).map_or(genesis.heartbeat_ms, |seconds| seconds.saturating_mul(1_000)),
         }
     }
 

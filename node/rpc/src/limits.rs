@@ -35,7 +35,7 @@ pub struct Limits {
     pub filters_per_connection: usize,
     /// Filters of the listener, counted like subscriptions. Default 4096.
     pub filters: usize,
-    /// A filter nobody asked for that long is forgotten. Default 5 minutes.
+    /// A filter that was not polled for that long is forgotten when its room is needed. Default 5 minutes.
     pub filter_idle: Duration,
     /// How long the receipt of a pending transaction is waited for before the answer is null; the receipts of a batch
     /// together. Zero answers at once. Above 250 ms, for which ethers remembers a null, and not above the second after

@@ -22,11 +22,17 @@ fn ask<T>(
     let state = ledger.state_at(context.height).map_err(reads::error)?;
     let header = ledger.header(context.height).map_err(reads::error)?;
     let header = header.ok_or(BackendError::UnknownBlock(context.height))?;
-    let proposer = header.section.proposer();
     let assembler = group.assembler();
-    let is_newest = context.height == ledger.head().height;
+    let is_newest = context.in_next_block || context.height == ledger.head().height;
     let config = assembler.in_force().of_block(header.header.gas_limit, is_newest);
-    let block = assembler.context(context.height, header.section.unix_ms, proposer.as_ref(), &config);
+    let (height, unix_ms, proposer) = match context.in_next_block {
+        true => {
+            let unix_ms = group.clock().unix_ms().max(header.section.unix_ms + 1);
+            (context.height + 1, unix_ms, group.consensus().leader)
+        }
+        false => (context.height, header.section.unix_ms, header.section.proposer()),
+    };
+    let block = assembler.context(height, unix_ms, proposer.as_ref(), &config);
     let state_overrides = context
         .state
         .iter()
@@ -70,14 +76,31 @@ pub(super) fn estimate(
     context: &CallContext,
 ) -> Result<EstimateOutcome, BackendError> {
     let request = request(asked);
-    Ok(
-        match ask(group, context, |context| evm::estimate_gas(context, &request))? {
-            Ok(evm::GasEstimate::Gas(gas)) => EstimateOutcome::Gas(gas),
-            Ok(evm::GasEstimate::Revert { output, status }) => EstimateOutcome::Failed(reverted(output, 0, status)),
-            Ok(evm::GasEstimate::Halt(halt)) => EstimateOutcome::Failed(halted(halt)),
-            Err(failure) => EstimateOutcome::Failed(failure),
-        },
-    )
+    let last_second = group.ledger().head().unix_ms() / 1000;
+    let question = |asked: &evm::CallContext<'_>| {
+        let now = evm::estimate_gas(asked, &request)?;
+        let is_same_second = context.in_next_block && asked.block.timestamp() <= last_second;
+        let (evm::GasEstimate::Gas(gas), true) = (&now, is_same_second) else {
+            return Ok(now);
+        };
+        // The block may come in this second or in a later one, and contracts such as Uniswap's pairs write more in a later one.
+        let block = &evm::BlockContext {
+            unix_ms: (last_second + 1) * 1000,
+            ..asked.block.clone()
+        };
+        Ok(
+            match evm::estimate_gas(&evm::CallContext { block, ..*asked }, &request) {
+                Ok(evm::GasEstimate::Gas(later)) => evm::GasEstimate::Gas(later.max(*gas)),
+                _ => now,
+            },
+        )
+    };
+    Ok(match ask(group, context, question)? {
+        Ok(evm::GasEstimate::Gas(gas)) => EstimateOutcome::Gas(gas),
+        Ok(evm::GasEstimate::Revert { output, status }) => EstimateOutcome::Failed(reverted(output, 0, status)),
+        Ok(evm::GasEstimate::Halt(halt)) => EstimateOutcome::Failed(halted(halt)),
+        Err(failure) => EstimateOutcome::Failed(failure),
+    })
 }
 
 pub(super) fn access_list(

@@ -26,6 +26,7 @@ use super::blocks::BlockCache;
 use super::event::CoreEvent;
 use super::executor::{Job, UnderWay};
 use super::halt::Halt;
+use super::heartbeat::Heartbeat;
 use super::in_force::InForce;
 use super::outlet::Outlet;
 use super::recovery::{Installed, Taken};
@@ -79,6 +80,7 @@ pub(super) struct Core {
     pub(super) domains: Domains,
     pub(super) desk: Desk,
     timers: Timers,
+    heartbeat: Heartbeat,
     /// The records of the vote log that a restart of the consensus begins from.
     records: Vec<Record>,
     peers: BTreeMap<NodeId, bool>,
@@ -116,6 +118,7 @@ impl Core {
             consensus,
             vote_log,
             timers: Timers::default(),
+            heartbeat: Heartbeat::default(),
             records,
             peers: BTreeMap::new(),
             named: Vec::new(),
@@ -173,7 +176,8 @@ impl Core {
 
     /// The next event; none when a timer is due or a message waits. An error when nobody can send events any more.
     fn wait(&self, events: &Receiver<CoreEvent>, inbox: &Inbox) -> Result<Option<CoreEvent>, ()> {
-        let timeout = match self.timers.next() {
+        let heartbeat = self.heartbeat.wake_ms(self.parts.in_force.config().heartbeat_ms);
+        let timeout = match self.timers.next().into_iter().chain(heartbeat).min() {
             _ if !inbox.is_empty() => Duration::ZERO,
             Some(at) => Duration::from_millis(at.saturating_sub(self.parts.clock.monotonic_ms())),
             None => IDLE,
@@ -207,6 +211,7 @@ impl Core {
             recovered,
         };
         self.timers.clear();
+        self.heartbeat = Heartbeat::new(self.parts.clock.monotonic_ms());
         self.named.clear();
         self.full = false;
         self.step(Input::Start(start))?;
@@ -221,7 +226,14 @@ impl Core {
         while let Some(timer) = self.timers.due(self.parts.clock.monotonic_ms()) {
             self.step(Input::Wake(timer))?;
         }
-        Ok(())
+        let period_ms = self.parts.in_force.config().heartbeat_ms;
+        match self.heartbeat.update(period_ms, self.parts.clock.monotonic_ms()) {
+            Some(on) => self.step(Input::Work {
+                reason: Reason::Heartbeat,
+                on,
+            }),
+            None => Ok(()),
+        }
     }
 
     fn handle(&mut self, event: CoreEvent) -> Result<(), String> {
@@ -247,6 +259,7 @@ impl Core {
             } => {
                 self.look_for_lost_votes(signed)?;
                 self.block_debts.forgive(head.hash);
+                self.heartbeat.restart(self.parts.clock.monotonic_ms());
                 let height = head.height;
                 self.step(Input::Imported {
                     head,
@@ -419,7 +432,18 @@ impl Core {
                 self.timers.set(timer, self.parts.clock.monotonic_ms() + after_ms);
             }
             Output::Cancel { timer } => self.timers.cancel(timer),
-            Output::Build { slot, parent } => self.job(Job::Build { slot, parent }),
+            Output::Build { slot, parent } => {
+                let (period_ms, now_ms) = (
+                    self.parts.in_force.config().heartbeat_ms,
+                    self.parts.clock.monotonic_ms(),
+                );
+                let may_be_empty = slot.view > 0 || self.heartbeat.is_due(period_ms, now_ms);
+                self.job(Job::Build {
+                    slot,
+                    parent,
+                    may_be_empty,
+                });
+            }
             Output::Execute { parent, candidate } => self.job(Job::Execute { parent, candidate }),
             Output::Discard(hash) => {
                 self.parts.under_way.cancel(&hash);
@@ -432,6 +456,7 @@ impl Core {
             } => {
                 self.block_debts.forgive(hash);
                 self.decided = candidate.height;
+                self.heartbeat.restart(self.parts.clock.monotonic_ms());
                 self.parts.metrics.view(certificate.view);
                 self.job(Job::Commit { candidate, certificate });
             }

@@ -38,7 +38,11 @@ static NEVER: AtomicBool = AtomicBool::new(false);
 #[derive(Debug)]
 pub(crate) enum Job {
     /// Make a block; answered by [`CoreEvent::Built`].
-    Build { slot: Slot, parent: Head },
+    Build {
+        slot: Slot,
+        parent: Head,
+        may_be_empty: bool,
+    },
     /// Execute a candidate; answered by [`CoreEvent::Executed`].
     Execute { parent: B256, candidate: Candidate },
     /// Forget a candidate.
@@ -121,7 +125,11 @@ impl Executor {
                 continue;
             }
             match job {
-                Job::Build { slot, parent } => self.build(slot, parent),
+                Job::Build {
+                    slot,
+                    parent,
+                    may_be_empty,
+                } => self.build(slot, parent, may_be_empty),
                 Job::Execute { parent, candidate } => self.execute(parent, &candidate),
                 Job::Discard(hash) => {
                     self.candidates.remove(&hash);
@@ -155,7 +163,7 @@ impl Executor {
         self.tell(CoreEvent::Halted);
     }
 
-    fn build(&mut self, slot: Slot, parent: Head) {
+    fn build(&mut self, slot: Slot, parent: Head, may_be_empty: bool) {
         let head = self.head();
         if head.hash != parent.hash {
             debug!(
@@ -168,7 +176,7 @@ impl Executor {
         let count = parts.assembler.in_force().config().transactions;
         let offered = parts.pool.offer(count as usize);
         let first = self.first(slot);
-        if offered.is_empty() && slot.view == 0 && first.is_none() {
+        if offered.is_empty() && !may_be_empty && first.is_none() {
             return self.tell(CoreEvent::Built { slot, fresh: None });
         }
         let wall_ms = parts.clock.unix_ms();
@@ -190,7 +198,7 @@ impl Executor {
                     leftovers.unusable.iter().for_each(|hash| pool.remove(hash));
                 });
                 self.record(times);
-                let fresh = (slot.view > 0 || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
+                let fresh = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
                 self.tell(CoreEvent::Built { slot, fresh });
             }
             Err(AssembleError::Fatal(why)) => self.fatal("build a block", why),

@@ -352,7 +352,7 @@ impl Group {
     }
 
     /// The clock its threads are told the time by.
-    pub(super) const fn clock(&self) -> Clock {
+    pub(crate) const fn clock(&self) -> Clock {
         self.clock
     }
 

@@ -70,6 +70,7 @@ impl InForce {
                 tx_count_limit = config.transactions,
                 tx_gas_limit = config.gas,
                 consensus_timeout_ms = config.timeout_ms,
+                heartbeat_ms = config.heartbeat_ms,
                 "the system configuration has changed"
             );
             self.next.store(Arc::new(config));

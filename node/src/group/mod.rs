@@ -18,6 +18,7 @@ mod executor;
 mod halt;
 mod handle;
 mod hearing;
+mod heartbeat;
 mod in_force;
 mod liveness;
 mod open;

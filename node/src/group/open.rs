@@ -188,9 +188,6 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
             genesis.consensus.kind
         ));
     }
-    if genesis.consensus.heartbeat_ms.is_some() {
-        return refuse("a heartbeat is for consensus_type=aura; pbft seals on demand, remove the key".to_owned());
-    }
     if genesis.cryptography != spec.cryptography {
         return refuse(format!(
             "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain",

@@ -120,6 +120,7 @@ impl GroupLifecycles {
     fn try_generate(&self, id: GroupId, asked: &Value) -> Step<String> {
         let config = &self.starter.config;
         let genesis = request::genesis(config.chain.id, config.chain.cryptography, id, asked);
+        let genesis = genesis.and_then(|genesis| request::not_ahead(genesis, crate::clock::unix_seconds()));
         let genesis = genesis.map_err(|why| LifecycleAnswer::new(LifecycleCode::Parameters, why))?;
         let _turn = self.starter.turn();
         if self.look(id).0 != Lifecycle::Inexistent {

@@ -10,6 +10,8 @@ use serde_json::Value;
 
 /// The keys of a request.
 const KEYS: [&str; 3] = ["timestamp", "sealers", "enable_free_storage"];
+/// How far the clock of the caller may be ahead.
+const AHEAD_SECONDS_MAX: u64 = 60;
 
 /// The genesis of a group of a chain.
 ///
@@ -46,6 +48,16 @@ pub(super) fn genesis(
     let sm_crypto = cryptography.sm_crypto();
     let _ = writeln!(text, "[chain]\nid={chain_id}\nsm_crypto={sm_crypto}");
     parse_genesis("the request", &text).map_err(|error| error.to_string())
+}
+
+/// Refuses a genesis whose time is to come: contracts would see that time until the clocks reach it.
+pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> Result<Genesis, String> {
+    match (genesis.timestamp_ms / 1000).saturating_sub(now_seconds) {
+        ahead if ahead > AHEAD_SECONDS_MAX => Err(format!(
+            "timestamp is {ahead} s ahead of this node's clock; accepted is a time that has passed, in milliseconds since 1970 (UTC)"
+        )),
+        _ => Ok(genesis),
+    }
 }
 
 /// Milliseconds since 1970, as decimal text.
@@ -91,6 +103,14 @@ mod tests {
 
     fn asked(asked: &Value) -> Result<Genesis, String> {
         genesis(20_260, Cryptography::Standard, GroupId::try_from(7).unwrap(), asked)
+    }
+
+    #[test]
+    fn genesis_is_refused_when_its_time_is_to_come() {
+        let genesis = asked(&json!({"timestamp": "1767225600000", "sealers": ["ab".repeat(64)]})).unwrap();
+        assert!(not_ahead(genesis.clone(), 1_767_225_590).is_ok());
+        let why = not_ahead(genesis, 1_767_225_600 - 8 * 3600).unwrap_err();
+        assert!(why.starts_with("timestamp is 28800 s ahead"), "{why}");
     }
 
     #[test]

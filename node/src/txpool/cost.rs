@@ -62,6 +62,7 @@ mod tests {
             bytes: 4 << 20,
             gas: 300_000_000,
             timeout_ms: 3_000,
+            heartbeat_ms: 0,
         };
         let room = |time, gas, bytes| Cost::new(time, gas, bytes, &limits).room;
         assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");

@@ -157,7 +157,7 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
     for (genesis, field) in [
         (json!({"consensus": {"type": "Raft"}}), "spec.genesis.consensus.type"),
         (
-            json!({"consensus": {"heartbeat": "10s"}}),
+            json!({"consensus": {"heartbeat": "10ms"}}),
             "spec.genesis.consensus.heartbeat",
         ),
         (json!({"timestamp": "2062-01-01T00:00:00Z"}), "spec.genesis.timestamp"),

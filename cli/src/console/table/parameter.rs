@@ -141,9 +141,9 @@ impl Kind {
             Self::Number => "a whole number from 0, in decimal or as 0x and hex digits",
             Self::Group => "a whole number from 1 to 32767",
             Self::Boolean => "true or false",
-            Self::Key => "tx_count_limit, tx_gas_limit or consensus_timeout",
+            Self::Key => "tx_count_limit, tx_gas_limit, consensus_timeout or heartbeat",
             Self::Setting => {
-                "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout"
+                "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout, 0 to 3600 for heartbeat"
             }
             Self::Weight => "a whole number from 1 to 1000000",
             Self::Percent => "a whole number from 50 to 99",

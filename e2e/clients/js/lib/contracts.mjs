@@ -43,9 +43,3 @@ export function amountOut(amountIn, reserveIn, reserveOut) {
 
 /** The reason OpenZeppelin's ERC-20 gives when a sender has too little. */
 export const tooLittle = 'ERC20: transfer amount exceeds balance';
-
-/**
- * Gas for a trade, said outright. A pair writes its price accumulators only when a second has passed since its last
- * trade, so on a chain with blocks below a second an exact estimate can be two storage writes short of what is mined.
- */
-export const gasOfTrade = 300_000n;

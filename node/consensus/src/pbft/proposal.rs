@@ -245,7 +245,9 @@ impl Pbft {
 
     /// Why a justified proposal is not voted for all the same.
     fn objection(&self, proposal: &Proposal) -> Option<Refusal> {
-        let latest = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max);
+        // The least time that a block can have is acceptable, or a head that is ahead of the clocks would stop the group until they reach it.
+        let least = self.head.unix_ms.saturating_add(1);
+        let latest = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max).max(least);
         if proposal.candidate.parent != self.head.hash {
             Some(Refusal::WrongParent)
         } else if proposal.candidate.unix_ms > latest {

@@ -19,6 +19,7 @@ pub const FRUITLESS_ROUNDS_MAX: u8 = 3;
 pub(super) struct Reasons {
     pool: bool,
     full: bool,
+    heartbeat: bool,
     waiting: BTreeMap<B256, u8>,
 }
 
@@ -27,6 +28,7 @@ impl Reasons {
         match reason {
             Reason::Pool => self.pool = on,
             Reason::Full => self.full = on,
+            Reason::Heartbeat => self.heartbeat = on,
             Reason::Waiting(transaction) if !on => {
                 if self.waiting.remove(&transaction).is_some() {
                     // Something moved: the others are judged anew.
@@ -43,7 +45,7 @@ impl Reasons {
 
     /// Whether this node has something to build a block of.
     pub(super) fn can_build(&self) -> bool {
-        self.pool || self.full || !self.waiting.is_empty()
+        self.pool || self.full || self.heartbeat || !self.waiting.is_empty()
     }
 
     /// Whether a block would be full.
@@ -51,9 +53,9 @@ impl Reasons {
         self.full
     }
 
-    /// Whether a transaction that is not retired waits for the leader.
+    /// Whether a heartbeat, or a transaction that is not retired, waits for the leader.
     pub(super) fn wait_for_leader(&self) -> bool {
-        self.waiting.values().any(|fruitless| *fruitless < FRUITLESS_ROUNDS_MAX)
+        self.heartbeat || self.waiting.values().any(|fruitless| *fruitless < FRUITLESS_ROUNDS_MAX)
     }
 
     /// A round ran out of time and the height was decided. What was included is turned off next; the rest still waits.

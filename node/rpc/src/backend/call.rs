@@ -53,6 +53,8 @@ pub struct CallRequest {
 pub struct CallContext {
     /// The block whose state and environment it sees.
     pub height: u64,
+    /// Whether it sees the environment of the block after that one instead: the next number, and the present time.
+    pub in_next_block: bool,
     /// Accounts to see differently.
     pub state: StateOverrides,
     /// Block fields to see differently.

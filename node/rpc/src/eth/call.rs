@@ -7,11 +7,10 @@ use serde::Serialize;
 
 use crate::backend::{CallContext, CallOutcome, CallRequest, EstimateOutcome, GroupBackend};
 use crate::error::RpcError;
-use crate::eth::state::height;
 use crate::session::{Answer, Call};
 use crate::types::{
-    AccessListItem, AccountOverrideObject, BlockOverridesObject, CallArguments, Quantity, access_list_object,
-    block_overrides, state_overrides,
+    AccessListItem, AccountOverrideObject, BlockOverridesObject, BlockSelector, CallArguments, Quantity,
+    access_list_object, block_overrides, state_overrides,
 };
 
 fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallRequest, RpcError> {
@@ -19,13 +18,20 @@ fn request(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallRequest, Rpc
     arguments.request(group.info().evm_chain_id)
 }
 
-fn context(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallContext, RpcError> {
+/// `is_estimate`: the answer is for a transaction, which will be in the next block, so that no name of the head means the last one.
+fn context(call: &Call<'_>, group: &dyn GroupBackend, is_estimate: bool) -> Result<CallContext, RpcError> {
     let limit = call.limits().override_values;
     let state: BTreeMap<Address, AccountOverrideObject> =
         call.arguments.optional(2, "state overrides")?.unwrap_or_default();
     let block: BlockOverridesObject = call.arguments.optional(3, "block overrides")?.unwrap_or_default();
+    let selector: BlockSelector = call.arguments.optional(1, "block")?.unwrap_or_default();
+    let is_pending = call
+        .arguments
+        .optional::<&str>(1, "block")
+        .is_ok_and(|tag| tag == Some("pending"));
     Ok(CallContext {
-        height: height(call, 1, group)?,
+        height: selector.resolve(group)?,
+        in_next_block: is_pending || (is_estimate && selector == BlockSelector::Head),
         state: state_overrides(state, limit)?,
         block: block_overrides(block, limit)?,
         cancel: call.cancel.clone(),
@@ -35,7 +41,7 @@ fn context(call: &Call<'_>, group: &dyn GroupBackend) -> Result<CallContext, Rpc
 /// `eth_call`.
 pub(super) fn call(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    match group.call(&request(call, &*group)?, &context(call, &*group)?)? {
+    match group.call(&request(call, &*group)?, &context(call, &*group, false)?)? {
         CallOutcome::Returned { output, .. } => call.answer(&output),
         CallOutcome::Failed(failure) => Err(failure.into()),
     }
@@ -44,7 +50,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
 /// `eth_estimateGas`.
 pub(super) fn estimate(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    match group.estimate(&request(call, &*group)?, &context(call, &*group)?)? {
+    match group.estimate(&request(call, &*group)?, &context(call, &*group, true)?)? {
         EstimateOutcome::Gas(gas) => call.answer(&Quantity(gas)),
         EstimateOutcome::Failed(failure) => Err(failure.into()),
     }
@@ -62,7 +68,7 @@ struct AccessListObject {
 /// `eth_createAccessList`: a call that fails has a list and an `error`.
 pub(super) fn create_access_list(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    let outcome = group.access_list(&request(call, &*group)?, &context(call, &*group)?)?;
+    let outcome = group.access_list(&request(call, &*group)?, &context(call, &*group, true)?)?;
     call.answer(&AccessListObject {
         access_list: access_list_object(outcome.list),
         gas_used: Quantity(outcome.gas_used),

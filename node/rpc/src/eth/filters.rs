@@ -1,4 +1,5 @@
-//! Filters that clients poll: bounded, and forgotten when nobody asks.
+//! Filters that clients poll. An idle one is forgotten only when its room is needed: ethers polls when it sees a block, which on an idle group
+//! may be after days.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::error::{RpcError, SERVER};
 use crate::eth::logs::{next_logs, objects, search};
 use crate::limits::Limits;
 use crate::session::{Answer, Call, Session};
-use crate::shares::{Place, Shares};
+use crate::shares::{Asker, Place, Shares};
 use crate::types::{BlockSelector, LogQuery, RangeQuery};
 
 /// The number of a filter: random, so that nobody can poll or remove another client's.
@@ -53,6 +54,7 @@ enum Watch {
 
 struct Filter {
     group: GroupId,
+    asker: Asker,
     connection: u64,
     _place: Vec<Place>,
     asked: Instant,
@@ -80,14 +82,16 @@ impl FilterStore {
         }
     }
 
-    fn insert(&self, session: &Session, watch: Watch) -> Result<FilterId, RpcError> {
-        let (group, connection) = (session.group_id()?, session.connection);
-        let now = Instant::now();
-        let mut filters = self.filters.lock();
-        filters.retain(|_, filter| now.duration_since(filter.asked) < self.idle);
+    /// Places for a filter of this weight, within the limits of its connection, its client and the node.
+    fn find_room(
+        &self,
+        filters: &HashMap<FilterId, Filter>,
+        session: &Session,
+        weight: usize,
+    ) -> Result<Vec<Place>, RpcError> {
         let own = filters
             .values()
-            .filter(|filter| filter.connection == connection)
+            .filter(|filter| filter.connection == session.connection)
             .count();
         if own >= self.limit_per_connection {
             let limit = self.limit_per_connection;
@@ -102,18 +106,42 @@ impl FilterStore {
                 self.limit
             )));
         }
+        let place = self.places.try_enter_many(&session.asker, weight);
+        place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
+    }
+
+    /// Forgets the idle filters of a client, and of those that have more than it: a flood displaces no listener of a modest client.
+    fn forget_idle(&self, filters: &mut HashMap<FilterId, Filter>, asker: &Asker, now: Instant) {
+        let is_idle = |filter: &Filter| now.duration_since(filter.asked) >= self.idle;
+        if !filters.values().any(is_idle) {
+            return;
+        }
+        let mut counts: HashMap<Asker, usize> = HashMap::new();
+        for filter in filters.values() {
+            *counts.entry(filter.asker.clone()).or_default() += 1;
+        }
+        let count = |asker: &Asker| counts.get(asker).copied().unwrap_or_default();
+        filters.retain(|_, filter| !is_idle(filter) || count(&filter.asker) < count(asker));
+    }
+
+    fn insert(&self, session: &Session, watch: Watch) -> Result<FilterId, RpcError> {
+        let (group, connection) = (session.group_id()?, session.connection);
+        let now = Instant::now();
         let weight = match &watch {
             Watch::Logs { filter, .. } => filter.weight(),
             Watch::Blocks { .. } | Watch::Pending(_) => 1,
         };
-        let place = self.places.try_enter_many(&session.asker, weight);
-        let place =
-            place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))?;
+        let mut filters = self.filters.lock();
+        let place = self.find_room(&filters, session, weight).or_else(|_| {
+            self.forget_idle(&mut filters, &session.asker, now);
+            self.find_room(&filters, session, weight)
+        })?;
         let id = FilterId(rand::random());
         filters.insert(
             id,
             Filter {
                 group,
+                asker: session.asker.clone(),
                 connection,
                 _place: place,
                 asked: now,
@@ -126,8 +154,10 @@ impl FilterStore {
     fn find(&self, id: FilterId, group: GroupId) -> Result<Arc<Mutex<Watch>>, RpcError> {
         let now = Instant::now();
         let mut filters = self.filters.lock();
-        let live = |filter: &&mut Filter| filter.group == group && now.duration_since(filter.asked) < self.idle;
-        let filter = filters.get_mut(&id).filter(live).ok_or_else(not_found)?;
+        let filter = filters
+            .get_mut(&id)
+            .filter(|filter| filter.group == group)
+            .ok_or_else(not_found)?;
         filter.asked = now;
         Ok(Arc::clone(&filter.watch))
     }

@@ -11,7 +11,7 @@ use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity, slot};
 
 /// The height that a parameter names, the head without.
-pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
+fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     call.arguments
         .optional::<BlockSelector>(index, "block")?
         .unwrap_or_default()

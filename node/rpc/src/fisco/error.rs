@@ -94,6 +94,8 @@ pub(super) fn no_system_config(key: &str) -> RpcError {
     let key: String = key.chars().take(64).collect();
     RpcError::new(
         SYSTEM_CONFIG,
-        format!("Invalid System Config {key:?}; tx_count_limit, tx_gas_limit and consensus_timeout are accepted"),
+        format!(
+            "Invalid System Config {key:?}; tx_count_limit, tx_gas_limit, consensus_timeout and heartbeat are accepted"
+        ),
     )
 }

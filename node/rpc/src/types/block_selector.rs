@@ -14,7 +14,8 @@ use crate::types::Quantity;
 /// Which block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum BlockSelector {
-    /// `latest`, `pending`, `safe` and `finalized`: a committed block is final, and nothing else is a block.
+    /// `latest`, `pending`, `safe` and `finalized`: a committed block is final, and nothing else is a block. Calls and estimates
+    /// have an environment of their own for `pending`.
     #[default]
     Head,
     /// `earliest`, or a number.

@@ -16,6 +16,7 @@ mod fisco;
 mod four_nodes;
 mod groups;
 mod hostile;
+mod idle;
 pub(crate) mod lifecycle;
 mod mount;
 mod rights;

@@ -82,10 +82,6 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         let found = format!("{:?}", spec.genesis.consensus.kind);
         return Err(Hold::field("spec.genesis.consensus.type", found, "PBFT"));
     }
-    if spec.genesis.consensus.heartbeat.is_some() {
-        let accepted = "nothing: PBFT makes blocks on demand (ADR 0008)";
-        return Err(Hold::field("spec.genesis.consensus.heartbeat", "a heartbeat", accepted));
-    }
     let pin = spec.genesis.hash.as_deref().map(|text| {
         text.parse::<B256>()
             .map_err(|_| Hold::field("spec.genesis.hash", format!("{text:?}"), "0x and 64 hex digits"))

@@ -17,7 +17,17 @@ fn the_leader_builds_at_once_after_idleness() {
 }
 
 #[test]
-fn view_0_never_proposes_an_empty_block() {
+fn heartbeat_makes_the_leader_build_and_the_others_wait_for_it() {
+    let due = Input::Work {
+        reason: Reason::Heartbeat,
+        on: true,
+    };
+    assert!(builds(&House::led_in(4, 0).step(due.clone())));
+    assert!(timer(&House::follower(4, 0).step(due), Timer::Round).is_some());
+}
+
+#[test]
+fn view_0_proposes_nothing_when_no_block_was_built() {
     let mut house = House::led_in(4, 0);
     house.step(POOL);
     let slot = Slot { height: 1, view: 0 };

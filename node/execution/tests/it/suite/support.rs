@@ -104,6 +104,7 @@ pub(crate) const LIMITS: Limits = Limits {
     bytes: 4 << 20,
     gas: GAS,
     timeout_ms: 3_000,
+    heartbeat_ms: 0,
 };
 
 pub(crate) fn ids() -> ChainIds {

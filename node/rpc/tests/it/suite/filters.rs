@@ -98,13 +98,17 @@ async fn an_unknown_uninstalled_or_foreign_filter_is_not_found() {
 }
 
 #[tokio::test]
-async fn a_filter_nobody_asks_for_is_forgotten() {
+async fn idle_filter_is_forgotten_only_when_its_room_is_needed() {
     let server = start(Limits {
         filter_idle: Duration::ZERO,
+        filters_per_connection: 2,
         ..Limits::default()
     })
     .await;
     let id = server.result("eth_newBlockFilter", json!([])).await;
+    server.result("eth_newBlockFilter", json!([])).await;
+    assert_eq!(server.result("eth_getFilterChanges", json!([id])).await, json!([]));
+    server.result("eth_newBlockFilter", json!([])).await;
     assert_eq!(
         server.error("eth_getFilterChanges", json!([id])).await.1,
         "filter not found"

@@ -1,0 +1,70 @@
+//! When an idle group makes an empty block (ADR 0038). Each node counts from the last block that it saw, on its monotonic clock, so that
+//! nodes need not agree on the time.
+
+/// Times are milliseconds of the node's monotonic clock.
+#[derive(Debug, Default)]
+pub(super) struct Heartbeat {
+    last_block_ms: u64,
+    /// Whether the consensus was told that it is due.
+    is_due: bool,
+}
+
+impl Heartbeat {
+    /// A heartbeat that counts from now, for a consensus that was told nothing yet.
+    pub(super) const fn new(now_ms: u64) -> Self {
+        Self {
+            last_block_ms: now_ms,
+            is_due: false,
+        }
+    }
+
+    /// Counts from a block that was decided or imported now.
+    pub(super) const fn restart(&mut self, now_ms: u64) {
+        self.last_block_ms = now_ms;
+    }
+
+    /// The moment at which it is due with this period; none for the period 0.
+    fn due_ms(&self, period_ms: u64) -> Option<u64> {
+        (period_ms > 0).then(|| self.last_block_ms.saturating_add(period_ms))
+    }
+
+    pub(super) fn is_due(&self, period_ms: u64, now_ms: u64) -> bool {
+        self.due_ms(period_ms).is_some_and(|due| due <= now_ms)
+    }
+
+    /// When [`Self::update`] has to be called next.
+    pub(super) fn wake_ms(&self, period_ms: u64) -> Option<u64> {
+        self.due_ms(period_ms).filter(|_| !self.is_due)
+    }
+
+    /// Whether it is due, if that has changed since the last call.
+    pub(super) fn update(&mut self, period_ms: u64, now_ms: u64) -> Option<bool> {
+        let is_due = self.is_due(period_ms, now_ms);
+        (std::mem::replace(&mut self.is_due, is_due) != is_due).then_some(is_due)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heartbeat_is_due_from_a_period_after_a_block_until_the_next() {
+        let mut heartbeat = Heartbeat::new(500);
+        assert_eq!(
+            (heartbeat.update(1_000, 1_499), heartbeat.wake_ms(1_000)),
+            (None, Some(1_500))
+        );
+        assert_eq!(
+            (heartbeat.update(1_000, 1_500), heartbeat.wake_ms(1_000)),
+            (Some(true), None)
+        );
+        assert_eq!(heartbeat.update(1_000, 9_000), None);
+        heartbeat.restart(9_000);
+        assert_eq!(
+            (heartbeat.update(1_000, 9_000), heartbeat.wake_ms(1_000)),
+            (Some(false), Some(10_000))
+        );
+        assert_eq!((heartbeat.update(0, u64::MAX), heartbeat.wake_ms(0)), (None, None));
+    }
+}
