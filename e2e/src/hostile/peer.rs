@@ -98,7 +98,8 @@ impl Peer {
             loop {
                 let height = rpc.height().await.unwrap_or(0);
                 let repeated = match attack {
-                    Attack::InventedSealers => Some((CONSENSUS, liar.invents(height + 1)?)),
+                    // Of a height that is past: a node that verifies it and then finds it too late has nothing to hold against its sender.
+                    Attack::InventedSealers => Some((CONSENSUS, liar.invents(height.max(1))?)),
                     Attack::LargeProposals => Some((CONSENSUS, liar.proposes(height + 1))),
                     Attack::BlockRequests => Some((
                         SYNC,
