@@ -118,9 +118,11 @@ fn running(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Vec<LocalN
     Ok(running.collect())
 }
 
+/// Asks as an administrator, whom a node answers also when it is no member.
 async fn post(node: &LocalNode, group: GroupId, question: &Value) -> anyhow::Result<Value> {
     let ports = &node.process.ports;
     NodeClient::new(ports.rpc, ports.metrics)?
+        .administering(node)
         .post(&format!("/group/{group}"), question)
         .await
 }

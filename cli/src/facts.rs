@@ -6,11 +6,12 @@ use althing_operator::edge::local::{LocalNode, LocalView};
 use althing_operator::name::Namespace;
 use althing_operator::plan::ProcessState;
 use althing_operator::status::ObjectRef;
+use althing_types::config::ADMIN_TOKEN_FILE;
 use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::metrics::HALTED;
+use crate::metrics::{ABSTAINING, HALTED};
 use crate::rpc::NodeClient;
 
 /// Everything, for tables and for `-o json`.
@@ -56,6 +57,8 @@ pub(crate) struct MemberFacts {
     pub lag: Option<u64>,
     /// Whether the group has halted on this node. It still answers readers then, and does not vote.
     pub halted: bool,
+    /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
+    pub abstains: bool,
     #[serde(skip)]
     sealers: Vec<String>,
     #[serde(skip)]
@@ -101,14 +104,21 @@ pub(crate) async fn gather(view: &LocalView) -> anyhow::Result<Facts> {
 
 async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
     let process = &node.process;
-    let client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
+    let mut client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
+    // A node that has left a group tells only administrators about it.
+    if node.folder.join("data").join(ADMIN_TOKEN_FILE).is_file() {
+        client = client.administering(&node);
+    }
     let mut groups = Vec::new();
     let mut peers = None;
-    let samples = match (node.pid, node.state) {
-        (Some(_), ProcessState::Running) => client.metrics().await.unwrap_or_default(),
-        _ => vec![],
+    let samples = match node.pid {
+        Some(_) => client.metrics().await.unwrap_or_default(),
+        None => vec![],
     };
-    let halted = samples.iter().filter(|it| it.name == HALTED && it.value > 0.0);
+    let is_set = |gauge: &str, id: u32| {
+        let mut set = samples.iter().filter(|it| it.name == gauge && it.value > 0.0);
+        set.any(|sample| sample.label("group") == id.to_string())
+    };
     for group in &process.groups {
         let id = group.id.get();
         let mut member = MemberFacts {
@@ -118,7 +128,8 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
             height: None,
             view: None,
             lag: None,
-            halted: halted.clone().any(|sample| sample.label("group") == id.to_string()),
+            halted: is_set(HALTED, id),
+            abstains: is_set(ABSTAINING, id),
             sealers: Vec::new(),
             observers: Vec::new(),
             connected: Vec::new(),
@@ -227,8 +238,8 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
                 });
             group.height = group.height.max(member.height);
             let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
-            group.live_sealers += usize::from(is_live && member.role == "sealer");
-            if is_live && group.endpoint.is_none() {
+            group.live_sealers += usize::from(is_live && !member.abstains && member.role == "sealer");
+            if is_live && member.role != "free" && group.endpoint.is_none() {
                 group.endpoint = Some(format!("{}/group/{}", node.rpc, member.group));
             }
         }
@@ -275,6 +286,7 @@ mod tests {
                 view: None,
                 lag: None,
                 halted: false,
+                abstains: false,
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
                 connected: vec![],

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 /// The gauge that is 1 for each group that has halted on a node, or did not start.
 pub(crate) const HALTED: &str = "althing_group_halted";
+/// The gauge that is 1 for each group in which a sealer does not vote.
+pub(crate) const ABSTAINING: &str = "althing_abstaining";
 
 /// One line of the Prometheus text format.
 #[derive(Clone, Debug, PartialEq)]

@@ -67,7 +67,11 @@ fn node_table(facts: &Facts) -> Table {
         for member in &node.groups {
             let numbers = [member.height, member.view, member.lag].map(or_dash);
             let [height, view, lag] = numbers;
-            let state = if member.halted { "halted" } else { word(node.state) };
+            let state = match (member.halted, member.abstains) {
+                (true, _) => "halted",
+                (false, true) => "abstains",
+                (false, false) => word(node.state),
+            };
             table.row(shared(
                 state,
                 [member.group.to_string(), member.role.clone(), height, view, lag],

@@ -66,7 +66,11 @@ impl Node {
     pub async fn build(files: NodeFiles, config: NodeConfig) -> anyhow::Result<Self> {
         // Before anything is read: what changes from here on is seen as a change.
         let watcher = Watcher::new(&files, &config);
-        let Edition { suite, tls } = Edition::of(config.chain.cryptography);
+        let Edition {
+            suite,
+            tls,
+            version_suffix,
+        } = Edition::of(config.chain.cryptography);
         let key = files.key(&config, suite.as_ref())?;
         let own = NodeId::new(key.public_key());
         let settings = files.network_settings(&config)?;
@@ -101,6 +105,7 @@ impl Node {
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,
             chain_id: config.chain.id,
+            version_suffix,
             network: network.clone(),
             started_at: clock.unix_ms() / 1_000,
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&starter))),
@@ -180,6 +185,8 @@ struct Edition {
     suite: Arc<dyn Suite>,
     /// TLS between peers.
     tls: TlsEdition,
+    /// The end of FISCO's version, by which its SDKs tell the edition.
+    version_suffix: &'static str,
 }
 
 impl Edition {
@@ -188,10 +195,12 @@ impl Edition {
             Cryptography::Standard => Self {
                 suite: Arc::new(StandardSuite),
                 tls: TlsEdition::standard(),
+                version_suffix: "",
             },
             Cryptography::Sm => Self {
                 suite: Arc::new(SmSuite),
                 tls: TlsEdition::sm(),
+                version_suffix: " gm",
             },
         }
     }

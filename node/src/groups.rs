@@ -145,6 +145,9 @@ impl Groups {
     /// Whether one group is ready.
     pub fn readiness_of(&self, id: GroupId) -> Result<(), String> {
         match (self.get(id), self.failure(id)) {
+            (Some(group), _) if !group.is_member() => {
+                Err(format!("this node is neither sealer nor observer of group {id}"))
+            }
             (Some(group), _) => group.readiness(),
             (None, Some(why)) => Err(why),
             (None, None) => Err(match self.resting().get(&id) {

@@ -56,6 +56,7 @@ struct Families {
     views: ByGroup<Counter>,
     pool_executable: ByGroup<Gauge>,
     pool_queued: ByGroup<Gauge>,
+    pool_expired: ByGroup<Counter>,
     pool_refused: Family<ReasonLabel, Counter>,
     messages_refused: Family<ReasonLabel, Counter>,
     evidence: ByGroup<Counter>,
@@ -68,6 +69,7 @@ struct Families {
     sealing: ByGroup<Gauge>,
     peers: ByGroup<Gauge>,
     in_sync: ByGroup<Gauge>,
+    abstaining: ByGroup<Gauge>,
     ready: ByGroup<Gauge>,
     certificate_end: Family<UseLabel, Gauge>,
     data_free: Gauge,
@@ -134,6 +136,7 @@ impl Families {
             views: Family::default(),
             pool_executable: Family::default(),
             pool_queued: Family::default(),
+            pool_expired: Family::default(),
             pool_refused: Family::default(),
             messages_refused: Family::default(),
             evidence: Family::default(),
@@ -146,6 +149,7 @@ impl Families {
             sealing: Family::default(),
             peers: Family::default(),
             in_sync: Family::default(),
+            abstaining: Family::default(),
             ready: Family::default(),
             certificate_end: Family::default(),
             data_free: Gauge::default(),
@@ -219,6 +223,11 @@ impl Families {
             self.pool_queued.clone(),
         );
         r.register(
+            "txpool_expired",
+            "Transactions that waited too long and were dropped",
+            self.pool_expired.clone(),
+        );
+        r.register(
             "txpool_refused",
             "Transactions the pool did not take, by reason",
             self.pool_refused.clone(),
@@ -276,6 +285,11 @@ impl Families {
             "in_sync",
             "1 when this node holds the newest block it knows of and, as a sealer, votes",
             self.in_sync.clone(),
+        );
+        r.register(
+            "abstaining",
+            "1 while this sealer does not vote because its votes may have been lost",
+            self.abstaining.clone(),
         );
         r.register("group_ready", "1 when /readyz?group=N says so", self.ready.clone());
         r.register_with_unit(
@@ -379,7 +393,14 @@ impl Metrics {
     /// The group was stopped or removed: nothing that was last measured of it holds any more.
     pub fn resting(&self) {
         let (f, label) = (&self.families, self.label());
-        for family in [&f.sealers_live, &f.sealing, &f.peers, &f.in_sync, &f.ready] {
+        for family in [
+            &f.sealers_live,
+            &f.sealing,
+            &f.peers,
+            &f.in_sync,
+            &f.abstaining,
+            &f.ready,
+        ] {
             family.get_or_create(&label).set(0);
         }
     }
@@ -394,6 +415,14 @@ impl Metrics {
             .pool_queued
             .get_or_create(&self.label())
             .set(size.queued as i64);
+    }
+
+    /// The pool dropped so many transactions that had waited too long.
+    pub fn pool_expired(&self, count: usize) {
+        self.families
+            .pool_expired
+            .get_or_create(&self.label())
+            .inc_by(count as u64);
     }
 
     /// The pool did not take a transaction.
@@ -418,6 +447,14 @@ impl Metrics {
             .get_or_create(&self.label())
             .set(i64::from(syncing));
         self.families.highest.get_or_create(&self.label()).set(signed(highest));
+    }
+
+    /// Whether this sealer abstains.
+    pub fn abstaining(&self, abstains: bool) {
+        self.families
+            .abstaining
+            .get_or_create(&self.label())
+            .set(i64::from(abstains));
     }
 
     /// How many blocks the node lacks of those announced.

@@ -1,7 +1,7 @@
 //! Groups: quorum, halted ledgers.
 
 use super::{Finding, Patient, genesis, log};
-use crate::facts::Facts;
+use crate::facts::{Facts, GroupFacts, MemberFacts};
 use crate::metrics::HALTED;
 
 /// Set while a group does not follow what `group.N.recovery` says.
@@ -10,6 +10,10 @@ const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
 /// A node raises an alarm when its clock is further off (LEDGER.md 2).
 const CLOCK_OFF_MS: f64 = 5_000.0;
+/// The time of a group's last block, seconds since 1970.
+const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
+/// Further than any leader may be ahead of the other sealers.
+const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 /// What the log says where the disk is the cause and the data are sound.
 const DISK_WORDS: [&str; 6] = [
     "No space left",
@@ -36,13 +40,34 @@ pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
                 findings.push(Finding::problem(
                     format!("group {}", group.id),
                     "makes no blocks: too few sealers live",
-                    format!("{} of {} sealers live, {needed} are needed", group.live_sealers + missing, group.sealers),
-                    "bring its stopped sealers back: althing up starts them; then see the findings about those that do not start or have halted. Where too many are lost for ever, the committee lets the group go on with the others: althing recover",
+                    format!(
+                        "{} of {} sealers live, {needed} are needed",
+                        group.live_sealers + missing,
+                        group.sealers
+                    ),
+                    way_to_a_quorum(facts, group),
                 ));
             }
         }
     }
     findings
+}
+
+/// The step that brings back each sealer that is down.
+fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
+    let nodes = facts.nodes.iter().filter(|node| node.namespace == group.namespace);
+    let steps = nodes.filter_map(|node| {
+        let member = node.groups.iter().find(|member| member.group == group.id && member.role == "sealer")?;
+        let step = match (node.pid, member.height) {
+            (None, _) => "is stopped: althing up starts it",
+            _ if member.abstains => "has lost its votes, and abstains until the others have made two more blocks: put its old data folder back",
+            (Some(_), Some(_)) if !member.halted => return None,
+            _ => "does not run the group: see the finding about it",
+        };
+        Some(format!("{} {step}\n", node.name))
+    });
+    steps.collect::<String>()
+        + "Where too many are lost for ever, the committee lets the group go on with the others: althing recover"
 }
 
 /// What a node says about its groups, and what its files do.
@@ -53,7 +78,49 @@ pub(super) fn examine_member(patient: &Patient<'_>) -> Vec<Finding> {
         .chain(halted(patient))
         .chain(recovery_refused(patient))
         .chain(clock_off(patient))
+        .chain(stopped(patient))
+        .chain(block_time_ahead(patient, jiff::Timestamp::now()))
         .collect()
+}
+
+/// Groups that the node should run and does not, although it answers otherwise.
+fn stopped(patient: &Patient<'_>) -> Vec<Finding> {
+    let is_stopped = |member: &&MemberFacts| {
+        let record = patient
+            .node
+            .folder
+            .join(format!("data/group{}/.group_status", member.group));
+        let word = std::fs::read_to_string(record).unwrap_or_default();
+        member.height.is_none() && ["STOPPED", "DELETED"].contains(&word.trim())
+    };
+    let found = patient.facts.groups.iter().filter(is_stopped).map(|member| {
+        let (node, group) = (patient.name(), member.group);
+        Finding::problem(
+            format!("{node}, group {group}"),
+            "the group is declared, and does not run on this node",
+            "it was stopped or removed there by stopGroup or removeGroup, which althing up does not undo",
+            format!(
+                "althing console startGroup {node} {group}; a removed group needs recoverGroup {node} {group} first"
+            ),
+        )
+    });
+    found.collect()
+}
+
+/// A last block from the future: after a clock that ran fast was set right.
+fn block_time_ahead(patient: &Patient<'_>, now: jiff::Timestamp) -> Vec<Finding> {
+    let found = patient.samples(BLOCK_TIME).filter_map(|sample| {
+        let ahead = sample.value - now.as_second() as f64;
+        (ahead > BLOCK_AHEAD_SECONDS).then(|| {
+            Finding::warning(
+                format!("{}, group {}", patient.name(), sample.label("group")),
+                format!("the time of the last block is {ahead:.0} s ahead of this machine's clock"),
+                "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
+                "set the clocks. Blocks go on, and contracts see nearly the same time until the clocks have reached it",
+            )
+        })
+    });
+    found.collect()
 }
 
 fn halted(patient: &Patient<'_>) -> Vec<Finding> {
@@ -150,6 +217,14 @@ mod tests {
         let findings = halted(&case.patient());
         assert_eq!(findings.len(), 1);
         findings.into_iter().next().unwrap()
+    }
+
+    #[test]
+    fn block_time_is_reported_when_it_is_ahead_of_the_clock() {
+        let case = Case::new("", &["althing_block_timestamp_seconds{group=\"1\"} 29800"]);
+        let at = |second| block_time_ahead(&case.patient(), jiff::Timestamp::from_second(second).unwrap());
+        assert_eq!(at(29_790), []);
+        assert!(at(1_000)[0].what.contains("28800 s ahead"));
     }
 
     #[test]

@@ -21,3 +21,4 @@ mod room;
 mod rotation;
 mod seed_000;
 mod torture;
+mod undeclared;

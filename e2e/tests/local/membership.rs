@@ -212,10 +212,22 @@ async fn an_observer_that_is_removed_while_it_is_away_learns_of_it() {
     let rpc = scene.nodes[3].rpc(1).unwrap();
     until("the node to learn that it was removed", CARRIED_OUT, || async {
         let observers: Result<Vec<String>, _> = rpc.call("getObserverList", json!([1])).await;
-        observers.is_ok_and(|observers| observers.is_empty())
+        observers.is_err_and(|refused| format!("{refused:#}").contains("not a member of group 1"))
     })
     .await
     .unwrap();
+    let (raw, _) = scene
+        .consortium
+        .account("too late", &scene.rpc)
+        .await
+        .unwrap()
+        .nothing(0);
+    assert!(
+        rpc.send_raw(&raw).await.is_err(),
+        "its client would never get a receipt"
+    );
+    assert_eq!(scene.nodes[3].page("/readyz?group=1").await, None);
+    let rpc = scene.nodes[3].admin(1).unwrap();
     let (here, there) = (rpc.height().await.unwrap(), scene.rpc.height().await.unwrap());
     assert!(
         here < there,

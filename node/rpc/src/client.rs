@@ -84,6 +84,11 @@ impl Access {
         }
     }
 
+    /// Whether it may ask administrative methods.
+    pub(crate) fn is_administrator(&self) -> bool {
+        self.administer("").is_ok()
+    }
+
     /// Whether it may ask an administrative method; else what is needed.
     pub(crate) fn administer(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";

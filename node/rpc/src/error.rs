@@ -70,6 +70,12 @@ impl RpcError {
         )
     }
 
+    /// A receipt that will not come.
+    pub(crate) fn expired() -> Self {
+        let message = "the transaction waited too long and was dropped from this node's pool; check the account's nonce, and send it again";
+        Self::new(SERVER, message)
+    }
+
     /// No block for what the client named.
     pub(crate) fn no_block(what: impl std::fmt::Display) -> Self {
         Self::new(SERVER, format!("header not found: {what}"))

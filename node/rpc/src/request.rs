@@ -53,8 +53,9 @@ pub(crate) fn prepare(
         return Err(Box::new(refusal(StatusCode::FORBIDDEN, &error)));
     }
     if request.method() == Method::GET && !websocket {
+        // Load balancers and scripts that wait for a node probe it with a GET, which geth answers with 200 too.
         let error = RpcError::new(INVALID_REQUEST, "JSON-RPC is asked by POST, or by WebSocket");
-        return Err(Box::new(refusal(StatusCode::METHOD_NOT_ALLOWED, &error)));
+        return Err(Box::new(refusal(StatusCode::OK, &error)));
     }
     // FISCO's documents call with a bare `curl --data`, which names another type. A browser must name JSON, or a page
     // could send without a preflight.

@@ -7,7 +7,7 @@ use althing_types::GroupId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::backend::{Cancel, GroupBackend, NodeBackend};
+use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
 use crate::error::{INTERNAL, NOT_FOUND, RpcError};
 use crate::eth::{FilterStore, MissedHeads, ReceiptWaits, ToldNonces};
@@ -91,8 +91,17 @@ pub(crate) struct Session {
 impl Session {
     /// The group that Ethereum's methods mean. Looked up each time: groups start and stop.
     pub(crate) fn group(&self) -> Result<Arc<dyn GroupBackend>, RpcError> {
-        let id = self.group_id()?;
-        Ok(self.shared.node.group(id)?)
+        Ok(self.group_of(self.group_id()?)?)
+    }
+
+    /// A group that this client may ask. A node outside a group has old blocks only, which administrators may still read: an operator learns
+    /// from them that its node has left.
+    pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
+        let group = self.shared.node.group(id)?;
+        match group.is_member() || self.access.is_administrator() {
+            true => Ok(group),
+            false => Err(GroupUnavailable::NotMember(id)),
+        }
     }
 
     /// The id of that group.

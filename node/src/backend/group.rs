@@ -63,6 +63,10 @@ impl GroupBackend for GroupRpc {
         &self.info
     }
 
+    fn is_member(&self) -> bool {
+        self.group.is_member()
+    }
+
     fn head(&self) -> Head {
         let head = self.group.ledger().head();
         Head {
@@ -159,6 +163,10 @@ impl GroupBackend for GroupRpc {
 
     fn pending_transaction(&self, hash: &B256) -> Option<Recovered> {
         self.group.pool().get(hash)
+    }
+
+    fn has_expired(&self, hash: &B256) -> bool {
+        self.group.pool().with(|pool| pool.has_expired(hash))
     }
 
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError> {

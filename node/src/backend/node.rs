@@ -23,6 +23,8 @@ pub struct NodeFacts {
     pub default_group: Option<GroupId>,
     /// The consortium's chain id.
     pub chain_id: u64,
+    /// The end of FISCO's version in its edition.
+    pub version_suffix: &'static str,
     /// Its peers.
     pub network: NetworkHandle,
     /// When it started, seconds since 1970.
@@ -92,6 +94,7 @@ impl NodeBackend for NodeRpc {
         ClientVersion {
             version: VERSION.to_owned(),
             chain_id: self.facts.chain_id,
+            version_suffix: self.facts.version_suffix,
             build_time: String::new(),
             build_type: format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH),
             git_branch: String::new(),

@@ -47,6 +47,11 @@ impl Audience {
         self.allow_free_node || self.members.load().contains(peer)
     }
 
+    /// Whether this node hears them, as far as its own blocks show.
+    pub(crate) fn includes_own(&self) -> bool {
+        self.hears(&self.own)
+    }
+
     /// Whether a peer's votes and transactions are taken: by the same rule as [`Self::hears_status`].
     pub(crate) fn is_heard(&self, peer: &NodeId) -> bool {
         self.hears_status(peer)

@@ -47,6 +47,7 @@ pub struct Group {
     id: GroupId,
     own: NodeId,
     genesis_block: B256,
+    audience: Audience,
     ledger: Ledger,
     pool: Arc<TxPool>,
     assembler: Arc<Assembler>,
@@ -164,7 +165,7 @@ impl Group {
             genesis_hash: ledger.genesis_hash(),
             suite: Arc::clone(&suite),
             assembler: Arc::clone(&assembler),
-            audience,
+            audience: audience.clone(),
             ledger: ledger.clone(),
             pool: Arc::clone(&pool),
             blocks: Arc::clone(&blocks),
@@ -262,6 +263,7 @@ impl Group {
             id,
             own: spec.own,
             genesis_block,
+            audience,
             ledger,
             pool,
             assembler,
@@ -301,6 +303,11 @@ impl Group {
     /// This node.
     pub const fn own(&self) -> NodeId {
         self.own
+    }
+
+    /// Whether this node gets the group's blocks.
+    pub fn is_member(&self) -> bool {
+        self.audience.includes_own()
     }
 
     /// What peers are told of this group.

@@ -17,6 +17,11 @@ const ON_ITS_WAY: u64 = 1;
 const DIAL_ERRORS_MAX: usize = 3;
 
 impl Group {
+    /// Whether this node seals and does not vote.
+    pub fn abstains(&self) -> bool {
+        abstention(&self.consensus()).is_some()
+    }
+
     /// How the group fares on this node.
     pub fn status(&self) -> GroupStatus {
         let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());

@@ -18,8 +18,8 @@ use super::turns::{Origin, Turns};
 
 /// How often a transaction may take too long.
 const TRIES: u8 = 3;
-/// Transactions that took too long, remembered.
-const TOO_LONG_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
+/// Transactions that are remembered for each reason of dropping them.
+const DROPPED_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
 
 /// How much is in the pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,6 +51,10 @@ pub struct Pool {
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
     too_long: LruCache<B256, u8>,
+    /// The last ones that expired, for clients that ask for their receipts.
+    expired: LruCache<B256, ()>,
+    /// When the group was last seen without a quorum.
+    no_quorum_ms: u64,
     next_sequence: u64,
     next_arrival: u64,
     bytes: usize,
@@ -68,7 +72,9 @@ impl Pool {
             accounts: Holdings::new(),
             carried: Holdings::new(),
             limits_of_blocks: BTreeSet::new(),
-            too_long: LruCache::new(TOO_LONG_KEPT),
+            too_long: LruCache::new(DROPPED_KEPT),
+            expired: LruCache::new(DROPPED_KEPT),
+            no_quorum_ms: 0,
             next_sequence: 0,
             next_arrival: 0,
             bytes: 0,
@@ -439,20 +445,29 @@ impl Pool {
         }
     }
 
-    /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many.
-    pub fn expire(&mut self, now_ms: u64) -> usize {
-        let before = self.by_hash.len();
+    /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many. A wait begins anew whenever the group has no quorum:
+    /// no client should lose a transaction to an outage of the sealers.
+    pub fn expire(&mut self, now_ms: u64, has_quorum: bool) -> usize {
+        if !has_quorum {
+            self.no_quorum_ms = now_ms;
+        }
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
-        let is_old = |waiting: &&Waiting| waiting.since_ms < deadline;
+        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.no_quorum_ms) < deadline;
         let expired = self.senders.values().flat_map(|queue| {
-            let first = queue.waiting.values().find(is_old);
-            first.into_iter().chain(queue.unordered.values().filter(is_old))
+            let ordered = queue.waiting.values().skip_while(|waiting| !is_old(waiting));
+            ordered.chain(queue.unordered.values().filter(is_old))
         });
         let expired: Vec<B256> = expired.map(|waiting| waiting.recovered.transaction.hash()).collect();
-        for hash in expired {
-            self.remove(&hash);
+        for hash in &expired {
+            self.remove(hash);
+            self.expired.put(*hash, ());
         }
-        before - self.by_hash.len()
+        expired.len()
+    }
+
+    /// Whether a transaction was dropped by [`Self::expire`] lately, and has not come again.
+    pub fn has_expired(&self, hash: &B256) -> bool {
+        self.expired.contains(hash) && !self.contains(hash)
     }
 
     /// Drops what asks for more gas than a transaction may be given now, with what comes after it from the same sender.

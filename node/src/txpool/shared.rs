@@ -174,9 +174,16 @@ impl TxPool {
     }
 
     /// Drops what has waited too long.
-    pub fn expire(&self) -> usize {
+    pub fn expire(&self, has_quorum: bool) {
         let now_ms = self.clock.monotonic_ms();
-        self.lock().expire(now_ms)
+        let count = self.lock().expire(now_ms, has_quorum);
+        if count > 0 {
+            tracing::warn!(
+                count,
+                "transactions waited longer than txs_expiration_time and are dropped; usually an earlier nonce is missing"
+            );
+            self.metrics.pool_expired(count);
+        }
     }
 
     /// Executable transactions to be gossiped again: those of this node's clients after `own_ms`, the others after `relayed_ms`.

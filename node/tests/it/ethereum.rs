@@ -1,6 +1,7 @@
-//! What only accounts of the standard edition send: Ethereum's transactions, which say how much gas they may use.
+//! What only accounts of the standard edition send: Ethereum's transactions, which say how much gas they may use and wait for their nonce.
 
-use alloy_primitives::Address;
+use alloy_primitives::{Address, TxKind};
+use serde_json::json;
 
 use crate::standard::account::Account;
 use crate::standard::folder::Folder;
@@ -15,4 +16,41 @@ fn a_transaction_that_asks_for_more_gas_than_was_voted_for_is_refused() {
     let refused = account.send(Address::ZERO, vec![], 10_000_001).unwrap_err();
     assert!(refused.contains("10000000"), "{refused}");
     account.send(Address::ZERO, vec![], 10_000_000).unwrap();
+}
+
+#[test]
+fn receipt_is_an_error_when_its_transaction_has_expired() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[tx_pool]\ntxs_expiration_time=1\n");
+    let mut running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    account.nonce = 1;
+    let hash = account.send_to(TxKind::Create, vec![], 100_000).unwrap();
+    running.until_said("are dropped");
+    let answer = running.ask("eth_getTransactionReceipt", json!([hash]));
+    assert!(
+        answer["error"]["message"].as_str().unwrap().contains("waited too long"),
+        "{answer}"
+    );
+    running.until("it is counted", |running| {
+        running
+            .page("/metrics")
+            .contains("althing_txpool_expired_total{group=\"1\"} 1")
+    });
+}
+
+#[test]
+fn pool_takes_a_vote_when_others_have_filled_it_behind_a_gap() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[tx_pool]\nlimit=200\n");
+    let running = start(&folder);
+    for number in 2..6 {
+        let mut account = Account::new(&running, number);
+        for nonce in 1..=60 {
+            account.nonce = nonce;
+            // The pool may refuse these; it must not refuse the vote.
+            let _ = account.send(Address::ZERO, vec![], 21_000);
+        }
+    }
+    set_value(&mut Account::new(&running, 1), "tx_count_limit", "7");
 }

@@ -74,7 +74,7 @@ pub enum GroupUnavailable {
     #[error("group {0} does not exist on this node")]
     Missing(GroupId),
     /// The node knows the group and is neither sealer nor observer of it.
-    #[error("this node is not a member of group {0}")]
+    #[error("this node is not a member of group {0}; ask one of its sealers or observers")]
     NotMember(GroupId),
     /// The group exists and is not running yet or any more.
     #[error("group {0} is not ready")]
@@ -107,6 +107,10 @@ pub trait NodeBackend: Send + Sync {
 pub trait GroupBackend: Send + Sync {
     /// Who the group is. Cheap.
     fn info(&self) -> &GroupInfo;
+    /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
+    fn is_member(&self) -> bool {
+        true
+    }
     /// The last committed block. Cheap.
     fn head(&self) -> Head;
     /// The header of a block. Cheap.
@@ -162,6 +166,10 @@ pub trait GroupBackend: Send + Sync {
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
     fn pending_transaction(&self, hash: &B256) -> Option<Recovered>;
+    /// Whether the pool dropped this transaction lately because it had waited too long. Cheap.
+    fn has_expired(&self, _hash: &B256) -> bool {
+        false
+    }
     /// The nonce after an account's transactions in the pool, its state nonce without any. Cheap.
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError>;
     /// How much is in the pool. Cheap.

@@ -16,6 +16,8 @@ pub struct ClientVersion {
     pub version: String,
     /// The consortium's chain id.
     pub chain_id: u64,
+    /// The end of FISCO's version, by which its SDKs tell the edition: ` gm`, or nothing.
+    pub version_suffix: &'static str,
     /// When it was built; empty when unknown.
     pub build_time: String,
     /// On what it was built, `Linux/x86_64/dev`.

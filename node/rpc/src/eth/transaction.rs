@@ -57,9 +57,13 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     call.answer(&raw)
 }
 
-/// `eth_getTransactionReceipt`: null until mined, never an error. That a pending one was waited for is [`super::receipt_wait`].
+/// `eth_getTransactionReceipt`: null until mined; an error only when it has expired. That a pending one was waited for is [`super::receipt_wait`].
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
-    let found = call.group()?.receipt(&hash)?;
+    let group = call.group()?;
+    let found = group.receipt(&hash)?;
+    if found.is_none() && group.has_expired(&hash) {
+        return Err(RpcError::expired());
+    }
     call.answer(&found.as_ref().map(ReceiptObject::new))
 }

@@ -13,7 +13,7 @@ const FISCO_VERSION: &str = "2.11.0";
 #[derive(Serialize)]
 struct VersionObject {
     #[serde(rename = "FISCO-BCOS Version")]
-    fisco: &'static str,
+    fisco: String,
     #[serde(rename = "Supported Version")]
     supported: &'static str,
     #[serde(rename = "Althing Version")]
@@ -34,7 +34,7 @@ struct VersionObject {
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
     let facts = call.session.shared.node.client_version();
     call.answer(&VersionObject {
-        fisco: FISCO_VERSION,
+        fisco: format!("{FISCO_VERSION}{}", facts.version_suffix),
         supported: FISCO_VERSION,
         althing: facts.version,
         chain_id: facts.chain_id.to_string(),
@@ -50,9 +50,8 @@ pub(super) fn group_list(call: &Call<'_>) -> Answer {
     call.answer(&call.session.shared.node.groups())
 }
 
-/// `getNodeIDList`: this node and its peers.
+/// `getNodeIDList`: this node and its peers. The group that it names does not matter.
 pub(super) fn node_ids(call: &Call<'_>) -> Answer {
-    group(call)?;
     let node = &call.session.shared.node;
     let peers = node.peers().into_iter().map(|peer| peer.node_id);
     call.answer(
@@ -88,9 +87,8 @@ impl From<PeerInfo> for PeerObject {
     }
 }
 
-/// `getPeers`.
+/// `getPeers`. The group that it names does not matter.
 pub(super) fn peers(call: &Call<'_>) -> Answer {
-    group(call)?;
     let peers = call.session.shared.node.peers();
     call.answer(&peers.into_iter().map(PeerObject::from).collect::<Vec<_>>())
 }

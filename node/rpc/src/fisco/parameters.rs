@@ -21,7 +21,7 @@ pub(super) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> 
         .ok()
         .and_then(|id| GroupId::try_from(id).ok())
         .ok_or_else(|| error::no_group(found))?;
-    call.session.shared.node.group(id).map_err(error::group)
+    call.session.group_of(id).map_err(error::group)
 }
 
 /// The height that a parameter names.

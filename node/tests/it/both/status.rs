@@ -49,3 +49,18 @@ fn the_status_on_loopback_says_what_the_node_runs_and_who_is_live() {
     );
     assert!(status["startedAt"].as_u64().unwrap() > 1_700_000_000);
 }
+
+#[test]
+fn node_tells_its_edition_and_its_peers_without_a_group() {
+    let folder = Folder::new();
+    folder.replace("config.ini", "[rpc]", "\u{feff}[rpc]");
+    let running = super::voted::start(&folder);
+    let version = running.ask("getClientVersion", json!([]))["result"]["FISCO-BCOS Version"].clone();
+    let is_sm = super::edition().cryptography().sm_crypto();
+    assert_eq!(version, if is_sm { "2.11.0 gm" } else { "2.11.0" });
+    assert_eq!(running.ask("getPeers", json!([99]))["result"], json!([]));
+    assert_eq!(
+        running.ask("getNodeIDList", json!([99]))["result"],
+        json!([folder.node_id])
+    );
+}

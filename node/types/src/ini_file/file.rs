@@ -39,6 +39,8 @@ impl IniFile {
             sections: Vec::new(),
             accepted: Vec::new(),
         };
+        // Editors on Windows begin a file with a byte order mark.
+        let text = text.strip_prefix('\u{feff}').unwrap_or(text);
         for (index, line) in text.lines().enumerate() {
             ini.read_line(index + 1, line.trim())?;
         }

@@ -35,6 +35,7 @@ impl NodeBackend for MemoryNode {
         ClientVersion {
             version: "0.1.0".into(),
             chain_id: 20_260,
+            version_suffix: "",
             build_time: "20260101 00:00:00".into(),
             build_type: "Linux/x86_64/dev".into(),
             git_branch: "main".into(),

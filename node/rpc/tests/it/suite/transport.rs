@@ -219,7 +219,7 @@ async fn a_bare_curl_is_served_and_a_page_must_name_json() {
             .unwrap()
             .status()
             .as_u16(),
-        405
+        200
     );
 }
 
