@@ -11,6 +11,7 @@ use althing_consensus::{
 };
 use althing_crypto::{NodeKey, StandardSuite, Suite};
 use althing_network::NetworkHandle;
+use althing_types::genesis::{genesis_hash, parse_genesis};
 use althing_types::{GroupId, NodeId};
 use anyhow::{Context, ensure};
 use serde_json::json;
@@ -64,10 +65,13 @@ impl Peer {
         member.stop().await?;
         let first = others.first().context("nobody to attack")?;
         let (rpc, served) = (first.rpc(1)?, wire::group_of(first).await?);
-        let (group, genesis) = (served.group, served.genesis_hash);
+        let group = served.group;
         let network = wire::join_as(member, served, wire::peers_of(member)?).await?;
         let key = wire::read(member, "conf/node.key")?;
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
+        // Votes are signed over the hash of the genesis document, not that of block 0. With the wrong one every message ends at its first signature.
+        let genesis = parse_genesis("group.1.genesis", &wire::read(first, "conf/group.1.genesis")?)?;
+        let genesis = genesis_hash(&genesis, suite.hash_fn());
         let peer = Self {
             network,
             key: suite.node_key(&key)?,

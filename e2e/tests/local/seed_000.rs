@@ -166,7 +166,7 @@ async fn from_two_groups_to_three(sample: &str) {
     ]);
     scene.declare("group-1", json!({"members": members})).await;
     assert_eq!(scene.roles(0, 1).await, (scene.ids(&[0, 3]), scene.ids(&[1])));
-    let free = scene.consortium.member(2).unwrap().rpc(1).unwrap();
+    let free = scene.consortium.member(2).unwrap().admin(1).unwrap();
     let seen_by_the_free = height(&free).await;
 
     // Agency D joins group 2: its node by what the manifests declare, its seat by people.
