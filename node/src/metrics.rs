@@ -291,7 +291,11 @@ impl Families {
             "1 while this sealer does not vote because its votes may have been lost",
             self.abstaining.clone(),
         );
-        r.register("group_ready", "1 when /readyz?group=N says so", self.ready.clone());
+        r.register(
+            "group_ready",
+            "1 when the group runs here, in sync and connected to a quorum",
+            self.ready.clone(),
+        );
         r.register_with_unit(
             "certificate_not_after",
             "End of a certificate's validity, since 1970, by its use: p2p, rpc",

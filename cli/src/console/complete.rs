@@ -1,6 +1,8 @@
 //! What a word that was begun may become. Pure.
 
-use super::table::{self, KEYS, Kind, Need};
+use althing_governance::setting_names;
+
+use super::table::{self, Kind, Need};
 
 /// What is known to complete with, beside the commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -57,7 +59,7 @@ fn candidates(kind: Kind, begun: &str, words: &Words) -> Vec<String> {
         Kind::Account => known(&[&words.agencies, &words.accounts]),
         Kind::Group => known(&[&words.groups]),
         Kind::EndPoint => known(&[&words.end_points]),
-        Kind::Key => begun_so(KEYS.map(str::to_owned).into_iter(), begun),
+        Kind::Key => begun_so(setting_names().map(str::to_owned), begun),
         Kind::Boolean => begun_so(["true", "false"].map(str::to_owned).into_iter(), begun),
         Kind::Command => begun_so(table::rows().map(|row| row.name.to_owned()), begun),
         Kind::Contract | Kind::Hash | Kind::Number | Kind::Setting | Kind::Weight | Kind::Percent | Kind::Timestamp => {

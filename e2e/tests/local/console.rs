@@ -358,6 +358,8 @@ async fn groups_of_a_node_are_stopped_started_and_made_from_the_console() {
         .await;
     let set = in_seven("setSystemConfigByKey consensus_timeout 9").await;
     assert_eq!(set.value()["msg"], "success", "{}", set.err);
+    let set = in_seven("setSystemConfigByKey heartbeat 600").await;
+    assert_eq!(set.value()["msg"], "success", "{}", set.err);
     let granted = in_seven("grantCommitteeMember agency-a").await;
     assert_eq!((granted.code, &granted.value()["code"]), (Some(1), &json!(-52_002)));
     for (line, status) in [

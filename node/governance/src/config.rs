@@ -8,13 +8,13 @@ use althing_types::ini_file::thousandths_text;
 use crate::{Governance, Refusal};
 
 /// Transactions that a block may hold.
-pub const TX_COUNT_LIMIT: &str = "tx_count_limit";
+const TX_COUNT_LIMIT: &str = "tx_count_limit";
 /// Gas that a transaction may be given, and that those of a block may use together.
-pub const TX_GAS_LIMIT: &str = "tx_gas_limit";
+const TX_GAS_LIMIT: &str = "tx_gas_limit";
 /// Seconds that view 0 may last.
-pub const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
+const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
 /// Seconds without a block after which an empty one is made; 0 for none. FISCO has no such key.
-pub const HEARTBEAT: &str = "heartbeat";
+const HEARTBEAT: &str = "heartbeat";
 
 /// A key with the values it takes.
 struct Key {
@@ -48,6 +48,11 @@ const KEYS: [Key; 4] = [
         accepted: "1 to 3600 seconds, or 0 for no empty blocks",
     },
 ];
+
+/// The names of all keys.
+pub fn setting_names() -> impl Iterator<Item = &'static str> {
+    KEYS.into_iter().map(|key| key.name)
+}
 
 /// Whether a key takes a value: what a vote for it is held to.
 ///

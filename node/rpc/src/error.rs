@@ -72,7 +72,7 @@ impl RpcError {
 
     /// A receipt that will not come.
     pub(crate) fn expired() -> Self {
-        let message = "the transaction waited too long and was dropped from this node's pool; check the account's nonce, and send it again";
+        let message = "the transaction waited too long and was dropped from this node's pool; another node may still include it, so check the account's nonce, and send the same bytes again";
         Self::new(SERVER, message)
     }
 

@@ -6,8 +6,9 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, Head, HeaderView, LogEntry, LogFilter,
-    MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus, Totals,
+    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
+    LogEntry, LogFilter, MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus,
+    Totals,
 };
 use althing_types::{Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, Recovered, StateReader, U256};
 use tokio::sync::broadcast;
@@ -49,6 +50,10 @@ impl GroupRpc {
 
     fn ready(&self) -> Result<(), BackendError> {
         match self.group.halted() {
+            // Also for administrators: no member takes this node's gossip.
+            None if !self.group.is_member() => Err(BackendError::NotReady(
+                GroupUnavailable::NotMember(self.info.group).to_string(),
+            )),
             None => Ok(()),
             Some(why) => Err(BackendError::NotReady(format!(
                 "group {} has halted: {why}",

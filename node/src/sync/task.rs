@@ -163,7 +163,7 @@ impl SyncTask {
                     .tick(&self.parts.consensus.load(), behind_ms, now_ms);
                 ticks += 1;
                 if ticks.is_multiple_of(EXPIRE_TICKS) {
-                    self.parts.pool.expire(self.parts.consensus.load().quorum_connected());
+                    self.parts.pool.expire(self.parts.ledger.head().height);
                 }
             }
             self.catch_up();

@@ -53,8 +53,9 @@ pub struct Pool {
     too_long: LruCache<B256, u8>,
     /// The last ones that expired, for clients that ask for their receipts.
     expired: LruCache<B256, ()>,
-    /// When the group was last seen without a quorum.
-    no_quorum_ms: u64,
+    expired_at_height: Option<u64>,
+    /// When the group was last seen to stand still.
+    stood_still_ms: u64,
     next_sequence: u64,
     next_arrival: u64,
     bytes: usize,
@@ -74,7 +75,8 @@ impl Pool {
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(DROPPED_KEPT),
             expired: LruCache::new(DROPPED_KEPT),
-            no_quorum_ms: 0,
+            expired_at_height: None,
+            stood_still_ms: 0,
             next_sequence: 0,
             next_arrival: 0,
             bytes: 0,
@@ -445,14 +447,14 @@ impl Pool {
         }
     }
 
-    /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many. A wait begins anew whenever the group has no quorum:
-    /// no client should lose a transaction to an outage of the sealers.
-    pub fn expire(&mut self, now_ms: u64, has_quorum: bool) -> usize {
-        if !has_quorum {
-            self.no_quorum_ms = now_ms;
+    /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many. A wait begins anew whenever the group stands still:
+    /// executable transactions wait, and `height` is what it was at the last call. No client should lose one to an outage of the sealers.
+    pub fn expire(&mut self, now_ms: u64, height: u64) -> usize {
+        if self.expired_at_height.replace(height) == Some(height) && self.turns.len() > 0 {
+            self.stood_still_ms = now_ms;
         }
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
-        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.no_quorum_ms) < deadline;
+        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.stood_still_ms) < deadline;
         let expired = self.senders.values().flat_map(|queue| {
             let ordered = queue.waiting.values().skip_while(|waiting| !is_old(waiting));
             ordered.chain(queue.unordered.values().filter(is_old))

@@ -184,16 +184,19 @@ fn a_full_pool_takes_a_replacement_only() {
 fn what_waits_too_long_expires_with_what_follows_it() {
     let mut pool = pool_of(&[(1, 0), (1, 1)]);
     pool.insert(transaction(2, 0, 0), Origin::OWN, 0, 900).unwrap();
-    assert_eq!(pool.expire(1_001, true), 2);
+    assert_eq!(pool.expire(1_001, 1), 2);
     assert_eq!(executable(&pool), [(2, 0)]);
 }
 
 #[test]
-fn wait_begins_anew_when_the_group_has_no_quorum() {
+fn wait_begins_anew_when_the_group_stands_still() {
     let mut pool = pool_of(&[(1, 0)]);
-    assert_eq!((pool.expire(5_000, false), pool.expire(6_000, true)), (0, 0));
+    assert_eq!(
+        (pool.expire(0, 1), pool.expire(5_000, 1), pool.expire(6_000, 2)),
+        (0, 0, 0)
+    );
     assert!(!pool.has_expired(&hash(1, 0, 0)));
-    assert_eq!(pool.expire(6_001, true), 1);
+    assert_eq!(pool.expire(6_001, 3), 1);
     assert!(pool.has_expired(&hash(1, 0, 0)));
     pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 7_000).unwrap();
     assert!(!pool.has_expired(&hash(1, 0, 0)), "it was sent again");
@@ -288,7 +291,7 @@ fn one_that_leaves_takes_no_other_without_a_nonce_along() {
     }
     pool.remove(&fisco(1, 6, 500, 0).transaction.hash());
     assert_eq!(executable(&pool), [(1, 0), (1, 1), (1, 5), (1, 7)]);
-    assert_eq!(pool.expire(1_501, true), 3, "both nonces, and one that is as old");
+    assert_eq!(pool.expire(1_501, 1), 3, "both nonces, and one that is as old");
     assert_eq!(executable(&pool), [(1, 7)]);
     pool.drop_above_gas(0);
     assert_eq!(executable(&pool), [(1, 7)], "its gas is what is in force");

@@ -174,9 +174,9 @@ impl TxPool {
     }
 
     /// Drops what has waited too long.
-    pub fn expire(&self, has_quorum: bool) {
+    pub fn expire(&self, height: u64) {
         let now_ms = self.clock.monotonic_ms();
-        let count = self.lock().expire(now_ms, has_quorum);
+        let count = self.lock().expire(now_ms, height);
         if count > 0 {
             tracing::warn!(
                 count,

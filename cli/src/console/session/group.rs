@@ -46,8 +46,8 @@ fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
     let node = &node.name;
     match (method, declared) {
         ("generateGroup", _) => Some(format!(
-            "no manifest declares group {group}, and it has no committee. As long as group.{group}.genesis is among the files of {node}, \
-             the operator changes nothing of {node} and says so. A manifest of kind Group makes it on every node instead, with a \
+            "no manifest declares group {group}, and it has no committee. It runs as long as group.{group}.genesis is among the files of {node}. \
+             A manifest of kind Group, with another groupId, makes a group on every node instead, with a \
              committee; to be rid of this one: stopGroup, removeGroup, and take group.{group}.genesis and group.{group}.ini away"
         )),
         ("stopGroup", Some(name)) => Some(format!(

@@ -8,7 +8,7 @@ mod membership;
 mod own;
 mod parameter;
 
-pub(super) use parameter::{Argument, KEYS, Kind, Need, Parameter};
+pub(super) use parameter::{Argument, Kind, Need, Parameter};
 
 use super::contract::{Function, View};
 

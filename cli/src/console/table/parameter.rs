@@ -1,12 +1,9 @@
 //! What commands take: typed once, checked here, never again.
 
-use althing_governance::{CONSENSUS_TIMEOUT, TX_COUNT_LIMIT, TX_GAS_LIMIT};
+use althing_governance::setting_names;
 use althing_operator::governance::Names;
 use althing_types::{Address, B256, GroupId, NodeId};
 use serde_json::{Value, json};
-
-/// The keys of the system configuration.
-pub(crate) const KEYS: [&str; 3] = [TX_COUNT_LIMIT, TX_GAS_LIMIT, CONSENSUS_TIMEOUT];
 
 /// One parameter of a command.
 #[derive(Clone, Copy, Debug)]
@@ -182,7 +179,7 @@ impl Kind {
             Self::Boolean => word.parse().ok().map(Argument::Boolean),
             Self::Key => {
                 let key = word.to_lowercase();
-                let known = KEYS.contains(&key.as_str());
+                let known = setting_names().any(|name| name == key);
                 return known
                     .then_some(Argument::Text(key))
                     .ok_or_else(|| wrong(Some(BAD_SETTING)));

@@ -18,6 +18,9 @@ use crate::session::{Answer, Call, Session};
 use crate::shares::{Asker, Place, Shares};
 use crate::types::{BlockSelector, LogQuery, RangeQuery};
 
+/// The time without a poll after which any filter makes room.
+const ABANDONED: Duration = Duration::from_secs(7 * 24 * 3600);
+
 /// The number of a filter: random, so that nobody can poll or remove another client's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 struct FilterId(u128);
@@ -56,7 +59,7 @@ struct Filter {
     group: GroupId,
     asker: Asker,
     connection: u64,
-    _place: Vec<Place>,
+    places: Vec<Place>,
     asked: Instant,
     watch: Arc<Mutex<Watch>>,
 }
@@ -110,18 +113,24 @@ impl FilterStore {
         place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// Forgets the idle filters of a client, and of those that have more than it: a flood displaces no listener of a modest client.
-    fn forget_idle(&self, filters: &mut HashMap<FilterId, Filter>, asker: &Asker, now: Instant) {
-        let is_idle = |filter: &Filter| now.duration_since(filter.asked) >= self.idle;
-        if !filters.values().any(is_idle) {
+    /// Forgets the idle filters of a client that asks for `weight` more places, and of those that would still hold more than it: a flood displaces
+    /// no listener of a modest client. Abandoned ones go whoever holds them.
+    fn forget_idle(&self, filters: &mut HashMap<FilterId, Filter>, asker: &Asker, weight: usize, now: Instant) {
+        let idle_for = |filter: &Filter| now.duration_since(filter.asked);
+        if filters.values().all(|filter| idle_for(filter) < self.idle) {
             return;
         }
-        let mut counts: HashMap<Asker, usize> = HashMap::new();
+        let mut places: HashMap<Asker, usize> = HashMap::new();
         for filter in filters.values() {
-            *counts.entry(filter.asker.clone()).or_default() += 1;
+            *places.entry(filter.asker.clone()).or_default() += filter.places.len();
         }
-        let count = |asker: &Asker| counts.get(asker).copied().unwrap_or_default();
-        filters.retain(|_, filter| !is_idle(filter) || count(&filter.asker) < count(asker));
+        let held = |asker: &Asker| places.get(asker).copied().unwrap_or_default();
+        filters.retain(
+            |_, filter| match filter.asker == *asker || held(&filter.asker) > held(asker) + weight {
+                true => idle_for(filter) < self.idle,
+                false => idle_for(filter) < ABANDONED,
+            },
+        );
     }
 
     fn insert(&self, session: &Session, watch: Watch) -> Result<FilterId, RpcError> {
@@ -133,7 +142,7 @@ impl FilterStore {
         };
         let mut filters = self.filters.lock();
         let place = self.find_room(&filters, session, weight).or_else(|_| {
-            self.forget_idle(&mut filters, &session.asker, now);
+            self.forget_idle(&mut filters, &session.asker, weight, now);
             self.find_room(&filters, session, weight)
         })?;
         let id = FilterId(rand::random());
@@ -143,7 +152,7 @@ impl FilterStore {
                 group,
                 asker: session.asker.clone(),
                 connection,
-                _place: place,
+                places: place,
                 asked: now,
                 watch: Arc::new(Mutex::new(watch)),
             },
