@@ -333,7 +333,11 @@ impl Pool {
 
     /// The transactions for the next block, in order.
     pub fn executable(&self) -> impl Iterator<Item = &Recovered> {
-        let places = self.turns.in_order();
+        self.in_turns(usize::MAX)
+    }
+
+    fn in_turns(&self, of_node: usize) -> impl Iterator<Item = &Recovered> {
+        let places = self.turns.in_order(of_node);
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
@@ -341,7 +345,10 @@ impl Pool {
     pub fn offer(&self, limit: usize) -> Offer {
         let with_client =
             |recovered: &Recovered| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
-        let waiting = self.executable().take(limit).filter_map(with_client);
+        let waiting = self
+            .in_turns(self.turns.limit_of_node(limit))
+            .take(limit)
+            .filter_map(with_client);
         Offer::new(waiting.collect(), self.turns.allowances())
     }
 

@@ -218,10 +218,26 @@ impl Turns {
         places.map(|place| (place.sender, place.slot))
     }
 
+    /// The clients that have transactions waiting, or had some in a block lately.
+    fn present(&self) -> impl Iterator<Item = (&Origin, &Line)> + Clone {
+        let lines = self.lines.iter();
+        lines.filter(|(_, line)| !line.places.is_empty() || line.worked_lately(self.now_ms))
+    }
+
+    /// How many of a block's `limit` transactions the clients of one node may have: two thirds while another node has clients too. Those wait
+    /// for the block under way and for their own, and a node can keep every block full without any one of its clients taking much time.
+    pub(super) fn limit_of_node(&self, limit: usize) -> usize {
+        let mut nodes = self.present().map(|(origin, _)| origin.peer);
+        let first = nodes.next();
+        match nodes.any(|node| Some(node) != first) {
+            true => limit - limit / 3,
+            false => limit,
+        }
+    }
+
     /// Microseconds that each client may take of the next block; no entry while a client is the only one.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
-        let is_there = |(_, line): &(&Origin, &Line)| !line.places.is_empty() || line.worked_lately(self.now_ms);
-        let there = self.lines.iter().filter(is_there);
+        let there = self.present();
         if there.clone().nth(1).is_none() {
             return BTreeMap::new();
         }
@@ -230,8 +246,8 @@ impl Turns {
         there.map(|(origin, line)| (*origin, allowance(line))).collect()
     }
 
-    /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client.
-    pub(super) fn in_order(&self) -> impl Iterator<Item = (Address, Slot)> {
+    /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.
+    pub(super) fn in_order(&self, of_node: usize) -> impl Iterator<Item = (Address, Slot)> {
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
         let awake = self.lines.iter().filter(|(_, line)| !line.rests(self.now_ms));
         for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
@@ -253,7 +269,7 @@ impl Turns {
         let mut rounds: Vec<Round<'_>> = rounds.into_values().collect();
         std::iter::from_fn(move || {
             while let Some(Reverse((taken, number))) = next.pop() {
-                if let Some((place, usual)) = rounds.get_mut(number)?.take() {
+                if let Some((place, usual)) = rounds.get_mut(number)?.take(of_node) {
                     next.push(Reverse((taken.saturating_add(usual), number)));
                     return Some((place.sender, place.slot));
                 }
@@ -291,11 +307,16 @@ struct Turn<'a> {
 struct Round<'a> {
     lines: Vec<Turn<'a>>,
     next: BinaryHeap<Reverse<(u64, usize)>>,
+    count: usize,
 }
 
 impl Round<'_> {
-    /// The next transaction, and what it is taken to need.
-    fn take(&mut self) -> Option<(Place, u64)> {
+    /// The next transaction, and what it is taken to need; none after `most`.
+    fn take(&mut self, most: usize) -> Option<(Place, u64)> {
+        if self.count == most {
+            return None;
+        }
+        self.count += 1;
         while let Some(Reverse((taken, number))) = self.next.pop() {
             let turn = self.lines.get_mut(number)?;
             let Some(place) = turn.places.next() else { continue };
@@ -332,7 +353,7 @@ mod tests {
     }
 
     fn order(turns: &Turns) -> Vec<u8> {
-        turns.in_order().map(|(sender, _)| sender.0.0[19]).collect()
+        turns.in_order(usize::MAX).map(|(sender, _)| sender.0.0[19]).collect()
     }
 
     #[test]
@@ -340,7 +361,11 @@ mod tests {
         let turns = turns(&[(1, 4), (2, 2)]);
         assert_eq!(order(&turns), [1, 2, 1, 2, 1, 1]);
         let of_first = |(sender, _): &(Address, Slot)| sender.0.0[19] == 1;
-        let own: Vec<Slot> = turns.in_order().filter(of_first).map(|(_, slot)| slot).collect();
+        let own: Vec<Slot> = turns
+            .in_order(usize::MAX)
+            .filter(of_first)
+            .map(|(_, slot)| slot)
+            .collect();
         assert_eq!(own, [0, 1, 2, 3].map(Slot::Nonce));
     }
 
@@ -402,7 +427,7 @@ mod tests {
                 (0..600).for_each(|sequence| insert(&mut turns, origin, sequence, index));
             }
             let commit = |turns: &mut Turns| {
-                let block: Vec<_> = turns.in_order().take(5).collect();
+                let block: Vec<_> = turns.in_order(usize::MAX).take(5).collect();
                 let index = |sender: Address| usize::from(sender.0.0[19]);
                 for (sender, slot) in &block {
                     if let (Some(origin), Slot::Nonce(sequence)) = (attackers.get(index(*sender)), slot) {
@@ -430,6 +455,15 @@ mod tests {
             insert(&mut turns, Origin::of_peer(quiet, 0), number, 2);
         }
         assert_eq!(order(&turns)[..10], [1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
+    }
+
+    #[test]
+    fn node_has_two_thirds_of_a_block_when_another_has_clients() {
+        let mut turns = turns(&[(1, 9), (2, 9)]);
+        assert_eq!(turns.limit_of_node(9), 9);
+        insert(&mut turns, Origin::of_peer(NodeId::new([1; 64]), 0), 100, 3);
+        assert_eq!([1, 9].map(|limit| turns.limit_of_node(limit)), [1, 6]);
+        assert_eq!(turns.in_order(6).count(), 7);
     }
 
     #[test]
@@ -475,6 +509,6 @@ mod tests {
             turns.remove(Origin::client(number), number);
         }
         assert!(turns.lines.len() <= IDLE_MAX + 1);
-        assert_eq!((turns.len(), turns.in_order().count()), (0, 0));
+        assert_eq!((turns.len(), turns.in_order(usize::MAX).count()), (0, 0));
     }
 }
