@@ -1,4 +1,4 @@
-//! What only accounts of the standard edition send: Ethereum's transactions, which say how much gas they may use and wait for their nonce.
+//! Ethereum's transactions, which only accounts of the standard edition send. They say how much gas they may use and wait for their nonce.
 
 use alloy_primitives::{Address, TxKind};
 use serde_json::json;

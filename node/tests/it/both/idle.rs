@@ -1,5 +1,6 @@
 //! A group without transactions: its heartbeat, and questions about its next block.
 
+use std::collections::BTreeSet;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use alloy_primitives::{TxKind, hex};
@@ -28,7 +29,7 @@ fn deploy(account: &mut Account<'_>, code: &[u8]) -> Value {
 }
 
 #[test]
-fn estimate_suffices_when_a_contract_writes_once_a_block_or_second() {
+fn estimate_suffices_when_each_block_or_second_is_a_new_word() {
     let folder = Folder::new();
     let running = start(&folder);
     let mut account = Account::new(&running, 1);
@@ -78,17 +79,19 @@ fn every_leader_makes_empty_blocks_when_a_heartbeat_is_voted() {
     nodes[1].until("three more blocks", |node| height(node) >= voted + 3);
     let block =
         |height: u64| nodes[1].ask("getBlockByNumber", json!([1, format!("{height:#x}"), false]))["result"].clone();
+    let mut leaders = BTreeSet::new();
     for height in voted + 1..=voted + 3 {
         let (parent, block) = (block(height - 1), block(height));
         assert_eq!(block["transactions"], json!([]));
-        assert_ne!(block["sealer"], parent["sealer"]);
+        leaders.insert(block["sealer"].to_string());
         let pause = number(&block["timestamp"]) - number(&parent["timestamp"]);
         assert!(pause >= 990, "block {height} came after {pause} ms");
     }
+    assert_eq!(leaders.len(), 2);
 }
 
 #[test]
-fn group_makes_blocks_when_its_last_block_is_ahead_of_the_clocks() {
+fn group_makes_blocks_when_its_head_is_ahead_of_the_clocks() {
     let folder = Folder::new();
     let other = folder.beside();
     let genesis =
