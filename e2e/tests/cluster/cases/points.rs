@@ -270,6 +270,11 @@ pub(crate) async fn changes_of_every_kind_survive_kills_and_partitions_at_random
         );
         longest = longest.max(took);
     }
+    // A node outside a group refuses its clients, and the chains of all four nodes are compared below.
+    if let Some(node) = scene.away {
+        scene.declare(Change::Seals(node)).await?;
+        scene.agrees().await.context("the last node that left seals again")?;
+    }
     for id in 1..=scene.groups {
         scene.ledger(id)?.goes_on(CONVERGENCE).await?;
     }
