@@ -5,6 +5,11 @@ use althing_types::{Address, U256};
 /// Bytes of a height in a key.
 const HEIGHT: usize = 8;
 
+/// Bytes of an account's key.
+pub(crate) const ACCOUNT_BYTES: usize = 20;
+/// Bytes of a slot's key.
+pub(crate) const SLOT_BYTES: usize = 52;
+
 /// Format and identity of the ledger.
 pub(crate) const IDENTITY: &[u8] = b"identity";
 /// The format version; the one key whose meaning never changes.
@@ -13,6 +18,8 @@ pub(crate) const FORMAT: &[u8] = b"format";
 pub(crate) const GENESIS: &[u8] = b"genesis";
 /// The head.
 pub(crate) const HEAD: &[u8] = b"head";
+/// The height and the hash of the state that was hashed last.
+pub(crate) const STATE_HASH: &[u8] = b"state-hash";
 /// What sealer sets' keys start with.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
 
@@ -36,9 +43,9 @@ pub(crate) fn sealers(from: u64) -> Vec<u8> {
 }
 
 /// A storage slot.
-pub(crate) fn slot(address: &Address, slot: &U256) -> [u8; 52] {
-    let mut key = [0; 52];
-    let (account, index) = key.split_at_mut(20);
+pub(crate) fn slot(address: &Address, slot: &U256) -> [u8; SLOT_BYTES] {
+    let mut key = [0; SLOT_BYTES];
+    let (account, index) = key.split_at_mut(ACCOUNT_BYTES);
     account.copy_from_slice(address.as_slice());
     index.copy_from_slice(&slot.to_be_bytes::<32>());
     key
@@ -65,6 +72,13 @@ pub(crate) fn history(state_key: &[u8], height: u64) -> Vec<u8> {
     let mut key = history_prefix(state_key);
     key.extend_from_slice(&height.to_be_bytes());
     key
+}
+
+/// Reads back [`history`].
+pub(crate) fn parse_history(key: &[u8]) -> Option<(&[u8], u64)> {
+    let (length, rest) = key.split_first()?;
+    let (state_key, height) = rest.split_last_chunk::<HEIGHT>()?;
+    (state_key.len() == usize::from(*length)).then_some((state_key, u64::from_be_bytes(*height)))
 }
 
 #[cfg(test)]

@@ -72,6 +72,9 @@ impl Ledger {
         if let Some(sealers) = &committed.recovered_sealers {
             batch.put(Column::Meta, keys::sealers(head.height), encode_sealers(sealers));
         }
+        if let Some(hasher) = &self.inner.hasher {
+            hasher.store(&mut batch);
+        }
         self.inner.begun.store(head.height, Ordering::SeqCst);
         if let Err(error) = self.inner.storage.write(batch) {
             *failed = Some(error.to_string());
@@ -82,6 +85,9 @@ impl Ledger {
         *self.inner.head.write() = head.clone();
         // After the head, because readers take a recent block without looking at the head.
         self.inner.recent.write().push(recent);
+        if let Some(hasher) = &self.inner.hasher {
+            hasher.start(head.height);
+        }
         Ok(head)
     }
 }

@@ -16,7 +16,7 @@ use althing_crypto::Suite;
 use althing_types::{B256, Genesis, HashFn, Header, SealerSet, Section};
 use parking_lot::{Mutex, RwLock};
 
-use crate::state::StateCache;
+use crate::state::{StateCache, StateHasher};
 use crate::storage::Storage;
 use recent::RecentBlocks;
 
@@ -74,7 +74,8 @@ pub(crate) struct Inner {
     hash: HashFn,
     genesis: Genesis,
     genesis_hash: B256,
-    full_state_interval: u64,
+    /// None for `state: MPT`, whose every root is of the whole state.
+    hasher: Option<StateHasher>,
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
     /// Held during a commit; holds why no more may follow after a failed write.

@@ -17,7 +17,7 @@ use super::recent::RecentBlocks;
 use super::{Head, Inner, Ledger};
 use crate::error::During;
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
-use crate::state::{FULL_STATE_INTERVAL, StateAt, StateCache, net_changes};
+use crate::state::{FULL_STATE_INTERVAL, StateAt, StateCache, StateHasher, net_changes};
 use crate::storage::format::{self, FORMAT_VERSION, Found};
 use crate::storage::{Batch, Column, Database, SharedMemory, Storage};
 use crate::{LedgerError, OpenError, keys};
@@ -115,6 +115,9 @@ impl Ledger {
         let head = load_head(storage.as_ref(), &stored, hash).map_err(damaged)?;
         let inner = Inner::new(storage, stored, suite, options, head);
         inner.check_chain().map_err(damaged)?;
+        if let Some(hasher) = &inner.hasher {
+            hasher.start(inner.head.read().height);
+        }
         Ok(Opened {
             ledger: Self { inner: Arc::new(inner) },
             genesis_differences,
@@ -278,7 +281,8 @@ impl Inner {
             cache: StateCache::new(options.state_cache_bytes, head.height),
             begun: AtomicU64::new(head.height),
             genesis_hash: genesis_hash(&genesis, hash),
-            full_state_interval: options.full_state_interval.max(1),
+            hasher: (genesis.state == StateKind::Storage)
+                .then(|| StateHasher::new(Arc::clone(&storage), hash, options.full_state_interval)),
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
             commits: Mutex::new(None),

@@ -7,7 +7,7 @@ use althing_types::{B256, ChangeSet};
 
 use super::{Head, Inner, Ledger};
 use crate::LedgerError;
-use crate::state::{Layer, LayeredNodes, StateAt, full_state_hash, net_changes, state_digest, trie_root};
+use crate::state::{Layer, LayeredNodes, StateAt, net_changes, state_digest, trie_root};
 
 /// A candidate block's state: its root, and all that committing it will write. Several may coexist; cloning shares.
 #[derive(Clone, Debug)]
@@ -78,11 +78,15 @@ impl Inner {
                 (layer.state_root, layer.nodes) = trie_root(layer, &source, self.hash)?;
             }
             StateKind::Storage => {
-                let due = layer.height > 0 && layer.height.is_multiple_of(self.full_state_interval);
-                let full = if due {
-                    Some(full_state_hash(self.storage.as_ref(), above, self.hash)?)
-                } else {
-                    None
+                let head = self.head.read().height;
+                let full = match self
+                    .hasher
+                    .as_ref()
+                    .and_then(|hasher| Some((hasher, hasher.due(layer.height)?)))
+                {
+                    Some((_, base)) if base > head => return Err(LedgerError::Stale { base, head }),
+                    Some((hasher, base)) => Some(hasher.hash_of(base)?),
+                    None => None,
                 };
                 layer.state_root = state_digest(self.hash, version, layer, full);
             }

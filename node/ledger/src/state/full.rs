@@ -1,75 +1,123 @@
-//! The hash of a whole state, so that divergence of data nobody touches shows (LEDGER.md 2).
+//! The hash of a whole state, so that divergence of data that no transaction reads shows (ADR 0039).
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_types::{B256, HashFn};
 
-use super::Layer;
 use crate::error::During;
-use crate::storage::{Column, Storage};
-use crate::{LedgerError, keys, records};
+use crate::storage::{Column, Entries, Entry, Storage};
+use crate::{LedgerError, keys};
 
-/// Bytes gathered before they are folded into the running hash. Part of the rule: every node cuts alike.
+/// Bytes gathered before they are hashed. Part of the protocol: every node cuts alike.
 const CHUNK_BYTES: usize = 64 * 1024;
+/// Entries of one key's history that are read in a row before a seek is cheaper.
+const STEPS_BEFORE_SEEK: usize = 32;
+const DURING: &str = "hash the whole state";
 
-/// Values that lie above what is stored; none is a deletion.
-type Overlay = BTreeMap<Vec<u8>, Vec<u8>>;
-
-/// The hash of all accounts, then all slots, by ascending key: entries are key and value with their lengths, gathered
-/// into chunks of at least 64 KiB, each folded in as `H(running ‖ chunk)`. It costs a walk over the whole state.
-/// `above` are blocks not yet stored, oldest first.
-pub(crate) fn full_state_hash(storage: &dyn Storage, above: &[Arc<Layer>], hash: HashFn) -> Result<B256, LedgerError> {
-    let (mut accounts, mut slots) = (Overlay::new(), Overlay::new());
-    for layer in above {
-        for change in &layer.accounts {
-            let value = change.new.as_ref().map(records::encode_account).unwrap_or_default();
-            accounts.insert(change.address.to_vec(), value);
-        }
-        for change in &layer.slots {
-            slots.insert(
-                keys::slot(&change.address, &change.slot).to_vec(),
-                records::encode_slot(&change.new),
-            );
-        }
-    }
-    let mut running = Running {
+/// The hash of all accounts, then all slots, as they were after block `height`, while later blocks may be committed. Entries are key and value
+/// with their lengths, by ascending key, gathered into chunks of at least 64 KiB; the result is the hash of the chunks' hashes.
+/// None when `cancelled` was set meanwhile.
+pub(crate) fn full_state_hash(
+    storage: &dyn Storage,
+    height: u64,
+    hash: HashFn,
+    cancelled: &AtomicBool,
+) -> Result<Option<B256>, LedgerError> {
+    let mut chunks = Chunks {
         hash,
-        digest: B256::ZERO,
+        hashes: Vec::new(),
         chunk: Vec::new(),
     };
-    merge(storage, Column::Accounts, accounts, &mut running)?;
-    running.fold();
-    merge(storage, Column::Slots, slots, &mut running)?;
-    running.fold();
-    Ok(running.digest)
+    for (column, key_bytes) in [
+        (Column::Accounts, keys::ACCOUNT_BYTES),
+        (Column::Slots, keys::SLOT_BYTES),
+    ] {
+        // In this order: the history then has every change that the latest values show.
+        let mut latest = storage.iterate(column, &[]);
+        let mut replaced = Replaced::new(storage, key_bytes, height);
+        let mut stored = latest.next().transpose().during(DURING)?;
+        let mut former = replaced.next(cancelled)?;
+        while !cancelled.load(Ordering::Relaxed) {
+            let is_first = |(key, _): &mut Entry| stored.as_ref().is_none_or(|(other, _)| *key <= *other);
+            if let Some((key, value)) = former.take_if(is_first) {
+                chunks.add(&key, &value);
+                former = replaced.next(cancelled)?;
+                if stored.as_ref().is_none_or(|(other, _)| *other != key) {
+                    continue;
+                }
+            } else if let Some((key, value)) = &stored {
+                chunks.add(key, value);
+            } else {
+                break;
+            }
+            stored = latest.next().transpose().during(DURING)?;
+        }
+        chunks.cut();
+    }
+    Ok((!cancelled.load(Ordering::Relaxed)).then(|| hash(&chunks.hashes)))
 }
 
-/// Walks stored entries and overlay together in the order of keys.
-fn merge(storage: &dyn Storage, column: Column, overlay: Overlay, running: &mut Running) -> Result<(), LedgerError> {
-    let mut above = overlay.into_iter().peekable();
-    for entry in storage.iterate(column, &[]) {
-        let (key, value) = entry.during("hash the whole state")?;
-        while let Some((new_key, new_value)) = above.next_if(|(above, _)| above[..] < key[..]) {
-            running.add(&new_key, &new_value);
-        }
-        match above.next_if(|(above, _)| above[..] == key[..]) {
-            Some((_, new_value)) => running.add(&key, &new_value),
-            None => running.add(&key, &value),
+/// The keys of one length that changed after a height, ascending, each with the value that it had then.
+struct Replaced<'a> {
+    storage: &'a dyn Storage,
+    history: Entries<'a>,
+    key_bytes: usize,
+    height: u64,
+    /// The key whose history is being read.
+    key: Vec<u8>,
+    /// Whether its value was returned already.
+    is_found: bool,
+    steps: usize,
+}
+
+impl<'a> Replaced<'a> {
+    fn new(storage: &'a dyn Storage, key_bytes: usize, height: u64) -> Self {
+        Self {
+            storage,
+            history: storage.iterate(Column::History, &keys::history_prefix(&vec![0; key_bytes])),
+            key_bytes,
+            height,
+            key: Vec::new(),
+            is_found: false,
+            steps: 0,
         }
     }
-    above.for_each(|(key, value)| running.add(&key, &value));
-    Ok(())
+
+    fn next(&mut self, cancelled: &AtomicBool) -> Result<Option<Entry>, LedgerError> {
+        while let Some((at, before)) = self.history.next().transpose().during(DURING)? {
+            let Some((key, changed)) = keys::parse_history(&at) else {
+                return Err(LedgerError::corrupt("history of the state", "a key is malformed"));
+            };
+            if key.len() != self.key_bytes || cancelled.load(Ordering::Relaxed) {
+                break;
+            }
+            if key != self.key {
+                key.clone_into(&mut self.key);
+                (self.is_found, self.steps) = (false, 0);
+            }
+            if changed > self.height && !self.is_found {
+                self.is_found = true;
+                return Ok(Some((key.into(), before)));
+            }
+            self.steps += 1;
+            if self.steps == STEPS_BEFORE_SEEK {
+                let from = if self.is_found { u64::MAX } else { self.height + 1 };
+                self.history = self.storage.iterate(Column::History, &keys::history(key, from));
+                self.steps = 0;
+            }
+        }
+        Ok(None)
+    }
 }
 
-struct Running {
+struct Chunks {
     hash: HashFn,
-    digest: B256,
+    hashes: Vec<u8>,
     chunk: Vec<u8>,
 }
 
-impl Running {
-    /// An empty value is a deleted entry.
+impl Chunks {
+    /// An empty value is an absent entry.
     fn add(&mut self, key: &[u8], value: &[u8]) {
         if value.is_empty() {
             return;
@@ -79,13 +127,12 @@ impl Running {
             self.chunk.extend_from_slice(part);
         }
         if self.chunk.len() >= CHUNK_BYTES {
-            self.fold();
+            self.cut();
         }
     }
 
-    fn fold(&mut self) {
-        let mut bytes = self.digest.to_vec();
-        bytes.append(&mut self.chunk);
-        self.digest = (self.hash)(&bytes);
+    fn cut(&mut self) {
+        self.hashes.extend_from_slice((self.hash)(&self.chunk).as_slice());
+        self.chunk.clear();
     }
 }

@@ -9,6 +9,7 @@
 mod cache;
 mod digest;
 mod full;
+mod hasher;
 mod layer;
 mod mpt;
 mod net;
@@ -16,12 +17,12 @@ mod reader;
 
 pub(crate) use cache::StateCache;
 pub(crate) use digest::state_digest;
-pub(crate) use full::full_state_hash;
+pub(crate) use hasher::StateHasher;
 pub(crate) use layer::{Layer, LayeredNodes};
 pub(crate) use mpt::{decode_leaf, trie_root};
 pub(crate) use net::net_changes;
 pub use reader::StateAt;
 
-/// Every how many blocks the state root of a `state: Storage` group also commits to the whole state (LEDGER.md 2);
+/// Every how many blocks the state root of a `state: Storage` group also commits to the whole state (ADR 0039);
 /// a constant of protocol version 1.
 pub const FULL_STATE_INTERVAL: u64 = 10_000;

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use rocksdb::{
-    BlockBasedOptions, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRecoveryMode, Direction,
-    ErrorKind, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch, WriteOptions,
+    BlockBasedIndexType, BlockBasedOptions, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
+    DBRecoveryMode, Direction, ErrorKind, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch, WriteOptions,
 };
 
 use super::{Batch, Column, Entries, Entry, SharedMemory, Storage, StorageError};
@@ -75,6 +75,10 @@ fn column_options(column: Column, shared: &SharedMemory) -> Options {
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
     if column.is_looked_up() {
         table.set_bloom_filter(BLOOM_BITS, false);
+        // A large file's whole filter fits no shard of a small cache, and would be read from disk for every key.
+        table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
+        table.set_partition_filters(true);
+        table.set_pin_top_level_index_and_filter(true);
     }
     let mut options = Options::default();
     options.set_block_based_table_factory(&table);

@@ -1,5 +1,8 @@
 //! The memory all groups of a node share, so that many groups cost what one does.
 
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 use rocksdb::{Cache, WriteBufferManager};
 
 /// Bounds of [`SharedMemory`], bytes.
@@ -28,7 +31,7 @@ impl Default for MemoryLimits {
 pub struct SharedMemory {
     pub(super) cache: Cache,
     pub(super) write_buffers: WriteBufferManager,
-    limits: MemoryLimits,
+    limits: Arc<Mutex<MemoryLimits>>,
 }
 
 impl SharedMemory {
@@ -37,13 +40,20 @@ impl SharedMemory {
         Self {
             cache: Cache::new_lru_cache(limits.block_cache),
             write_buffers: WriteBufferManager::new_write_buffer_manager(limits.write_buffers, false),
-            limits,
+            limits: Arc::new(Mutex::new(limits)),
         }
     }
 
-    /// The limits it was made with.
-    pub const fn limits(&self) -> MemoryLimits {
-        self.limits
+    /// The limits in force.
+    pub fn limits(&self) -> MemoryLimits {
+        *self.limits.lock()
+    }
+
+    /// Enlarges the block cache to `bytes` where it is smaller. Groups share it, so that it has the size of the largest wish.
+    pub fn grow_block_cache(&self, bytes: usize) {
+        let mut limits = self.limits.lock();
+        limits.block_cache = limits.block_cache.max(bytes);
+        self.cache.clone().set_capacity(limits.block_cache);
     }
 }
 
@@ -56,7 +66,7 @@ impl Default for SharedMemory {
 impl std::fmt::Debug for SharedMemory {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SharedMemory")
-            .field("limits", &self.limits)
+            .field("limits", &self.limits())
             .finish_non_exhaustive()
     }
 }

@@ -9,3 +9,4 @@ mod log_search;
 mod opening;
 pub(crate) mod roots;
 pub(crate) mod support;
+mod whole_state;

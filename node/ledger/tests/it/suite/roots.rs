@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_trie::{EMPTY_ROOT_HASH, KECCAK_EMPTY};
-use althing_ledger::storage::{Batch, Column, InMemory, Storage};
+use althing_ledger::storage::InMemory;
 use althing_ledger::{Ledger, LedgerError, OpenOptions};
 use althing_types::genesis::{PROTOCOL_VERSION, StateKind};
 use althing_types::{B256, Bytes, ChangeSet, StateReader, U256};
@@ -145,50 +145,4 @@ fn a_key_written_back_to_its_old_value_is_no_change() {
         let root = |changes| ledger.prepare(None, PROTOCOL_VERSION, changes).unwrap().state_root();
         assert_eq!(root(&unchanged), root(&ChangeSet::default()));
     }
-}
-
-#[test]
-fn every_k_blocks_the_root_commits_to_the_whole_state_so_that_cold_divergence_shows() {
-    let (spoiled, one) = in_memory(StateKind::Storage, 5);
-    let (_, two) = in_memory(StateKind::Storage, 5);
-    // A value nobody touches goes bad on one node.
-    let mut batch = Batch::default();
-    let key = [contract().as_slice(), &U256::from(1).to_be_bytes::<32>()].concat();
-    batch.put(Column::Slots, key, vec![43]);
-    spoiled.write(batch).unwrap();
-    for height in 1..5 {
-        assert_eq!(pay(&one, 100 + height), pay(&two, 100 + height), "block {height}");
-    }
-    assert_ne!(pay(&one, 105).state_root(), pay(&two, 105).state_root());
-}
-
-#[test]
-fn the_full_state_hash_is_the_same_over_stored_and_over_unstored_parents() {
-    let (_, ledger) = in_memory(StateKind::Storage, 3);
-    let (_, stepwise) = in_memory(StateKind::Storage, 3);
-    let changes = |number: u64| {
-        let mut changes = ChangeSet::default();
-        changes.accounts.insert(address(number), Some(account(1, number)));
-        changes.accounts.insert(address(number - 1), None);
-        changes
-            .storage
-            .insert((contract(), U256::from(1)), U256::from(number % 2));
-        changes
-    };
-    let mut parent = None;
-    for number in 1..=3 {
-        parent = Some(
-            ledger
-                .prepare(parent.as_ref(), PROTOCOL_VERSION, &changes(number))
-                .unwrap(),
-        );
-        commit(
-            &stepwise,
-            Content {
-                changes: changes(number),
-                ..Content::default()
-            },
-        );
-    }
-    assert_eq!(parent.unwrap().state_root(), stepwise.head().state_root());
 }

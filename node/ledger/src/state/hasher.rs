@@ -1,0 +1,130 @@
+//! Hashes the whole state beside the chain: that after block n·K, for the root of block n·K + K/5 (ADR 0039).
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::JoinHandle;
+
+use althing_types::{B256, HashFn};
+use parking_lot::Mutex;
+
+use super::full::full_state_hash;
+use crate::error::During;
+use crate::storage::{Batch, Column, Storage};
+use crate::{LedgerError, keys};
+
+type Walked = Result<Option<B256>, LedgerError>;
+
+#[derive(Debug)]
+enum Walk {
+    Running(JoinHandle<Walked>),
+    Done { hash: B256, is_stored: bool },
+}
+
+/// The walks of one ledger, one at a time. Dropping it ends the walk, so that the database can be opened again.
+#[derive(Debug)]
+pub(crate) struct StateHasher {
+    storage: Arc<dyn Storage>,
+    hash: HashFn,
+    interval: u64,
+    /// The latest walk and the height of its state.
+    walk: Mutex<Option<(u64, Walk)>>,
+    cancelled: Arc<AtomicBool>,
+}
+
+impl StateHasher {
+    /// One that hashes every `interval` blocks.
+    pub(crate) fn new(storage: Arc<dyn Storage>, hash: HashFn, interval: u64) -> Self {
+        Self {
+            storage,
+            hash,
+            interval: interval.max(2),
+            walk: Mutex::new(None),
+            cancelled: Arc::default(),
+        }
+    }
+
+    fn delay(&self) -> u64 {
+        (self.interval / 5).max(1)
+    }
+
+    /// The height of the state whose hash the root of this block includes; none for most blocks.
+    pub(crate) fn due(&self, height: u64) -> Option<u64> {
+        let base = height.checked_sub(self.delay())?;
+        (base > 0 && base.is_multiple_of(self.interval)).then_some(base)
+    }
+
+    /// Starts the walk that a block after `head` will need, unless it runs or its result is stored.
+    pub(crate) fn start(&self, head: u64) {
+        let base = head - head % self.interval;
+        let mut walk = self.walk.lock();
+        if base == 0 || head >= base + self.delay() || walk.as_ref().is_some_and(|(of, _)| *of == base) {
+            return;
+        }
+        // Without a stored result or a thread, `hash_of` walks by itself and reports what fails.
+        if let Ok(Some(hash)) = self.stored(base) {
+            *walk = Some((base, Walk::Done { hash, is_stored: true }));
+            return;
+        }
+        let (storage, hash, cancelled) = (Arc::clone(&self.storage), self.hash, Arc::clone(&self.cancelled));
+        let thread = std::thread::Builder::new().name("state-hash".to_owned());
+        let spawned = thread.spawn(move || full_state_hash(storage.as_ref(), base, hash, &cancelled));
+        *walk = spawned.ok().map(|thread| (base, Walk::Running(thread)));
+    }
+
+    /// The hash of the state after block `base`, which is committed. Waits for the walk.
+    pub(crate) fn hash_of(&self, base: u64) -> Result<B256, LedgerError> {
+        let mut walk = self.walk.lock();
+        let walked = match walk.take() {
+            Some((of, done @ Walk::Done { hash, .. })) if of == base => {
+                *walk = Some((of, done));
+                return Ok(hash);
+            }
+            Some((of, Walk::Running(thread))) if of == base => thread.join().unwrap_or(Ok(None))?,
+            _ => None,
+        };
+        let hash = match walked {
+            Some(hash) => hash,
+            None => {
+                full_state_hash(self.storage.as_ref(), base, self.hash, &AtomicBool::new(false))?.unwrap_or_default()
+            }
+        };
+        *walk = Some((base, Walk::Done { hash, is_stored: false }));
+        Ok(hash)
+    }
+
+    /// Adds the result of a finished walk to a block's batch, so that a restart does not repeat the walk. Never waits for one.
+    pub(crate) fn store(&self, batch: &mut Batch) {
+        let mut walk = self.walk.lock();
+        let is_finished = |(_, walk): &mut (u64, Walk)| matches!(walk, Walk::Running(thread) if thread.is_finished());
+        if let Some((base, Walk::Running(thread))) = walk.take_if(is_finished)
+            && let Ok(Ok(Some(hash))) = thread.join()
+        {
+            *walk = Some((base, Walk::Done { hash, is_stored: false }));
+        }
+        if let Some((base, Walk::Done { hash, is_stored })) = &mut *walk
+            && !std::mem::replace(is_stored, true)
+        {
+            batch.put(
+                Column::Meta,
+                keys::STATE_HASH,
+                [&keys::height(*base)[..], hash.as_slice()].concat(),
+            );
+        }
+    }
+
+    fn stored(&self, base: u64) -> Result<Option<B256>, LedgerError> {
+        let record = self.storage.get(Column::Meta, keys::STATE_HASH);
+        let record = record.during("read the hash of the state")?.unwrap_or_default();
+        let hash = record.strip_prefix(&keys::height(base));
+        Ok(hash.and_then(|hash| B256::try_from(hash).ok()))
+    }
+}
+
+impl Drop for StateHasher {
+    fn drop(&mut self) {
+        self.cancelled.store(true, Ordering::Relaxed);
+        if let Some((_, Walk::Running(thread))) = self.walk.get_mut().take() {
+            let _ = thread.join();
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! The hash of the whole state, which is computed beside the chain (ADR 0039).
+
+use std::sync::{Arc, RwLock};
+
+use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
+use althing_ledger::{Ledger, OpenOptions};
+use althing_types::genesis::StateKind;
+use althing_types::{B256, ChangeSet, U256};
+
+use super::support::{Content, account, address, commit, contract, genesis, genesis_changes, node, suite};
+
+/// The state after block 200 is hashed into the root of block 240.
+const INTERVAL: u64 = 200;
+
+/// An engine whose walks over the accounts wait while `gate` is locked.
+#[derive(Debug, Default)]
+struct Gated {
+    stored: InMemory,
+    gate: RwLock<()>,
+}
+
+impl Storage for Gated {
+    fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
+        self.stored.get(column, key)
+    }
+
+    fn multi_get(&self, column: Column, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
+        self.stored.multi_get(column, keys)
+    }
+
+    fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
+        if column == Column::Accounts {
+            assert_eq!(
+                std::thread::current().name(),
+                Some("state-hash"),
+                "a block walks the state"
+            );
+            drop(self.gate.read());
+        }
+        self.stored.iterate(column, from)
+    }
+
+    fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError> {
+        self.stored.seek(column, from, prefix)
+    }
+
+    fn write(&self, batch: Batch) -> Result<(), StorageError> {
+        self.stored.write(batch)
+    }
+}
+
+fn open(storage: &Arc<Gated>) -> Ledger {
+    let options = OpenOptions {
+        full_state_interval: INTERVAL,
+        ..OpenOptions::default()
+    };
+    let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
+    let opened = Ledger::open_storage(
+        storage.clone(),
+        "m".as_ref(),
+        &genesis,
+        &changes,
+        node(1),
+        suite(),
+        options,
+    );
+    opened.unwrap().ledger
+}
+
+/// Commits blocks up to `last` and returns its state root. Each makes, changes and deletes accounts and slots; one slot changes in every block.
+fn advance(ledger: &Ledger, last: u64) -> B256 {
+    for number in ledger.head().height + 1..=last {
+        let mut changes = ChangeSet::default();
+        changes
+            .accounts
+            .insert(address(1000 + number), Some(account(1, number)));
+        changes.accounts.insert(address(1000 + number / 2), None);
+        changes
+            .accounts
+            .insert(address(5000 + number % 7), Some(account(number, 1)));
+        for (slot, value) in [(7, number), (100 + number % 3, number % 2), (1000 + number, 1)] {
+            changes
+                .storage
+                .insert((contract(), U256::from(slot)), U256::from(value));
+        }
+        commit(
+            ledger,
+            Content {
+                changes,
+                ..Content::default()
+            },
+        );
+    }
+    ledger.head().state_root()
+}
+
+/// A value that no block reads goes bad.
+fn spoil(storage: &Gated) {
+    let mut batch = Batch::default();
+    let key = [contract().as_slice(), &U256::from(1).to_be_bytes::<32>()].concat();
+    batch.put(Column::Slots, key, vec![43]);
+    storage.write(batch).unwrap();
+}
+
+/// Computes the hash of block 200's state before block 201 exists: `prepare` of block 240 waits for it.
+fn root_with_early_walk() -> B256 {
+    let ledger = open(&Arc::default());
+    advance(&ledger, 200);
+    let mut parent = None;
+    for _ in 200..240 {
+        parent = Some(ledger.prepare(parent.as_ref(), 1, &ChangeSet::default()).unwrap());
+    }
+    advance(&ledger, 240)
+}
+
+#[test]
+fn blocks_go_on_and_the_hash_is_the_same_when_the_walk_is_late() {
+    let storage = Arc::<Gated>::default();
+    let ledger = open(&storage);
+    let closed = storage.gate.write().unwrap();
+    advance(&ledger, 239);
+    drop(closed);
+    assert_eq!(advance(&ledger, 240), root_with_early_walk());
+}
+
+#[test]
+fn hash_is_the_same_when_the_ledger_is_opened_again_in_between() {
+    let expected = root_with_early_walk();
+    for height in [200, 201, 239] {
+        let storage = Arc::default();
+        advance(&open(&storage), height);
+        assert_eq!(advance(&open(&storage), 240), expected, "opened again at {height}");
+    }
+}
+
+#[test]
+fn roots_differ_from_the_due_block_on_when_cold_data_differ() {
+    let spoiled = Arc::default();
+    let (one, other) = (open(&spoiled), open(&Arc::default()));
+    spoil(&spoiled);
+    assert_eq!(advance(&one, 239), advance(&other, 239));
+    assert_ne!(advance(&one, 240), advance(&other, 240));
+}
