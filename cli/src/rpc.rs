@@ -41,6 +41,7 @@ impl NodeClient {
     /// The same, for questions that take longer.
     pub(crate) fn with_patience(rpc_port: u16, metrics_port: u16, patience: Duration) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()
+            .user_agent("althing")
             .timeout(patience)
             .no_proxy()
             .build()

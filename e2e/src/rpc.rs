@@ -196,7 +196,10 @@ impl Rpc {
 }
 
 fn builder() -> reqwest::ClientBuilder {
-    reqwest::Client::builder().timeout(PATIENCE).no_proxy()
+    reqwest::Client::builder()
+        .user_agent("althing-e2e")
+        .timeout(PATIENCE)
+        .no_proxy()
 }
 
 /// Reads a hex quantity.

@@ -1,7 +1,7 @@
 // ethers 6, default settings and a plain Wallet, from an account that owns nothing.
 //
 // ethers remembers every answer for 250 ms, nonces among them, longer than this chain needs for a block: the node holds
-// receipts accordingly (docs/adr/0005).
+// the answer to a transaction accordingly (docs/adr/0005).
 
 import {
   Contract, ContractFactory, JsonRpcProvider, Wallet, WebSocketProvider, getCreateAddress,
@@ -57,6 +57,15 @@ await promise('sends a legacy and an access-list transaction as well', async () 
     const receipt = await mined(token.transfer(friend, 1n, { type }));
     same(receipt.type, type, 'type of the receipt');
   }
+});
+
+await promise('waits by hash and sends without waiting, although no further block comes', async () => {
+  for (let round = 0; round < 6; round += 1) {
+    const sent = await wallet.sendTransaction({ to: friend });
+    same((await provider.waitForTransaction(sent.hash)).status, 1, 'status of the receipt');
+  }
+  await wallet.sendTransaction({ to: friend });
+  await mined(wallet.sendTransaction({ to: friend }));
 });
 
 await promise('reads logs by range, by block hash and by topic', async () => {

@@ -48,7 +48,7 @@ fn python() -> Command {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ethers_deploys_trades_reads_subscribes_and_decodes() {
-    keeps_its_promises(node_script("ethers.mjs"), "ethers: 9 promises kept").await;
+    keeps_its_promises(node_script("ethers.mjs"), "ethers: 10 promises kept").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

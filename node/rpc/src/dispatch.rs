@@ -16,14 +16,15 @@ use tokio::time::Instant;
 use crate::backend::{Cancel, GroupBackend, SubmitError};
 use crate::batch::answer_batch;
 use crate::blocking;
-use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError, UNAVAILABLE};
-use crate::eth::{RECEIPT, wait_for_receipts};
+use crate::error::{INTERNAL, METHOD_NOT_FOUND, OVERSIZED, RpcError, UNAVAILABLE};
+use crate::eth::{RECEIPT, hold_accepted, wait_for_receipts};
 use crate::fisco::send_raw;
 use crate::methods::{Method, Work, method};
 use crate::metrics::{OTHER, Outcome};
 use crate::session::{Answer, Call, Session, json};
 use crate::shares::Shares;
 use crate::types::check_shape;
+use crate::websocket::OVER_LONG;
 
 /// Bytes of a response beside its result: version, id, braces.
 const ENVELOPE_BYTES: usize = 256;
@@ -137,10 +138,16 @@ async fn pool_answers(session: &Arc<Session>, transactions: Vec<Bytes>, deadline
         Ok(group) => group,
         Err(error) => return vec![Err(error); count],
     };
-    match hand_to_pool(session, group, transactions, deadline).await {
-        Ok(results) => results.into_iter().map(|result| json(&result?)).collect(),
-        Err(error) => vec![Err(error); count],
+    let arrived = Instant::now();
+    let results = match hand_to_pool(session, Arc::clone(&group), transactions, deadline).await {
+        Ok(results) => results,
+        Err(error) => return vec![Err(error); count],
+    };
+    if session.may_cache {
+        let accepted = results.iter().flatten().copied().collect();
+        hold_accepted(session, &*group, accepted, arrived, deadline).await;
     }
+    results.into_iter().map(|result| json(&result?)).collect()
 }
 
 /// The pool's answers, in the order given. Signatures are verified in one of the places for that.
@@ -175,7 +182,13 @@ where
         administrative,
     }) = method(&request.method)
     else {
-        let result = Err(RpcError::no_method(&request.method));
+        let result = Err(match request.method == OVER_LONG {
+            true => RpcError::new(
+                OVERSIZED,
+                format!("the request is longer than {} bytes", session.limits().body_bytes),
+            ),
+            false => RpcError::no_method(&request.method),
+        });
         observe(session, OTHER, &result, began.elapsed());
         return response(request, result, limit);
     };

@@ -24,14 +24,18 @@ pub fn parameters(text: &str) {
     }
 }
 
-/// WebSocket frames that arrive in small pieces. The bytes come out as they went in.
+/// WebSocket frames that arrive in small pieces. Unless a frame is too long, the bytes come out as they went in.
 pub fn frames(data: &[u8]) {
-    let (mut frames, mut out) = (crate::websocket::Frames::default(), Vec::new());
-    for piece in data.chunks(7) {
-        frames.push(piece);
-        while let Ok(Some(message)) = frames.pop(200) {
-            out.extend_from_slice(&message.bytes);
+    let pass = |limit| {
+        let (mut frames, mut out) = (crate::websocket::Frames::default(), Vec::new());
+        for piece in data.chunks(7) {
+            frames.push(piece);
+            while let Ok(Some(message)) = frames.pop(limit) {
+                out.extend_from_slice(&message.bytes);
+            }
         }
-    }
-    assert!(data.starts_with(&out));
+        out
+    };
+    pass(200);
+    assert!(data.starts_with(&pass(usize::MAX)));
 }

@@ -43,9 +43,8 @@ pub struct Limits {
     pub receipt_wait: Duration,
     /// Receipts that are waited for at once; beyond, a pending transaction's is null at once. Default 1024.
     pub receipt_waits: usize,
-    /// How long after an account was told its nonce the receipts of its transactions are held back. Zero never holds.
-    /// Above the 250 ms for which ethers remembers a nonce. Default 300 milliseconds.
-    pub nonce_memory: Duration,
+    /// How long ethers caches an answer, with a margin: its transactions are not answered sooner. Default 260 milliseconds.
+    pub client_cache: Duration,
     /// Time for one request, or one batch as a whole. Default 30 seconds.
     pub request_timeout: Duration,
     /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
@@ -91,7 +90,7 @@ impl Default for Limits {
             filter_idle: Duration::from_secs(300),
             receipt_wait: Duration::from_secs(1),
             receipt_waits: 1024,
-            nonce_memory: Duration::from_millis(300),
+            client_cache: Duration::from_millis(260),
             request_timeout: Duration::from_secs(30),
             arrival_timeout: Duration::from_secs(10),
             unread_timeout: Duration::from_secs(5),

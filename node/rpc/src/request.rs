@@ -8,7 +8,7 @@ use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 use crate::backend::GroupUnavailable;
 use crate::connection::Connection;
 use crate::error::{INVALID_REQUEST, NOT_FOUND, OVERSIZED, RpcError};
-use crate::eth::MissedHeads;
+use crate::eth::{MissedHeads, may_cache};
 use crate::path::Path;
 use crate::session::Session;
 
@@ -72,6 +72,7 @@ pub(crate) fn prepare(
         path,
         connection: connection.number,
         websocket,
+        may_cache: may_cache(request.headers()),
         asker,
         access: connection.access.of(request.headers(), &connection.shared.token),
         gate: Arc::clone(&connection.gate),

@@ -148,7 +148,7 @@ pub async fn serve(
     let shared = Arc::new(Shared {
         node,
         filters: FilterStore::new(&limits),
-        told_nonces: ToldNonces::new(limits.nonce_memory),
+        told_nonces: ToldNonces::default(),
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: Shares::new(limits.computations),
         reads: Shares::in_halves(limits.reads),

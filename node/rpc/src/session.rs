@@ -75,6 +75,8 @@ pub(crate) struct Session {
     pub(crate) connection: u64,
     /// Whether notifications can be sent.
     pub(crate) websocket: bool,
+    /// Whether the client may be ethers, which caches answers.
+    pub(crate) may_cache: bool,
     /// The client whose share is charged.
     pub(crate) asker: Asker,
     /// What it may do.

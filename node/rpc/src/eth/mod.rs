@@ -17,7 +17,7 @@ mod transaction;
 pub(crate) use filters::FilterStore;
 pub(crate) use receipt_wait::{MissedHeads, RECEIPT, ReceiptWaits, wait as wait_for_receipts};
 pub(crate) use subscribe::{HexIds, subscriptions};
-pub(crate) use told_nonces::ToldNonces;
+pub(crate) use told_nonces::{ToldNonces, hold as hold_accepted, may_cache};
 
 use crate::methods::Work::{self, Compute, Now, Read, Submit, Transport};
 

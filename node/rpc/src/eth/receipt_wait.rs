@@ -19,7 +19,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::backend::{Cancel, GroupBackend, GroupEvent};
-use crate::blocking;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::session::{Call, Session};
@@ -52,7 +51,7 @@ impl ReceiptWaits {
 
     /// Returns once none of these transactions is pending any more, at the latest after the bound; at once without a
     /// place for each pending one. Whether there was anything to wait for.
-    async fn settle(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
+    pub(super) async fn settle(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
         // What is not in the pool is answered at once: committed, or unknown to this node.
         hashes.retain(|hash| group.pending_transaction(hash).is_some());
         if hashes.is_empty() {
@@ -163,38 +162,13 @@ pub(crate) async fn wait<'a>(
     let next = group.head().height + 1;
     let asked = hashes.clone();
     let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
-    let held = hold(session, Arc::clone(&group), asked.clone(), deadline).await;
-    if (settled || held) && session.websocket {
+    if settled && session.websocket {
         for hash in &asked {
             // What is still pending may be in any block since.
             let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
             session.missed_heads.note(first, Instant::now());
         }
     }
-}
-
-/// Returns once no sender of these transactions can still remember the nonce it was told. Whether any could.
-async fn hold(session: &Arc<Session>, group: Arc<dyn GroupBackend>, hashes: Vec<B256>, deadline: Instant) -> bool {
-    let now = Instant::now();
-    if session.shared.told_nonces.is_idle(now) {
-        return false;
-    }
-    let latest = blocking::run(session, &session.shared.reads, move |session, cancel| {
-        let (told, id) = (&session.shared.told_nonces, group.info().group);
-        let hashes = hashes.iter().take_while(|_| !cancel.is_cancelled());
-        let mined = hashes.filter_map(|hash| group.transaction(hash).ok().flatten());
-        Ok(mined
-            .filter_map(|it| told.held_until(id, it.recovered.sender, now))
-            .max())
-    });
-    let Ok(Ok(Some(until))) = tokio::time::timeout_at(deadline, latest).await else {
-        return false;
-    };
-    tokio::select! {
-        () = session.shared.receipt_waits.shutdown.cancelled() => {}
-        () = tokio::time::sleep_until(until.min(deadline)) => {}
-    }
-    true
 }
 
 /// A subscription to heads that begins this long after a wait is taken to be begun because of it.

@@ -30,8 +30,10 @@ pub(super) fn balance(call: &Call<'_>) -> Answer {
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
-    let told = &call.session.shared.told_nonces;
-    told.note(group.info().group, address, Instant::now());
+    if call.session.may_cache {
+        let told = &call.session.shared.told_nonces;
+        told.note(group.info().group, address, Instant::now());
+    }
     if call
         .arguments
         .optional::<&str>(1, "block")

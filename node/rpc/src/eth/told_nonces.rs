@@ -1,65 +1,76 @@
-//! A receipt does not overtake its sender's memory.
+//! The answer to a transaction of ethers is held until the transaction is in a block and ethers has forgotten what it read before (ADR 0005).
 //!
-//! ethers remembers every answer for 250 ms. A wallet that asks for its nonce, sends, has the receipt after 20 ms and sends
-//! again would take the same nonce a second time and be told "nonce too low". So a receipt is not answered before
-//! [`Limits::nonce_memory`](crate::Limits::nonce_memory) has passed since this node told somebody its sender's nonce
-//! (`docs/adr/0005`). Who counts nonces by itself is never held up.
+//! ethers 6 caches every answer for 250 ms, which is longer than a block takes here. Its next transaction would have the same nonce, and
+//! `waitForTransaction` would compare the receipt with an old block number and wait for another block.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use althing_types::{Address, GroupId};
+use althing_types::{Address, B256, GroupId};
+use http::{HeaderMap, header};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
-/// Accounts whose nonces are remembered at most; who asks beyond is answered without being remembered.
-const ACCOUNTS: usize = 4096;
+use crate::backend::GroupBackend;
+use crate::session::Session;
 
-/// Whose nonce was told, and when.
-pub(crate) struct ToldNonces {
-    memory: Duration,
-    told: Mutex<HashMap<(GroupId, Address), Instant>>,
+/// Accounts that are remembered at most; further ones are not held.
+const ACCOUNTS: usize = 4096;
+/// A transaction that comes this soon after a question for its nonce is taken to have got the nonce from it.
+const REMEMBERED: Duration = Duration::from_secs(2);
+
+/// Whether a client may be ethers, which sends no `User-Agent` of its own: there is none under Node.js, and else that of the runtime.
+pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
+    let is_runtime = |agent: &[u8]| {
+        ["Mozilla/", "Bun/", "Deno/"]
+            .iter()
+            .any(|name| agent.starts_with(name.as_bytes()))
+    };
+    headers
+        .get(header::USER_AGENT)
+        .is_none_or(|agent| is_runtime(agent.as_bytes()))
 }
 
-impl ToldNonces {
-    /// Nobody's yet; each is remembered that long.
-    pub(crate) fn new(memory: Duration) -> Self {
-        Self {
-            memory,
-            told: Mutex::default(),
-        }
-    }
+/// The accounts whose nonce such a client was told, and when.
+#[derive(Default)]
+pub(crate) struct ToldNonces(Mutex<HashMap<(GroupId, Address), Instant>>);
 
-    /// A nonce is told now.
+impl ToldNonces {
+    /// Notes that a nonce is told now.
     pub(crate) fn note(&self, group: GroupId, account: Address, now: Instant) {
-        if self.memory.is_zero() {
-            return;
-        }
-        let mut told = self.told.lock();
+        let mut told = self.0.lock();
         if told.len() >= ACCOUNTS {
-            told.retain(|_, at| now.duration_since(*at) < self.memory);
+            told.retain(|_, at| now.duration_since(*at) < REMEMBERED);
         }
         if told.len() < ACCOUNTS {
             told.insert((group, account), now);
         }
     }
 
-    /// Whether nothing was told that is still remembered.
-    pub(crate) fn is_idle(&self, now: Instant) -> bool {
-        let mut told = self.told.lock();
-        if told.values().any(|at| now.duration_since(*at) < self.memory) {
-            return false;
-        }
-        told.clear();
-        true
+    /// Whether the nonce was told lately. True once for each time: a client that counts on by itself is not held again.
+    fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
+        let told = self.0.lock().remove(&(group, account));
+        told.is_some_and(|at| now.duration_since(at) < REMEMBERED)
     }
+}
 
-    /// Until when a receipt of this sender is held; none when it may go.
-    pub(crate) fn held_until(&self, group: GroupId, sender: Address, now: Instant) -> Option<Instant> {
-        let told = self.told.lock();
-        told.get(&(group, sender))
-            .map(|at| *at + self.memory)
-            .filter(|until| *until > now)
+/// Returns when the client may hear that these transactions, which arrived at `arrived`, are accepted.
+pub(crate) async fn hold(
+    session: &Session,
+    group: &dyn GroupBackend,
+    mut hashes: Vec<B256>,
+    arrived: Instant,
+    deadline: Instant,
+) {
+    let (shared, id) = (&session.shared, group.info().group);
+    // One that has left the pool already is held as well: its sender would take a read of the disk.
+    hashes.retain(|hash| {
+        let pending = group.pending_transaction(hash);
+        pending.is_none_or(|it| shared.told_nonces.take(id, it.sender, arrived))
+    });
+    if !hashes.is_empty() {
+        shared.receipt_waits.settle(group, hashes, deadline).await;
+        tokio::time::sleep_until(deadline.min(arrived + shared.limits.client_cache)).await;
     }
 }
 
@@ -72,28 +83,25 @@ mod tests {
     }
 
     #[test]
-    fn a_told_nonce_is_remembered_for_its_account_and_not_for_longer() {
-        let (now, memory) = (Instant::now(), Duration::from_millis(300));
-        let told = ToldNonces::new(memory);
+    fn told_nonce_counts_once_for_its_account_and_not_for_long() {
+        let (now, told) = (Instant::now(), ToldNonces::default());
         let (asked, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
-        assert!(told.is_idle(now));
         told.note(group(), asked, now);
-        assert!(!told.is_idle(now));
-        assert_eq!(told.held_until(group(), asked, now), Some(now + memory));
-        assert_eq!(told.held_until(group(), other, now), None);
-        assert_eq!(told.held_until(group(), asked, now + memory), None);
-        assert!(told.is_idle(now + memory));
+        assert!(!told.take(group(), other, now));
+        assert!(told.take(group(), asked, now));
+        assert!(!told.take(group(), asked, now));
+        told.note(group(), asked, now);
+        assert!(!told.take(group(), asked, now + REMEMBERED));
     }
 
     #[test]
-    fn accounts_asked_for_in_masses_do_not_grow_the_memory() {
-        let (now, memory) = (Instant::now(), Duration::from_millis(300));
-        let told = ToldNonces::new(memory);
+    fn memory_stays_bounded_when_many_accounts_are_asked_for() {
+        let (now, told) = (Instant::now(), ToldNonces::default());
         for number in 0..2 * ACCOUNTS as u64 {
             told.note(group(), Address::left_padding_from(&number.to_be_bytes()), now);
         }
-        assert_eq!(told.told.lock().len(), ACCOUNTS);
-        told.note(group(), Address::repeat_byte(9), now + memory);
-        assert_eq!(told.told.lock().len(), 1, "what is over makes room");
+        assert_eq!(told.0.lock().len(), ACCOUNTS);
+        told.note(group(), Address::repeat_byte(9), now + REMEMBERED);
+        assert_eq!(told.0.lock().len(), 1);
     }
 }

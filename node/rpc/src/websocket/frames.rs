@@ -4,12 +4,13 @@ use std::io;
 
 use bytes::{Buf, Bytes, BytesMut};
 
+use super::over_long::OverLong;
 use crate::body::COMMAS_MAX;
 
 /// Frames of one message at most, since the transport decodes them all without a pause. Fragments of 256 bytes make 16 MiB.
 const FRAMES_MAX: usize = 1 << 16;
 
-/// A whole message, or a piece of an over-long frame.
+/// A whole message.
 pub(crate) struct Message {
     pub(crate) bytes: Bytes,
     /// The number of frames that end in `bytes`.
@@ -28,8 +29,8 @@ pub(crate) struct Frames {
     fragments: Option<usize>,
     /// The commas in them.
     commas: usize,
-    /// The rest of an over-long frame. It is passed on as it comes: the transport discards it and answers with an error.
-    passing: usize,
+    /// The over-long frame that is arriving.
+    over_long: Option<OverLong>,
 }
 
 struct Header {
@@ -37,7 +38,7 @@ struct Header {
     is_control: bool,
     mask: [u8; 4],
     payload: usize,
-    /// Header and payload.
+    /// Of the header alone.
     length: usize,
 }
 
@@ -61,7 +62,7 @@ impl Header {
             is_control: first & 0x08 != 0,
             mask: mask.to_be_bytes(),
             payload,
-            length: payload.saturating_add(bytes.len() - rest.len()),
+            length: bytes.len() - rest.len(),
         })
     }
 }
@@ -78,20 +79,21 @@ impl Frames {
 
     /// The next whole message, with the control frames between its fragments. Fails when fragments have more than `limit` bytes of payload, or a message has too many values or frames.
     pub(crate) fn pop(&mut self, limit: usize) -> io::Result<Option<Message>> {
-        while self.passing == 0 {
+        while self.over_long.is_none() {
             let rest = self.bytes.get(self.scanned..).unwrap_or_default();
             let Some(header) = Header::read(rest) else {
                 return Ok(None);
             };
             let payload = header.payload.saturating_add(self.fragments.unwrap_or(0));
             if payload > limit {
-                if self.fragments.is_some() {
+                if self.fragments.is_some() || !header.is_final || header.is_control {
                     return Err(io::Error::other(format!("a message has more than {limit} bytes")));
                 }
-                self.passing = header.length;
+                self.bytes.advance(header.length);
+                self.over_long = Some(OverLong::new(header.mask, header.payload));
                 break;
             }
-            let Some(masked) = rest.get(header.length - header.payload..header.length) else {
+            let Some(masked) = rest.get(header.length..header.length.saturating_add(header.payload)) else {
                 return Ok(None);
             };
             let text = masked
@@ -102,7 +104,7 @@ impl Frames {
             if self.commas > COMMAS_MAX {
                 return Err(io::Error::other(format!("a message has more than {COMMAS_MAX} values")));
             }
-            self.scanned += header.length;
+            self.scanned += header.length + header.payload;
             self.frames += 1;
             if self.frames > FRAMES_MAX {
                 return Err(io::Error::other(format!("a message has more than {FRAMES_MAX} frames")));
@@ -116,9 +118,9 @@ impl Frames {
                 return Ok(Some(self.take(length)));
             }
         }
-        let length = self.passing.min(self.bytes.len());
-        self.passing -= length;
-        Ok((length > 0).then(|| self.take(length)))
+        let replacement = self.over_long.as_mut().and_then(|frame| frame.discard(&mut self.bytes));
+        self.over_long.take_if(|_| replacement.is_some());
+        Ok(replacement.map(|bytes| Message { bytes, frames: 1 }))
     }
 
     fn take(&mut self, length: usize) -> Message {
@@ -168,8 +170,8 @@ mod tests {
     }
 
     #[test]
-    fn over_long_frame_passes_and_over_long_fragments_fail() {
-        assert_eq!(pieces(b"\x81\x03abc\x81\x02{}", 2).unwrap(), [2, 1, 1, 1, 4]);
+    fn over_long_frame_is_replaced_and_over_long_fragments_fail() {
+        assert_eq!(pieces(b"\x81\x03abc\x81\x02{}", 2).unwrap(), [57, 4]);
         assert!(pieces(b"\x01\x02ab\x80\x01", 2).is_err());
     }
 }

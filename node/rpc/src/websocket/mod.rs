@@ -5,9 +5,11 @@
 
 mod frames;
 mod handshake;
+mod over_long;
 mod stream;
 
 #[cfg(feature = "fuzzing")]
 pub(crate) use frames::Frames;
 pub(crate) use handshake::Handshake;
+pub(crate) use over_long::OVER_LONG;
 pub(crate) use stream::WholeMessages;

@@ -136,36 +136,66 @@ async fn beyond_the_waits_accepted_a_pending_transactions_receipt_is_null_at_onc
     assert_eq!(found["transactionHash"], json!(first_hash));
 }
 
-/// ethers remembers the nonce it was told for 250 ms, and would use it a second time after a receipt that comes sooner.
-#[tokio::test]
-async fn a_receipt_does_not_come_before_its_sender_has_forgotten_the_nonce_it_was_told() {
-    let memory = Duration::from_millis(200);
-    let server = start(Limits {
-        nonce_memory: memory,
-        ..Limits::default()
-    })
-    .await;
-    let sent = dynamic_fee(7, Some(TOKEN));
-    let began = Instant::now();
-    soon(server.result("eth_getTransactionCount", json!([sent.sender, "pending"]))).await;
-    let hash = server.group.pend(&sent);
-    server.group.commit(vec![sent]);
-    assert_eq!(receipt(&server, hash).await["transactionHash"], json!(hash));
-    assert!(began.elapsed() >= memory, "{:?}", began.elapsed());
+/// Asks a method as a client with this `User-Agent`.
+async fn ask_as(server: &TestServer, agent: Option<&str>, method: &str, params: Value) -> Value {
+    let mut asking = reqwest::Client::new().post(server.url("/"));
+    if let Some(agent) = agent {
+        asking = asking.header("user-agent", agent);
+    }
+    let answer = soon(asking.json(&request(1, method, params)).send()).await.unwrap();
+    answer.json::<Value>().await.unwrap()["result"].clone()
 }
 
 #[tokio::test]
-async fn a_receipt_is_not_held_for_who_counts_nonces_by_itself() {
-    let server = start(Limits {
-        nonce_memory: Duration::from_secs(3600),
-        ..Limits::default()
-    })
-    .await;
+async fn send_is_answered_after_its_block_when_the_client_may_be_ethers() {
+    for agent in [None, Some("Mozilla/5.0")] {
+        let server = start(long()).await;
+        let sent = dynamic_fee(7, Some(TOKEN));
+        ask_as(
+            &server,
+            agent,
+            "eth_getTransactionCount",
+            json!([sent.sender, "pending"]),
+        )
+        .await;
+        let began = Instant::now();
+        let sending = ask_as(
+            &server,
+            agent,
+            "eth_sendRawTransaction",
+            json!([sent.transaction.raw()]),
+        );
+        let committing = async {
+            server.until(WAITING, 1).await;
+            server.group.commit(vec![sent.clone()]);
+        };
+        let (hash, ()) = tokio::join!(sending, committing);
+        assert_eq!(hash, json!(sent.transaction.hash()));
+        assert!(began.elapsed() >= Duration::from_millis(250), "{:?}", began.elapsed());
+    }
+}
+
+#[tokio::test]
+async fn nothing_is_held_when_the_client_is_another_or_counts_nonces() {
     let sent = dynamic_fee(7, Some(TOKEN));
-    soon(server.result("eth_getTransactionCount", json!([TOKEN, "latest"]))).await;
-    let hash = server.group.pend(&sent);
-    server.group.commit(vec![sent]);
-    assert_eq!(receipt(&server, hash).await["transactionHash"], json!(hash));
+    for (agent, asked) in [
+        (Some("node"), sent.sender),
+        (Some("web3.py/7"), sent.sender),
+        (None, TOKEN),
+    ] {
+        let client_cache = Duration::from_secs(3600);
+        let server = start(Limits { client_cache, ..long() }).await;
+        ask_as(&server, agent, "eth_getTransactionCount", json!([asked, "pending"])).await;
+        let hash = ask_as(
+            &server,
+            agent,
+            "eth_sendRawTransaction",
+            json!([sent.transaction.raw()]),
+        )
+        .await;
+        server.group.commit(vec![sent.clone()]);
+        assert_eq!(receipt(&server, &hash).await["transactionHash"], hash);
+    }
 }
 
 #[tokio::test]

@@ -173,6 +173,22 @@ async fn a_batch_and_a_malformed_or_over_long_message_are_answered() {
     assert_eq!(socket.next().await["error"]["code"], -32700);
     socket.0.send(Message::text("x".repeat(10_001))).await.unwrap();
     assert_eq!(socket.next().await["error"]["code"], -32007);
+    let long = "x".repeat(40_000);
+    for (text, id) in [
+        (
+            format!(r#"{{"jsonrpc":"2.0","id":7,"method":"eth_call","params":["{long}"]}}"#),
+            json!(7),
+        ),
+        (
+            format!(r#"{{"method":"eth_call","params":[{{"id":1,"data":"{long}"}}], "id": "a-8"}}"#),
+            json!("a-8"),
+        ),
+        (format!(r#"[{{"id":1,"params":["{long}"]}},{{"id":2}}]"#), Value::Null),
+    ] {
+        socket.0.send(Message::text(text)).await.unwrap();
+        let answer = socket.next().await;
+        assert_eq!((&answer["id"], &answer["error"]["code"]), (&id, &json!(-32007)));
+    }
     assert_eq!(socket.ask("eth_blockNumber", json!([])).await["result"], "0x2");
 }
 
