@@ -11,8 +11,11 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::metrics::{ABSTAINING, HALTED};
+use crate::metrics::{ABSTAINING, HALTED, STANDSTILL};
 use crate::rpc::NodeClient;
+
+/// Ten rounds of the usual length; a change of leader takes one.
+const STANDSTILL_SECONDS: f64 = 30.0;
 
 /// Everything, for tables and for `-o json`.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -48,7 +51,10 @@ pub(crate) struct NodeFacts {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct MemberFacts {
     pub group: u32,
+    /// `-` for a group that no manifest gives any node here.
     pub name: String,
+    /// Whether the manifests give this node the group.
+    pub declared: bool,
     /// `sealer`, `observer`, `free`, or `-` while nobody knows.
     pub role: String,
     pub height: Option<u64>,
@@ -59,6 +65,8 @@ pub(crate) struct MemberFacts {
     pub halted: bool,
     /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
     pub abstains: bool,
+    /// Whether transactions have waited here for half a minute without any block.
+    pub stands_still: bool,
     #[serde(skip)]
     sealers: Vec<String>,
     #[serde(skip)]
@@ -66,6 +74,37 @@ pub(crate) struct MemberFacts {
     /// The nodeIDs it is connected to, and its own.
     #[serde(skip)]
     connected: Vec<String>,
+}
+
+impl MemberFacts {
+    /// Whether the node can vote on the next block, if it seals.
+    pub(crate) const fn can_vote(&self) -> bool {
+        self.height.is_some() && !self.halted && !self.abstains
+    }
+
+    /// Whether the chain has this node among its sealers or observers.
+    pub(crate) fn lists(&self, node_id: &str) -> bool {
+        self.sealers.iter().chain(&self.observers).any(|id| id == node_id)
+    }
+}
+
+impl Facts {
+    /// The nodes of a namespace that run a group or should, each with its part in it.
+    pub(crate) fn members<'a>(
+        &'a self,
+        namespace: &'a str,
+        id: u32,
+    ) -> impl Iterator<Item = (&'a NodeFacts, &'a MemberFacts)> {
+        let nodes = self.nodes.iter().filter(move |node| node.namespace == namespace);
+        nodes.filter_map(move |node| Some((node, node.groups.iter().find(|member| member.group == id)?)))
+    }
+
+    /// Whether a member says that transactions wait and no block comes.
+    pub(crate) fn stands_still(&self, group: &GroupFacts) -> bool {
+        let mut members = self.members(&group.namespace, group.id);
+        members
+            .any(|(_, member)| member.stands_still && member.role != "free" && member.lag == Some(0) && !member.halted)
+    }
 }
 
 /// A group, over all nodes of this machine. Sealers elsewhere count as live while a node here is connected to them.
@@ -115,21 +154,30 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
         Some(_) => client.metrics().await.unwrap_or_default(),
         None => vec![],
     };
-    let is_set = |gauge: &str, id: u32| {
-        let mut set = samples.iter().filter(|it| it.name == gauge && it.value > 0.0);
+    let reaches = |gauge: &str, id: u32, value: f64| {
+        let mut set = samples.iter().filter(|it| it.name == gauge && it.value >= value);
         set.any(|sample| sample.label("group") == id.to_string())
     };
-    for group in &process.groups {
-        let id = group.id.get();
+    let declared = process.groups.iter().map(|group| (group.id.get(), Some(&group.name)));
+    let mut names: BTreeMap<u32, _> = declared.collect();
+    if node.pid.is_some() {
+        let run: Vec<u32> = client.call("/", "getGroupList", json!([])).await.unwrap_or_default();
+        for id in run {
+            names.entry(id).or_default();
+        }
+    }
+    for (id, name) in names {
         let mut member = MemberFacts {
             group: id,
-            name: group.name.to_string(),
+            name: name.map_or_else(|| "-".to_owned(), ToString::to_string),
+            declared: name.is_some(),
             role: "-".to_owned(),
             height: None,
             view: None,
             lag: None,
-            halted: is_set(HALTED, id),
-            abstains: is_set(ABSTAINING, id),
+            halted: reaches(HALTED, id, 1.0),
+            abstains: reaches(ABSTAINING, id, 1.0),
+            stands_still: reaches(STANDSTILL, id, STANDSTILL_SECONDS),
             sealers: Vec::new(),
             observers: Vec::new(),
             connected: Vec::new(),
@@ -236,6 +284,9 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
                     height: None,
                     endpoint: None,
                 });
+            if member.declared {
+                group.name.clone_from(&member.name);
+            }
             group.height = group.height.max(member.height);
             let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
             group.live_sealers += usize::from(is_live && !member.abstains && member.role == "sealer");
@@ -287,6 +338,8 @@ mod tests {
                 lag: None,
                 halted: false,
                 abstains: false,
+                declared: true,
+                stands_still: false,
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
                 connected: vec![],

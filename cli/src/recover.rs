@@ -18,6 +18,7 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
 
+use crate::facts::{self, Facts};
 use crate::output::{self, Format};
 use crate::{Common, chain, state};
 
@@ -45,6 +46,9 @@ pub(crate) struct Recover {
     /// The digest of an earlier recovery from the same block that led nowhere
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
+    /// Goes on although the group seems well, or the sealers named seem unable to vote
+    #[arg(long)]
+    force: bool,
     /// The namespace [default: the only one]
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
@@ -69,6 +73,10 @@ pub(crate) async fn run(common: &Common, options: &Recover) -> anyhow::Result<bo
         false => put_together(&options.documents, scene.genesis.genesis.cryptography)?,
     };
     scene.check(&document)?;
+    // A document that is only read and weighed commits nobody.
+    if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
+        check_need(&facts::gather(&scene.local).await?, &scene.namespace, &document)?;
+    }
     for agency in &options.agencies {
         scene.sign(agency, &mut document)?;
     }
@@ -76,6 +84,35 @@ pub(crate) async fn run(common: &Common, options: &Recover) -> anyhow::Result<bo
     let cryptography = scene.genesis.genesis.cryptography;
     Weighed::of(&document, &view.governance, cryptography)?.show(common.output)?;
     Ok(true)
+}
+
+/// Refuses a recovery of a group that is well, and one whose sealers cannot make a block.
+fn check_need(facts: &Facts, namespace: &Namespace, document: &Recovery) -> anyhow::Result<()> {
+    let id = document.group.get();
+    let mut groups = facts.groups.iter();
+    if let Some(group) = groups.find(|group| group.namespace == namespace.as_str() && group.id == id) {
+        ensure!(
+            group.live_sealers < althing_types::quorum(group.sealers) || facts.stands_still(group),
+            "group {id} needs no recovery: {} of its {} sealers live, which is a quorum. Change its sealers by vote \
+             (docs/operations/changes.md); if it stands still all the same, add --force",
+            group.live_sealers,
+            group.sealers
+        );
+    }
+    let named: BTreeSet<String> = document.sealers.as_slice().iter().map(NodeId::to_string).collect();
+    let unable = facts.nodes.iter().filter(|node| {
+        named.contains(&node.node_id) && !node.groups.iter().any(|member| member.group == id && member.can_vote())
+    });
+    let unable: Vec<&str> = unable.map(|node| node.name.as_str()).collect();
+    ensure!(
+        named.len().saturating_sub(unable.len()) >= document.sealers.quorum(),
+        "these sealers cannot make a block: {} of the {} must vote, and {} cannot (althing doctor says why). A node that has lost its votes \
+         abstains after a recovery too: leave it out, and vote it in afterwards. If it will vote by then, add --force",
+        document.sealers.quorum(),
+        named.len(),
+        unable.join(", ")
+    );
+    Ok(())
 }
 
 impl Scene {

@@ -99,13 +99,15 @@ impl Consortium {
 
     /// `althing up`: starts whatever does not run; gives what it printed.
     pub async fn up(&self) -> anyhow::Result<String> {
+        let accepted = self.clock.as_ref().map(|_| "--accept-clock");
+        self.up_with(accepted.as_slice()).await
+    }
+
+    /// The same with other options.
+    pub async fn up_with(&self, options: &[&str]) -> anyhow::Result<String> {
         let mut command = self.althing()?;
-        command
-            .arg("up")
-            .arg("-f")
-            .arg(&self.manifests)
-            .arg("--port-offset")
-            .arg(self.offset.to_string());
+        command.args(["up", "-f"]).arg(&self.manifests);
+        command.args(["--port-offset", &self.offset.to_string()]).args(options);
         run(&mut command, UP).await
     }
 

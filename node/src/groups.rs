@@ -134,9 +134,9 @@ impl Groups {
         self.running().iter().try_for_each(|group| group.readiness())
     }
 
-    /// Whether the node serves anybody: one of its groups is ready, or it has none. Otherwise the first that is not says why.
+    /// Whether the node serves anybody: one of its groups does, even if it abstains there, or it has none. Otherwise the first that is not says why.
     pub fn serves(&self) -> Result<(), String> {
-        match self.running().iter().any(|group| group.readiness().is_ok()) {
+        match self.running().iter().any(|group| group.serves().is_ok()) {
             true => Ok(()),
             false => self.readiness(),
         }

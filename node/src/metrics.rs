@@ -70,6 +70,7 @@ struct Families {
     peers: ByGroup<Gauge>,
     in_sync: ByGroup<Gauge>,
     abstaining: ByGroup<Gauge>,
+    standstill: ByGroup<Gauge>,
     ready: ByGroup<Gauge>,
     certificate_end: Family<UseLabel, Gauge>,
     data_free: Gauge,
@@ -150,6 +151,7 @@ impl Families {
             peers: Family::default(),
             in_sync: Family::default(),
             abstaining: Family::default(),
+            standstill: Family::default(),
             ready: Family::default(),
             certificate_end: Family::default(),
             data_free: Gauge::default(),
@@ -292,6 +294,11 @@ impl Families {
             self.abstaining.clone(),
         );
         r.register(
+            "standstill_seconds",
+            "For how long executable transactions have waited without any block",
+            self.standstill.clone(),
+        );
+        r.register(
             "group_ready",
             "1 when the group runs here, in sync and connected to a quorum",
             self.ready.clone(),
@@ -403,6 +410,7 @@ impl Metrics {
             &f.peers,
             &f.in_sync,
             &f.abstaining,
+            &f.standstill,
             &f.ready,
         ] {
             family.get_or_create(&label).set(0);
@@ -459,6 +467,12 @@ impl Metrics {
             .abstaining
             .get_or_create(&self.label())
             .set(i64::from(abstains));
+    }
+
+    /// For how long executable transactions have waited without any block.
+    pub fn standstill(&self, seconds: u64) {
+        let gauge = self.families.standstill.get_or_create(&self.label());
+        gauge.set(i64::try_from(seconds).unwrap_or(i64::MAX));
     }
 
     /// How many blocks the node lacks of those announced.

@@ -230,5 +230,6 @@ const fn predeploy(predeploy: &SpecPredeploy) -> Predeploy {
     match predeploy {
         SpecPredeploy::Multicall3 => Predeploy::Multicall3,
         SpecPredeploy::Create2 => Predeploy::Create2,
+        SpecPredeploy::Erc1820 => Predeploy::Erc1820,
     }
 }

@@ -309,6 +309,7 @@ spec:
                       enum:
                       - multicall3
                       - create2
+                      - erc1820
                       type: string
                     maxItems: 16
                     type: array

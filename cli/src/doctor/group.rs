@@ -1,6 +1,6 @@
 //! Groups: quorum, halted ledgers.
 
-use super::{Finding, Patient, genesis, log};
+use super::{Finding, Patient, genesis, log, undeclared};
 use crate::facts::{Facts, GroupFacts, MemberFacts};
 use crate::metrics::HALTED;
 
@@ -26,38 +26,51 @@ const DISK_WORDS: [&str; 6] = [
 
 /// What several nodes together show.
 pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for group in &facts.groups {
-        let needed = althing_types::quorum(group.sealers);
-        if group.sealers > 0 && group.live_sealers < needed {
-            // Sealers elsewhere may make up the rest, which cannot be seen from here.
-            let own = facts.nodes.iter().flat_map(|node| &node.groups);
-            let own = own
-                .filter(|member| member.group == group.id && member.role == "sealer")
-                .count();
-            let missing = group.sealers - own;
-            if group.live_sealers + missing < needed {
-                findings.push(Finding::problem(
-                    format!("group {}", group.id),
-                    "makes no blocks: too few sealers live",
-                    format!(
-                        "{} of {} sealers live, {needed} are needed",
-                        group.live_sealers + missing,
-                        group.sealers
-                    ),
-                    way_to_a_quorum(facts, group),
-                ));
-            }
-        }
-    }
-    findings
+    let of_group = |group| {
+        let stopped = without_quorum(facts, group).or_else(|| standstill(facts, group));
+        stopped.into_iter().chain(undeclared::examine(facts, group))
+    };
+    facts.groups.iter().flat_map(of_group).collect()
+}
+
+fn without_quorum(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
+    let needed = althing_types::quorum(group.sealers);
+    let own = facts
+        .members(&group.namespace, group.id)
+        .filter(|(_, member)| member.role == "sealer");
+    // Sealers elsewhere may make up the rest, which cannot be seen from here.
+    let possible = group.live_sealers + group.sealers.saturating_sub(own.count());
+    (group.sealers > 0 && possible < needed).then(|| {
+        Finding::problem(
+            format!("group {}", group.id),
+            "makes no blocks: too few sealers live",
+            format!("{possible} of {} sealers live, {needed} are needed", group.sealers),
+            way_to_a_quorum(facts, group),
+        )
+    })
+}
+
+/// A group that stands still for a cause that does not show here, such as a sealer elsewhere that abstains.
+fn standstill(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
+    facts.stands_still(group).then(|| {
+        Finding::problem(
+            format!("group {}", group.id),
+            "makes no blocks, although transactions have waited for half a minute",
+            format!(
+                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted, or its clock is wrong",
+                group.live_sealers, group.sealers
+            ),
+            format!("ask the other agencies to run althing doctor\n{}", way_to_a_quorum(facts, group)),
+        )
+    })
 }
 
 /// The step that brings back each sealer that is down.
 fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
-    let nodes = facts.nodes.iter().filter(|node| node.namespace == group.namespace);
-    let steps = nodes.filter_map(|node| {
-        let member = node.groups.iter().find(|member| member.group == group.id && member.role == "sealer")?;
+    let sealers = facts
+        .members(&group.namespace, group.id)
+        .filter(|(_, member)| member.role == "sealer");
+    let steps = sealers.filter_map(|(node, member)| {
         let step = match (node.pid, member.height) {
             (None, _) => "is stopped: althing up starts it",
             _ if member.abstains => "has lost its votes, and abstains until the others have made two more blocks: put its old data folder back",

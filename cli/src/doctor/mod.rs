@@ -11,6 +11,7 @@ mod network;
 mod process;
 #[cfg(test)]
 mod testing;
+mod undeclared;
 
 use std::fmt;
 

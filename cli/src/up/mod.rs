@@ -1,5 +1,6 @@
 //! `althing up`: what the manifests describe, running.
 
+mod clock;
 mod converge;
 mod manifests;
 mod wait;
@@ -30,6 +31,9 @@ pub(crate) struct Options {
     /// How long to wait for the groups' first blocks and for each node's turn to restart, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
+    /// Renews certificates although the clock has jumped since the last run
+    #[arg(long)]
+    accept_clock: bool,
 }
 
 /// Applies, waits, shows; false when something needs a person.
@@ -42,6 +46,7 @@ pub(crate) async fn run(common: &Common, options: &Options) -> anyhow::Result<bo
 
     let mut progress = Progress::new();
     let mut edge = LocalEdge::open(settings.clone())?;
+    clock::check(&mut edge, &manifests, options.accept_clock).inspect_err(|_| progress.finish())?;
     let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress).await;
     // Others may look and `down` may come while the groups are waited for.
     drop(edge);

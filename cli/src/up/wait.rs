@@ -29,7 +29,9 @@ pub(super) async fn for_first_blocks(
     let started = Instant::now();
     let mut senders = BTreeMap::<_, Sender>::new();
     loop {
-        let facts = facts::gather(view).await?;
+        let mut facts = facts::gather(view).await?;
+        // A group that no manifest declares is not waited for, and is sent nothing.
+        facts.groups.retain(|group| group.name != "-");
         for group in &facts.groups {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {

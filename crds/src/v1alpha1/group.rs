@@ -221,6 +221,8 @@ pub enum Predeploy {
     Multicall3,
     /// The deterministic CREATE2 deployer at 0x4e59b44847b379578588920cA78FbF26c0B4956C.
     Create2,
+    /// The registry of ERC-1820 at 0x1820a4B7618BdE71Dce8cdc73aAB6C95905faD24.
+    Erc1820,
 }
 
 /// The first committee.

@@ -5,6 +5,7 @@
 
 mod bundles;
 mod clients;
+mod clock;
 mod console;
 mod documents;
 mod faults;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Consortium, Manifests, until};
+use althing_e2e::{Consortium, Manifests, run, until};
 use serde_json::{Value, json};
 
 use crate::faults::wipe;
@@ -14,6 +14,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 async fn said(consortium: &Consortium, command: &str) -> String {
     let output = consortium.althing().unwrap().arg(command).output().await.unwrap();
     String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+async fn recover(consortium: &Consortium, sealers: &str) -> anyhow::Result<String> {
+    let arguments = ["recover", "group-1", "--as", "agency-a", "--sealers", sealers];
+    run(consortium.althing()?.args(arguments), PATIENCE).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -54,7 +59,8 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
     let node = consortium.member(1)?;
     node.kill().await?;
     wipe(&node);
-    consortium.up().await?;
+    let unready = consortium.up_with(&["--timeout", "5"]).await.unwrap_err().to_string();
+    assert!(unready.contains(&format!("{} is not ready", node.name)), "{unready}");
     until("the finding", PATIENCE, || async {
         said(&consortium, "doctor")
             .await
@@ -63,5 +69,83 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
     .await?;
     let status = said(&consortium, "status").await;
     assert!(status.contains("abstains"), "{status}");
+    let node = consortium.member(1)?;
+    assert_eq!(
+        (node.page("/readyz").await, node.page("/readyz?group=1").await),
+        (None, None)
+    );
+
+    let refused = recover(&consortium, "node-0,node-1").await.unwrap_err().to_string();
+    assert!(refused.contains("node-1 cannot"), "{refused}");
+    let document = recover(&consortium, "node-0").await?;
+    for member in consortium.members()? {
+        std::fs::write(member.folder.join("conf/group.1.recovery"), &document)?;
+    }
+    consortium.ready(&node, PATIENCE).await?;
+    let refused = recover(&consortium, "node-1").await.unwrap_err().to_string();
+    assert!(refused.contains("needs no recovery"), "{refused}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn node_runs_a_group_until_it_is_removed_when_its_manifest_is_gone() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(1, 2)).await?;
+    let groups = || async {
+        consortium
+            .member(0)?
+            .rpc(1)?
+            .call::<Value>("getGroupList", json!([]))
+            .await
+            .map_err(anyhow::Error::from)
+    };
+    Manifests::uniform(1, 1).write(consortium.manifests())?;
+    consortium.up_with(&["--timeout", "10"]).await?;
+    consortium.down().await?;
+    consortium.up().await?;
+    assert_eq!(groups().await?, json!([1, 2]));
+    let doctor = said(&consortium, "doctor").await;
+    assert!(doctor.contains("removeGroup NODE 2"), "{doctor}");
+
+    for method in ["stopGroup", "removeGroup"] {
+        consortium
+            .member(0)?
+            .admin(1)?
+            .call::<Value>(method, json!([2]))
+            .await?;
+    }
+    consortium.down().await?;
+    consortium.up().await?;
+    assert_eq!(groups().await?, json!([1]));
+    let doctor = said(&consortium, "doctor").await;
+    assert!(!doctor.contains("group 2"), "{doctor}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_and_status_name_a_member_when_only_the_chain_has_it() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let manifests = Manifests {
+        nodes: 2,
+        ..Manifests::uniform(1, 1)
+    };
+    let consortium = Consortium::start(&manifests).await?;
+    let (sealer, joiner) = (consortium.member(0)?, consortium.member(1)?);
+    let vote = ["console", "--as", "agency-a", "addObserver", "node-1"];
+    run(consortium.althing()?.args(vote), PATIENCE).await?;
+    let doctor = said(&consortium, "doctor").await;
+    assert!(doctor.contains("node-1, group 1: the node is a member"), "{doctor}");
+
+    let genesis = "conf/group.1.genesis";
+    std::fs::copy(sealer.folder.join(genesis), joiner.folder.join(genesis))?;
+    until("its role", PATIENCE, || async {
+        said(&consortium, "status").await.contains("observer")
+    })
+    .await?;
+    let doctor = said(&consortium, "doctor").await;
+    assert!(
+        doctor.contains("runs on node-1, and the manifests do not say so"),
+        "{doctor}"
+    );
     Ok(())
 }

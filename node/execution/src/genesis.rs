@@ -11,6 +11,8 @@ use crate::evm_hash::{code_hash, hash_of};
 pub const MULTICALL3: Address = address!("cA11bde05977b3631167028862bE2a173976CA11");
 /// Where the deterministic CREATE2 deployer is on public chains, and here.
 pub const CREATE2_DEPLOYER: Address = address!("4e59b44847b379578588920cA78FbF26c0B4956C");
+/// Where the registry of ERC-1820 is on public chains, and here.
+const ERC1820_REGISTRY: Address = address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24");
 
 /// FISCO's system contracts: system config, table factory, CRUD, consensus, name service, permission, parallel config,
 /// contract life cycle, governance, gas charging, key-value tables, working sealers, hashes and signatures.
@@ -38,6 +40,7 @@ const STUB: [u8; 1] = [0xfe];
 
 const MULTICALL3_CODE: [u8; 3808] = code(include_bytes!("../data/multicall3.hex"));
 const CREATE2_CODE: [u8; 69] = code(include_bytes!("../data/create2.hex"));
+const ERC1820_CODE: [u8; 2501] = code(include_bytes!("../data/erc1820.hex"));
 
 /// Reads a data file while compiling.
 const fn code<const N: usize>(text: &[u8]) -> [u8; N] {
@@ -61,6 +64,7 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
         match predeploy {
             Predeploy::Multicall3 => install(&mut changes, evm_hash, MULTICALL3, &MULTICALL3_CODE),
             Predeploy::Create2 => install(&mut changes, evm_hash, CREATE2_DEPLOYER, &CREATE2_CODE),
+            Predeploy::Erc1820 => install(&mut changes, evm_hash, ERC1820_REGISTRY, &ERC1820_CODE),
         }
     }
     changes

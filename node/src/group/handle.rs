@@ -121,6 +121,7 @@ impl Group {
             used: assembler.used().clone(),
             ids: *assembler.ids(),
             senders: Senders::default(),
+            allow_unprotected: spec.config.tx_pool.allow_unprotected,
         };
         let on_entered = on_entered(core_tx.clone(), entered_tx, events.clone());
         let pool = Arc::new(TxPool::new(admission, pool_limits, clock, metrics.clone(), on_entered));
@@ -368,8 +369,8 @@ impl Group {
         &self.metrics
     }
 
-    /// Ready: running, in sync, connected to a quorum (DESIGN.md 6), and as a sealer told where voting is safe.
-    pub fn readiness(&self) -> Result<(), String> {
+    /// Whether clients are served: running, in sync, connected to a quorum (DESIGN.md 6), and as a sealer told where voting is safe.
+    pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
             None => unreadiness(self.ledger.head().height, self.sync().highest, &self.consensus()),

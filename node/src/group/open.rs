@@ -105,6 +105,7 @@ impl OpenGroup {
     ) -> Result<Self, OpenGroupError> {
         supported(&spec)?;
         let changes = genesis_changes(&spec.genesis, genesis_hash(&spec.genesis, suite.hash_fn()));
+        shared.grow_block_cache((spec.config.storage_cache_mb as usize) << 20);
         let folder = spec.folder.join("block");
         let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), shared)?;
         let ledger = opened.ledger;
@@ -178,7 +179,7 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
     };
     if genesis.chain_id != spec.chain_id {
         return refuse(format!(
-            "group.{}.genesis is of chain {}, config.ini [chain] id is {}; use the files of one chain",
+            "group.{}.genesis is of chain {}, config.ini [chain] id is {}; use the files of one chain. A genesis of FISCO names no chain: add [chain] id to it on every node",
             genesis.group_id, genesis.chain_id, spec.chain_id
         ));
     }
@@ -190,7 +191,7 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
     }
     if genesis.cryptography != spec.cryptography {
         return refuse(format!(
-            "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain",
+            "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain. A genesis of FISCO names no edition: add [chain] sm_crypto to it on every node",
             genesis.group_id,
             genesis.cryptography.sm_crypto(),
             spec.cryptography.sm_crypto()

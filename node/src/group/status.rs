@@ -22,6 +22,12 @@ impl Group {
         abstention(&self.consensus()).is_some()
     }
 
+    /// Whether the node serves the group's clients and, as a sealer, votes; else why not.
+    pub fn readiness(&self) -> Result<(), String> {
+        self.serves()?;
+        abstention(&self.consensus()).map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
+    }
+
     /// How the group fares on this node.
     pub fn status(&self) -> GroupStatus {
         let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());
@@ -55,7 +61,7 @@ impl Group {
             }),
             in_sync,
             not_ready: self
-                .readiness()
+                .serves()
                 .err()
                 .map(|why| why + &dial_errors(&consensus, &self.network.unreached()))
                 .or(abstains),

@@ -18,6 +18,7 @@ fn admission(scene: &Scene) -> Admission {
         used: scene.assembler.used().clone(),
         ids: *scene.assembler.ids(),
         senders: Senders::default(),
+        allow_unprotected: false,
     }
 }
 
@@ -71,5 +72,8 @@ fn pool_refuses_a_randomid_when_a_block_just_used_it() {
 fn admission_refuses_a_call_of_recover() {
     let scene = Scene::new();
     let raw = unsigned_recovery(&scene).transaction.raw().clone();
-    assert_eq!(admission(&scene).admit(raw).map(drop), Err(PoolError::Recovery));
+    assert_eq!(
+        admission(&scene).admit(raw, Origin::OWN).map(drop),
+        Err(PoolError::Recovery)
+    );
 }

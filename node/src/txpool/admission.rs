@@ -11,6 +11,7 @@ use althing_types::transaction::Envelope;
 use althing_types::{Bytes, DecodeError, Recovered, Transaction, U256};
 
 use super::senders::Senders;
+use super::turns::Origin;
 use crate::group::{InForce, UsedIds};
 
 /// Why the pool does not take a transaction. The texts begin with the words tools match.
@@ -36,7 +37,9 @@ pub enum PoolError {
     #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
     RandomIdWaits(U256),
     /// Signed for any chain (before EIP-155), so that it could be replayed in another group.
-    #[error("only replay-protected (EIP-155) transactions are accepted; sign for chain id {accepted}")]
+    #[error(
+        "only replay-protected (EIP-155) transactions are accepted; sign for chain id {accepted}, or set [tx_pool] allow_unprotected_txs on this node"
+    )]
     Unprotected {
         /// The group's chain id.
         accepted: u64,
@@ -109,14 +112,16 @@ pub struct Admission {
     pub ids: ChainIds,
     /// The senders that were found.
     pub senders: Senders,
+    /// Whether this node's clients may send transactions without a chain id. Those of peers are taken: their nodes have decided.
+    pub allow_unprotected: bool,
 }
 
 impl Admission {
     /// Decodes, checks and recovers the sender. This is the costly part, free of locks.
-    pub fn admit(&self, raw: Bytes) -> Result<Recovered, PoolError> {
+    pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<Recovered, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
         check_stateless(&self.rules, &self.in_force.limits(), &self.ids, &transaction)?;
-        if !is_replay_protected(&transaction) {
+        if origin.is_ours() && !self.allow_unprotected && !is_replay_protected(&transaction) {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
         }
         if calls_recover(&transaction) {

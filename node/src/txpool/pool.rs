@@ -56,6 +56,8 @@ pub struct Pool {
     expired_at_height: Option<u64>,
     /// When the group was last seen to stand still.
     stood_still_ms: u64,
+    /// When it was last seen not to.
+    moved_ms: u64,
     next_sequence: u64,
     next_arrival: u64,
     bytes: usize,
@@ -77,6 +79,7 @@ impl Pool {
             expired: LruCache::new(DROPPED_KEPT),
             expired_at_height: None,
             stood_still_ms: 0,
+            moved_ms: 0,
             next_sequence: 0,
             next_arrival: 0,
             bytes: 0,
@@ -459,6 +462,8 @@ impl Pool {
     pub fn expire(&mut self, now_ms: u64, height: u64) -> usize {
         if self.expired_at_height.replace(height) == Some(height) && self.turns.len() > 0 {
             self.stood_still_ms = now_ms;
+        } else {
+            self.moved_ms = now_ms;
         }
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
         let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.stood_still_ms) < deadline;
@@ -472,6 +477,11 @@ impl Pool {
             self.expired.put(*hash, ());
         }
         expired.len()
+    }
+
+    /// For how long the group had stood still at the last call of [`Self::expire`], milliseconds.
+    pub const fn standstill_ms(&self) -> u64 {
+        self.stood_still_ms.saturating_sub(self.moved_ms)
     }
 
     /// Whether a transaction was dropped by [`Self::expire`] lately, and has not come again.

@@ -60,7 +60,7 @@ impl TxPool {
     /// Takes raw transactions in; the answers are in the order given. Blocks the caller's thread, so it is not for an asynchronous one.
     /// It does not use the parallel pool, where a flood would stand before the checks of a block.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
-        let admitted = raw.into_iter().map(|bytes| self.admit(bytes)).collect();
+        let admitted = raw.into_iter().map(|bytes| self.admit(bytes, origin)).collect();
         self.insert(admitted, origin, ledger)
     }
 
@@ -103,9 +103,9 @@ impl TxPool {
         pool
     }
 
-    fn admit(&self, raw: Bytes) -> Result<Recovered, PoolError> {
+    fn admit(&self, raw: Bytes, origin: Origin) -> Result<Recovered, PoolError> {
         let cpu = CpuTimer::start();
-        let admitted = self.admission.admit(raw);
+        let admitted = self.admission.admit(raw, origin);
         self.metrics.stage("admit", cpu.seconds());
         admitted
     }
@@ -177,6 +177,7 @@ impl TxPool {
     pub fn expire(&self, height: u64) {
         let now_ms = self.clock.monotonic_ms();
         let count = self.lock().expire(now_ms, height);
+        self.metrics.standstill(self.lock().standstill_ms() / 1_000);
         if count > 0 {
             tracing::warn!(
                 count,

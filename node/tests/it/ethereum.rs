@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::standard::account::Account;
 use crate::standard::folder::Folder;
-use crate::standard::voted::{set_value, start};
+use crate::standard::voted::{receipt, set_value, start};
 
 #[test]
 fn a_transaction_that_asks_for_more_gas_than_was_voted_for_is_refused() {
@@ -53,4 +53,39 @@ fn pool_takes_a_vote_when_others_have_filled_it_behind_a_gap() {
         }
     }
     set_value(&mut Account::new(&running, 1), "tx_count_limit", "7");
+}
+
+#[test]
+fn presigned_deployment_is_taken_only_when_the_node_allows_it() {
+    // The transaction of ERC-1820. Its sender follows from its bytes, so that only the right code arrives at the right address.
+    let code = include_str!("../../execution/data/erc1820.hex");
+    let signature = format!("1ba0{0}a0{0}", "1820".repeat(16));
+    let raw = format!(
+        "0xf90a388085174876e800830c35008080b909e5608060405234801561001057600080fd5b506109c5806100206000396000f3fe{code}{signature}"
+    );
+    let registry = json!(["0x1820a4B7618BdE71Dce8cdc73aAB6C95905faD24", "latest"]);
+    let folder = Folder::new();
+    let refused = start(&folder).ask("eth_sendRawTransaction", json!([raw])).to_string();
+    assert!(refused.contains("allow_unprotected_txs"), "{refused}");
+
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[tx_pool]\nallow_unprotected_txs=true\n");
+    let running = start(&folder);
+    let sent = running.ask("eth_sendRawTransaction", json!([raw]));
+    receipt(&running, &sent["result"]);
+    assert_eq!(
+        running.ask("eth_getCode", registry.clone())["result"],
+        format!("0x{code}")
+    );
+
+    let folder = Folder::new();
+    let genesis = std::fs::read_to_string(folder.file("conf/group.1.genesis")).unwrap();
+    folder.write(
+        "conf/group.1.genesis",
+        format!("{genesis}\n[predeploy]\nerc1820=true\n"),
+    );
+    assert_eq!(
+        start(&folder).ask("eth_getCode", registry)["result"],
+        format!("0x{code}")
+    );
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{MicroTime, ObjectMeta};
 use kube::api::PostParams;
@@ -19,6 +19,9 @@ pub const LEASE: &str = "althing-operator";
 const DURATION_SECONDS: u64 = 15;
 /// Seconds before its end at which it is renewed.
 const GRACE_SECONDS: u64 = 10;
+
+/// Less harms no certificate.
+const CLOCKS_APART_MAX: SignedDuration = SignedDuration::from_hours(1);
 
 /// How often a leader looks whether the Lease is there.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -126,7 +129,8 @@ impl Leadership {
         Ok(())
     }
 
-    /// Asks the API server whether this replica leads at this moment: before something that two replicas must not both do.
+    /// Asks the API server whether this replica leads at this moment, and whether their clocks agree: before something that two replicas
+    /// must not both do, or that depends on the date.
     pub async fn confirm(&self) -> anyhow::Result<()> {
         let Self::Elected {
             client,
@@ -143,15 +147,32 @@ impl Leadership {
         }
         let api: Api<Lease> = Api::namespaced(client.clone(), namespace);
         let read = tokio::time::timeout(Duration::from_secs(5), api.get(LEASE)).await;
-        let spec = read
+        let lease = read
             .context("reading the Lease takes too long")?
-            .context("read the Lease")?
-            .spec;
+            .context("read the Lease")?;
+        check_clock(&lease.metadata, Timestamp::now())?;
+        let spec = lease.spec;
         let holder = spec.and_then(|spec| spec.holder_identity).unwrap_or_default();
         match holder == *identity {
             true => Ok(()),
             false => bail!("the Lease is held by {holder:?}"),
         }
+    }
+}
+
+/// The API server stamps each renewal of the Lease with its own time, which is then a few seconds old.
+fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
+    let stamps = lease
+        .managed_fields
+        .iter()
+        .flatten()
+        .filter_map(|entry| entry.time.as_ref());
+    let nearest = stamps
+        .map(|time| time.0)
+        .min_by_key(|time| now.duration_since(*time).abs());
+    match nearest.filter(|time| now.duration_since(*time).abs() > CLOCKS_APART_MAX) {
+        Some(time) => bail!("the operator's clock says {now:.0}, the API server's {time}; set the clock that is wrong"),
+        None => Ok(()),
     }
 }
 
@@ -199,5 +220,20 @@ fn told(error: &LeaseManagerError) -> String {
     match error {
         LeaseManagerError::KubeError(kube::Error::Api(status)) => status.message.clone(),
         other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn clock_is_refused_when_it_is_hours_from_the_api_servers() {
+        let entries =
+            serde_json::json!({"managedFields": [{"time": "2026-01-01T00:00:00Z"}, {"time": "2026-06-01T12:00:00Z"}]});
+        let lease = serde_json::from_value(entries).unwrap();
+        let is_right = |now: &str| check_clock(&lease, now.parse().unwrap()).is_ok();
+        assert!(is_right("2026-06-01T12:00:15Z"));
+        assert!(!is_right("2027-06-01T12:00:00Z") && !is_right("2026-06-01T10:00:00Z"));
     }
 }

@@ -151,6 +151,9 @@ fn reason_to_issue(now: Timestamp, wish: &Wish<'_>, found: &Certificate, not_aft
     if !says {
         return Some(IssueReason::ProfileChanged);
     }
+    if now < facts.not_before {
+        return Some(IssueReason::NotYetValid);
+    }
     // A renewal that gains no time is none: the issuer must be renewed first.
     (renewal::is_due(facts, now) && not_after > facts.not_after).then_some(IssueReason::Renewal)
 }

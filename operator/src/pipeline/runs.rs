@@ -36,6 +36,22 @@ pub(crate) struct Run {
     pub(crate) notes: Vec<String>,
 }
 
+/// Notes on the ended groups that a node leaves at its next restart. Holds the node when it would leave one that has not ended.
+fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
+    let declared = ctx.manifests.groups.values().filter_map(membership::id_of).collect();
+    if let Some(lost) = processes::undeclared(ctx, node, &declared) {
+        let text = format!(
+            "it runs {lost}, which no manifest gives it any more; its files stay as they are. A node leaves a group on the chain: put the \
+             manifest back"
+        );
+        return Err(Hold::pending(Reason::GroupUndeclared, text));
+    }
+    let run = processes::groups_run(ctx, node);
+    let ended = processes::ended(ctx).into_iter().filter(|(id, _)| run.contains(id));
+    let note = |(_, group)| format!("it runs Group {group}, which has ended here, until its next restart");
+    Ok(ended.map(note).collect())
+}
+
 impl Findings {
     /// Every own node with what it runs with.
     pub(crate) fn runs(&self, ctx: &Context<'_>, cut_offs: &CutOffs) -> Runs {
@@ -64,19 +80,9 @@ impl Findings {
             .and_then(|chain| chain.as_ref().ok());
         let chain = chain.ok_or_else(|| not_ready(format!("Consortium {} is not ready", agency.consortium)))?;
         let (groups, mut notes) = self.groups_to_run(ctx, name)?;
-        let declared = ctx.manifests.groups.values().filter_map(membership::id_of).collect();
-        if let Some(lost) = processes::undeclared(ctx, name, &declared) {
-            let text = format!(
-                "it runs {lost}, which no manifest gives it any more; its files stay as they are. A node leaves a group on the chain: put the \
-                 manifest back"
-            );
-            return Err(Hold::pending(Reason::GroupUndeclared, text));
+        if !ctx.observed.keeps_group_files {
+            notes.extend(groups_to_leave(ctx, name)?);
         }
-        let run = processes::groups_run(ctx, name);
-        let ended = processes::ended(ctx).into_iter().filter(|(id, _)| run.contains(id));
-        notes.extend(
-            ended.map(|(_, group)| format!("it runs Group {group}, which has ended here, until its next restart")),
-        );
         let peers = self.peers(ctx, name, agency);
         let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();
         let own = &self.with_sealers_let_in(ctx, own, &groups, &mut notes);

@@ -305,6 +305,8 @@ pub enum IssueReason {
     First,
     /// The present one has reached its renewal moment.
     Renewal,
+    /// The present one begins in the future: it was issued by a clock that was ahead.
+    NotYetValid,
     /// The certificate above it changed.
     IssuerChanged,
     /// The present one does not say what it should.

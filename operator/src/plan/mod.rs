@@ -65,6 +65,14 @@ pub struct NamespacePlan {
 }
 
 impl NamespacePlan {
+    /// Whether a certificate is issued anew because of what the clock says. An edge makes sure of its clock first.
+    pub fn renews_by_date(&self) -> bool {
+        let is_by_date = |reason| matches!(reason, IssueReason::Renewal | IssueReason::NotYetValid);
+        self.steps
+            .iter()
+            .any(|step| matches!(step, Step::IssueCertificate(order) if is_by_date(order.reason)))
+    }
+
     /// Whether there is nothing to do.
     pub fn is_at_rest(&self) -> bool {
         self.steps.is_empty()

@@ -21,6 +21,8 @@ pub struct Observed {
     pub genesis: BTreeMap<GroupName, String>,
     /// The groups that a person has ended here: their records of genesis say so.
     pub ended: BTreeSet<GroupName>,
+    /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
+    pub keeps_group_files: bool,
     /// The files of all node folders.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// Nodes whose data folder (volume) exists.

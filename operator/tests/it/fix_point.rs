@@ -149,3 +149,16 @@ fn a_certificate_that_was_lost_is_issued_again_over_the_same_key() {
     );
     assert!(!steps.iter().any(|step| step.starts_with("make key")));
 }
+
+#[test]
+fn certificates_are_issued_anew_when_they_are_not_valid_yet() {
+    let (all, mut edge) = running();
+    edge.converge(&all, "trade", now() + SignedDuration::from_hours(4000 * 24));
+    assert!(edge.plan(&all, "trade", now()).renews_by_date());
+    let (steps, _) = edge.converge(&all, "trade", now());
+    assert!(!steps.iter().any(|step| step.starts_with("make key")), "{steps:#?}");
+    for (identity, observed) in &edge.observed.identities {
+        let holds = |pem: &String| inspect::first(pem).unwrap().holds_at(now());
+        assert!(observed.certificate.as_ref().is_none_or(holds), "{identity}");
+    }
+}

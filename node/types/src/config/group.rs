@@ -16,7 +16,7 @@ pub struct GroupConfig {
     pub sync: SyncConfig,
     /// `[storage] type`.
     pub storage: StorageEngine,
-    /// `[storage] max_capacity`, MB of cache.
+    /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
     pub storage_cache_mb: u32,
     /// `[flow_control]`.
     pub flow_control: FlowControl,
@@ -50,6 +50,8 @@ pub struct TxPoolConfig {
     pub memory_mb: u32,
     /// `txs_expiration_time`, seconds.
     pub expiration_seconds: u32,
+    /// `allow_unprotected_txs`: whether clients may send transactions that were signed without a chain id.
+    pub allow_unprotected: bool,
 }
 
 impl Default for TxPoolConfig {
@@ -58,6 +60,7 @@ impl Default for TxPoolConfig {
             limit: 150_000,
             memory_mb: 64,
             expiration_seconds: 600,
+            allow_unprotected: false,
         }
     }
 }

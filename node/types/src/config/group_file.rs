@@ -72,6 +72,7 @@ fn read_tx_pool(mut section: SectionReader) -> Result<TxPoolConfig, IniError> {
         limit: section.number(&["limit"], 1..=10_000_000, default.limit)?,
         memory_mb: section.number(&["memory_limit"], 1..=65_536, default.memory_mb)?,
         expiration_seconds: section.number(&["txs_expiration_time"], 1..=604_800, default.expiration_seconds)?,
+        allow_unprotected: section.boolean("allow_unprotected_txs", default.allow_unprotected)?,
     };
     section.without_effect(&["notify_worker_num"])?;
     section.finish()?;
@@ -137,6 +138,9 @@ pub fn render_group_config(config: &GroupConfig) -> String {
         .plain("limit", config.tx_pool.limit)
         .plain("memory_limit", config.tx_pool.memory_mb)
         .plain("txs_expiration_time", config.tx_pool.expiration_seconds);
+    if config.tx_pool.allow_unprotected {
+        ini.plain("allow_unprotected_txs", true);
+    }
     ini.section("sync")
         .plain("max_block_sync_memory_size", config.sync.max_block_memory_mb)
         .plain("idle_wait_ms", config.sync.idle_wait_ms)

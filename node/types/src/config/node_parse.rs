@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 
 use super::group_file::read_flow_control;
 use super::{
-    Blacklist, ChainConfig, ClientAuth, ConfigError, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig,
-    NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ChainConfig, ClientAuth, ConfigError, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel,
+    MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 use crate::genesis::{CHAIN_IDS, Cryptography};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -19,7 +19,12 @@ const NODE_ID: &str = "a nodeID of 128 hex digits";
 /// Reads a `config.ini`; `file_name` is for errors only.
 pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
-    let chain = read_chain(file.section(&["chain"])?)?;
+    let (id, sm_crypto) = read_chain(file.section(&["chain"])?)?;
+    let named = Cryptography::of_sm_crypto(sm_crypto.unwrap_or(false));
+    let security = read_security(file.section(&["network_security", "secure"])?, named)?;
+    // Up to 2.4, FISCO had a program for each edition, and only the key's name tells its files apart.
+    let is_sm = sm_crypto.unwrap_or_else(|| security.key == IdentityFiles::of(Cryptography::Sm).key);
+    let cryptography = Cryptography::of_sm_crypto(is_sm);
     let config = NodeConfig {
         rpc: read_rpc(file_name, file.section(&["rpc"])?)?,
         p2p: read_p2p(file.section(&["p2p"])?)?,
@@ -27,8 +32,8 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
         blacklist: read_blacklist(file.section(&["certificate_blacklist", "crl"])?)?,
         whitelist: read_whitelist(file.section(&["certificate_whitelist", "cal"])?)?,
         groups: read_groups(file.section(&["group"])?)?,
-        security: read_security(file.section(&["network_security", "secure"])?, chain.cryptography)?,
-        chain,
+        security,
+        chain: ChainConfig { id, cryptography },
         supported_version: read_compatibility(file.section(&["compatibility"])?)?,
         log: read_log(file.section(&["log"])?)?,
         flow_control: read_flow_control(file.section(&["flow_control"])?)?,
@@ -192,13 +197,14 @@ fn read_security(mut section: SectionReader, cryptography: Cryptography) -> Resu
     Ok(config)
 }
 
-fn read_chain(mut section: SectionReader) -> Result<ChainConfig, IniError> {
+/// The id, and `sm_crypto` where it is given.
+fn read_chain(mut section: SectionReader) -> Result<(u64, Option<bool>), IniError> {
     let default = ChainConfig::default();
     let id = section.number(&["id"], CHAIN_IDS, default.id)?;
-    let cryptography = Cryptography::of_sm_crypto(section.boolean("sm_crypto", false)?);
+    let sm_crypto = section.choice(&["sm_crypto"], &[("true", Some(true)), ("false", Some(false))], None)?;
     section.without_effect(&["sm_crypto_channel", "rsa_crypto_channel"])?;
     section.finish()?;
-    Ok(ChainConfig { id, cryptography })
+    Ok((id, sm_crypto))
 }
 
 fn read_compatibility(mut section: SectionReader) -> Result<Option<String>, IniError> {
@@ -221,11 +227,9 @@ fn read_log(mut section: SectionReader) -> Result<LogConfig, IniError> {
         enable: section.boolean("enable", default.enable)?,
         path: section.text("log_path", &default.path)?,
         level: section.choice(&["level"], &levels, default.level)?,
-        format: section.choice(
-            &["format"],
-            &[("text", LogFormat::Text), ("json", LogFormat::Json)],
-            default.format,
-        )?,
+        format: section
+            .optional(&["format"], "text, json", read_log_format)?
+            .unwrap_or(default.format),
         console: section.boolean("enable_console_output", default.console)?,
         max_file_mb: section.number(&["max_log_file_size"], 1..=4096, default.max_file_mb)?,
         max_files: section.number(&["max_log_files"], 1..=1000, default.max_files)?,
@@ -238,6 +242,14 @@ fn read_log(mut section: SectionReader) -> Result<LogConfig, IniError> {
     ])?;
     section.finish()?;
     Ok(config)
+}
+
+/// FISCO's release candidates give a pattern such as `%level|%msg`, which is read as text.
+fn read_log_format(text: &str) -> Option<LogFormat> {
+    match text.to_ascii_lowercase().as_str() {
+        "json" => Some(LogFormat::Json),
+        other => (other == "text" || other.contains('%')).then_some(LogFormat::Text),
+    }
 }
 
 /// Who asks for encrypted storage must not get plain storage in silence.

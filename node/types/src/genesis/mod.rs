@@ -201,6 +201,8 @@ pub enum Predeploy {
     Multicall3,
     /// The deterministic CREATE2 deployer at 0x4e59b44847b379578588920cA78FbF26c0B4956C.
     Create2,
+    /// The registry of ERC-1820 at 0x1820a4B7618BdE71Dce8cdc73aAB6C95905faD24.
+    Erc1820,
 }
 
 /// The EVM chain id of a group unless its genesis says otherwise: `chainId · 32768 + groupId`, which stays below 2^53 so

@@ -211,7 +211,11 @@ fn read_seat(text: &str) -> Option<Seat> {
 
 fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, IniError> {
     let mut found = BTreeSet::new();
-    for (key, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {
+    for (key, predeploy) in [
+        ("multicall3", Predeploy::Multicall3),
+        ("create2", Predeploy::Create2),
+        ("erc1820", Predeploy::Erc1820),
+    ] {
         if section.boolean(key, false)? {
             found.insert(predeploy);
         }
@@ -222,6 +226,10 @@ fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, In
 
 /// Sections FISCO's tools write that say nothing a ledger depends on.
 fn ignore_fisco_only(file: &mut IniFile) -> Result<(), IniError> {
+    // Up to 2.0.0-rc2 the engine was named here; now it is each node's own choice.
+    let mut section = file.section(&["storage"])?;
+    section.without_effect(&["type", "topic"])?;
+    section.finish()?;
     let mut section = file.section(&["event_filter"])?;
     section.without_effect(&["max_block_range", "max_block_per_process"])?;
     section.finish()

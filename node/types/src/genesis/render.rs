@@ -36,6 +36,10 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     for (word, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {
         ini.plain(word, genesis.predeploys.contains(&predeploy));
     }
+    // Only where it is wanted, so that the files of other groups stay as they were written.
+    if genesis.predeploys.contains(&Predeploy::Erc1820) {
+        ini.plain("erc1820", true);
+    }
     ini.finish()
 }
 

@@ -328,3 +328,18 @@ fn an_sm_node_s_identity_is_looked_for_under_fisco_s_sm_names_unless_the_file_sa
         expected(["gmca.crt", "gmnode.crt", "own.key"])
     );
 }
+
+#[test]
+fn files_are_read_when_they_have_the_keys_of_release_candidates() {
+    let text = "[crl]\n[secure]\nkey=gmnode.key\ncert=gmnode.crt\nca_cert=gmca.crt\n[log]\nformat=%level|%datetime{%H:%m}|%msg\n";
+    let config = parse_node_config("config.ini", text).unwrap();
+    assert_eq!(
+        (config.chain.cryptography, config.log.format),
+        (Cryptography::Sm, LogFormat::Text)
+    );
+    let text = format!(
+        "[consensus]\nnode.0={}\n[storage]\ntype=LevelDB\ntopic=DB\n[group]\nid=1\n",
+        "ab".repeat(64)
+    );
+    althing_types::genesis::parse_genesis("group.1.genesis", &text).unwrap();
+}

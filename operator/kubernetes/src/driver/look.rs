@@ -128,6 +128,13 @@ impl Look<'_> {
                 Ok(None) => return None,
                 Err(error) => return Some(self.unseen(&error)),
             };
+            if picture.plan.renews_by_date()
+                && let Err(error) = self.context.leadership.confirm().await
+            {
+                warn!(namespace = %self.namespace, "certificates are due, and nothing is written: {error:#}");
+                self.context.metrics.failed("Step", "Unconfirmed");
+                return Some(WAITING);
+            }
             // Before the writes, which open a budget for a drain.
             if self.dry_runs.refresh(&self.context.writer, &picture, started).await {
                 continue;

@@ -73,6 +73,7 @@ pub fn observe(seen: &Seen<'_>) -> Observed {
         silent: seen.heard.silent.clone(),
         unconfirmed: pods.unconfirmed(),
         ended: ended(seen.shelf),
+        keeps_group_files: false,
         accepted: accepted(seen),
         troubles: pods.troubles(),
         statuses: statuses(seen.manifests),

@@ -5,6 +5,7 @@
 //!   lock                          held by the one run that works here; the pid is in it
 //!   format                        the version of this layout
 //!   placement.json                which node has which ports
+//!   clock.json                    the clocks at the last run
 //!   <namespace>/
 //!     identities/<kind>/<owner>/  key.pem (0600, made once), certificate.pem, request.pem,
 //!                                 attestations.json
@@ -54,6 +55,11 @@ impl Layout {
     /// Which node has which ports.
     pub fn placement(&self) -> PathBuf {
         self.root.join("placement.json")
+    }
+
+    /// The clocks at the last run.
+    pub fn clock(&self) -> PathBuf {
+        self.root.join("clock.json")
     }
 
     /// The folder of a namespace.

@@ -13,6 +13,7 @@
 
 mod apply;
 mod certificates;
+mod clock;
 mod durable;
 mod error;
 mod keys;
@@ -33,7 +34,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 pub use error::LocalError;
 pub use layout::Layout;
@@ -157,6 +158,18 @@ impl LocalEdge {
     /// Takes in what own nodes of a namespace said: the next observation has it. This edge asks nobody itself.
     pub fn hear(&mut self, namespace: &Namespace, heard: Heard) {
         self.heard.insert(namespace.clone(), heard);
+    }
+
+    /// How far the clock has jumped since [`Self::trust_clock`]; negative is back.
+    pub fn clock_jump(&self, now: Timestamp) -> Result<Option<SignedDuration>, LocalError> {
+        let trusted: Option<clock::Reading> = durable::read_json(&self.layout().clock())?;
+        Ok(trusted.and_then(|trusted| clock::Reading::take(now)?.jump_since(&trusted)))
+    }
+
+    /// Records the clock as right.
+    pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
+        let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
+        clock::Reading::take(now).map_or(Ok(()), write)
     }
 
     /// Stops every node of the state directory, all at the same time; keys, files and data stay. Returns when the system

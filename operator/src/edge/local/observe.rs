@@ -5,7 +5,6 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use althing_types::genesis::parse_canonical;
 use zeroize::Zeroizing;
 
 use super::layout::Layout;
@@ -23,31 +22,18 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         .map(|found| (found.process.node.clone(), supervisor.observe(found)))
         .collect();
     let genesis = genesis(layout, namespace)?;
-    let mut files = files(layout, namespace)?;
-    // A group that `generateGroup` made is the node's own. A plan that saw its files would take it for one whose manifest is lost, and hold the node.
-    let recorded = genesis
-        .values()
-        .filter_map(|document| parse_canonical(document.as_bytes()).ok());
-    let recorded: BTreeSet<u32> = recorded.map(|genesis| genesis.group_id.get()).collect();
-    let is_generated = |node: &NodeName, id: u32| {
-        let record = layout.data(namespace, node).join(format!("group{id}/.group_status"));
-        !recorded.contains(&id) && record.is_file()
-    };
-    files.retain(|at, _| !group_of(&at.path).is_some_and(|id| is_generated(&at.node, id)));
     Ok(Observed {
         identities: identities(layout, namespace)?,
+        keeps_group_files: true,
+        // The numbers of groups whose manifests are gone stay used.
+        ended: genesis.keys().cloned().collect(),
         genesis,
-        files,
+        files: files(layout, namespace)?,
         data: data(layout, namespace)?,
         processes,
         statuses: durable::read_json(&layout.statuses(namespace))?.unwrap_or_default(),
         ..Observed::default()
     })
-}
-
-/// The number in `conf/group.N.*`.
-fn group_of(path: &str) -> Option<u32> {
-    path.strip_prefix("conf/group.")?.split_once('.')?.0.parse().ok()
 }
 
 /// The identity a folder is of; none when its name is no name.

@@ -4,6 +4,7 @@ use althing_crds::v1alpha1::Node;
 
 use super::layout::Layout;
 use super::ports::{Placed, PortWishes, Wishes};
+use super::process::port::is_free;
 use super::{LOOPBACK, LocalError, durable};
 use crate::edge::local::durable::Mode;
 use crate::manifest::Manifests;
@@ -21,7 +22,7 @@ pub(super) fn place(
     let path = layout.placement();
     let mut placed: Placed = durable::read_json(&path)?.unwrap_or_default();
     let before = placed.clone();
-    placed.take_steps(&wishes, first)?;
+    placed.take_steps(&wishes, first, |port| !is_free(LOOPBACK, port))?;
     let ports = placed.all(&wishes)?;
     if placed != before {
         durable::write_json(&path, &placed, Mode::Public)?;

@@ -30,8 +30,14 @@ pub(super) struct PortWishes(pub [Option<u16>; 4]);
 pub(super) type Wishes = BTreeMap<(Namespace, NodeName), PortWishes>;
 
 impl Placed {
-    /// Gives every node without a step the lowest one whose ports nobody else has.
-    pub(super) fn take_steps(&mut self, wishes: &Wishes, first: Ports) -> Result<(), LocalError> {
+    /// Gives every node without a step the lowest one whose ports nobody else has. With an offset, ports that `is_in_use` are passed over too:
+    /// the RPC ports of one offset are the metrics ports of another.
+    pub(super) fn take_steps(
+        &mut self,
+        wishes: &Wishes,
+        first: Ports,
+        is_in_use: impl Fn(u16) -> bool,
+    ) -> Result<(), LocalError> {
         let first = *self.first.get_or_insert(first);
         let named: BTreeSet<u16> = wishes.values().flat_map(|wish| wish.0).flatten().collect();
         for ((namespace, node), wish) in wishes {
@@ -41,12 +47,11 @@ impl Placed {
             let taken: BTreeSet<u16> = self.steps.values().flat_map(BTreeMap::values).copied().collect();
             let is_free = |step: &u16| {
                 let given = ports_at(first, *step, PortWishes::default()).map(|ports| ports.all());
-                let clashes = given
-                    .iter()
-                    .flatten()
-                    .zip(wish.0)
-                    .any(|(port, wished)| wished.is_none() && named.contains(port));
-                !taken.contains(step) && given.is_some() && !clashes
+                let is_anothers = |port: &u16| named.contains(port) || (first != Ports::FIRST && is_in_use(*port));
+                let mut ports = given.iter().flatten().zip(wish.0);
+                !taken.contains(step)
+                    && given.is_some()
+                    && !ports.any(|(port, wished)| wished.is_none() && is_anothers(port))
             };
             let step = (0..STEPS_MAX).find(is_free).ok_or_else(|| LocalError::NoPortsLeft {
                 namespace: namespace.clone(),
@@ -124,7 +129,7 @@ mod tests {
     }
 
     fn rpc_ports(placed: &mut Placed, wishes: &Wishes) -> Vec<u16> {
-        placed.take_steps(wishes, Ports::FIRST).unwrap();
+        placed.take_steps(wishes, Ports::FIRST, |_| false).unwrap();
         placed.all(wishes).unwrap().values().map(|ports| ports.rpc).collect()
     }
 
@@ -155,9 +160,19 @@ mod tests {
             ("a", [None, None, Some(9000), None]),
             ("b", [None, None, Some(9000), None]),
         ]);
-        placed.take_steps(&wished, Ports::FIRST).unwrap();
+        placed.take_steps(&wished, Ports::FIRST, |_| false).unwrap();
         let error = placed.all(&wished).unwrap_err().to_string();
         assert!(error.contains("trade/a and trade/b both ask for port 9000"), "{error}");
+    }
+
+    #[test]
+    fn offset_passes_over_the_ports_of_another_consortium() {
+        let (mut placed, wished) = (Placed::default(), wishes(&[("a", [None; 4]), ("b", [None; 4])]));
+        let metrics_of_the_first = |port| (9545..9549).contains(&port);
+        placed
+            .take_steps(&wished, first_ports(1000).unwrap(), metrics_of_the_first)
+            .unwrap();
+        assert_eq!(rpc_ports(&mut placed, &wished), [9549, 9550]);
     }
 
     #[test]
@@ -167,7 +182,7 @@ mod tests {
         let first = first_ports(35_234).unwrap();
         let wished = wishes(&[("a", [None; 4]), ("b", [None; 4]), ("c", [None; 4])]);
         assert!(matches!(
-            placed.take_steps(&wished, first),
+            placed.take_steps(&wished, first, |_| false),
             Err(LocalError::NoPortsLeft { .. })
         ));
     }

@@ -1,0 +1,25 @@
+//! A clock that has jumped renews no certificate unless a person says that it is right.
+
+use althing_operator::edge::local::LocalEdge;
+use althing_operator::edge::plan_once;
+use althing_operator::manifest::Manifests;
+use anyhow::ensure;
+use jiff::Timestamp;
+
+/// Fails when the clock has jumped and certificates would be issued anew for their dates.
+pub(super) fn check(edge: &mut LocalEdge, manifests: &Manifests, is_accepted: bool) -> anyhow::Result<()> {
+    let now = Timestamp::now();
+    if !is_accepted && let Some(jump) = edge.clock_jump(now)? {
+        for namespace in manifests.namespaces.values() {
+            ensure!(
+                !plan_once(edge, manifests, namespace, now)?.renews_by_date(),
+                "the clock says {now:.0}, and has jumped {} hours {} since the last althing up; by it, certificates of {} would be issued anew. \
+                 Nothing was changed. Set the clock; if it is right, run this again with --accept-clock",
+                jump.as_hours().abs(),
+                if jump.is_negative() { "back" } else { "ahead" },
+                namespace.namespace
+            );
+        }
+    }
+    Ok(edge.trust_clock(now)?)
+}
