@@ -11,10 +11,10 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/four-agencies
 
-.PHONY: help up down status doctor test test-peers e2e cluster cluster-down bench sim year torture fuzz dist fmt clippy deny audit docs
+.PHONY: help up down status doctor test test-peers conformance e2e cluster cluster-down bench sim year torture fuzz dist fmt clippy deny audit docs
 
 help: ## This list
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 18
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
 
 up: ## Build and start the sample consortium on this machine
 	@scripts/setup.sh build
@@ -38,6 +38,9 @@ test: ## What guards the product; everything CI runs
 
 test-peers: ## What guards against changes of others: TLS peers, the Helm before, the GitOps controller; before a release
 	@scripts/peers.sh all
+
+conformance: ## Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
+	@scripts/conformance.sh $(PART)
 
 e2e: ## The end-to-end cases; CASE=name runs those with that in their name, KIND=local|install|cluster those of a kind
 	@scripts/e2e.sh $(KIND) $(CASE)

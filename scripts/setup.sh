@@ -9,7 +9,7 @@
 #   scripts/setup.sh packages  the Debian packages of all of these, for a run that goes on beside others
 #   scripts/setup.sh           all of these (make test); several parts may be named
 #
-# Only make test-peers, make bench and make dist need:
+# Only make test-peers, make conformance, make bench and make dist need:
 #
 #   scripts/setup.sh sm-peers  OpenSSL 4, Tongsuo and Go's gmsm, what the SM edition's TLS and certificates are held against
 #   scripts/setup.sh helm4     the Helm that packages charts
@@ -18,6 +18,7 @@
 #   scripts/setup.sh gitops    the controller of the GitOps cases
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh peers     the peer of the benchmarks
+#   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
 source "$(dirname "$0")/conda.sh"
@@ -174,6 +175,12 @@ clients() {
   exec 9<&-
 }
 
+conformance() {
+  step 'Debian packages of the conformance suites' debian_packages "${packages_of_clients[@]}" python3-venv
+  step 'tool chains of the conformance suites' toolchains node npm python3 git curl
+  step 'Python packages (web3.py)' python_packages
+}
+
 # Both are configured by Perl scripts that want more of Perl than a bare Debian has.
 sm_peers() {
   step 'Debian packages of the SM peers' debian_packages build-essential perl
@@ -239,9 +246,10 @@ for part in "$@"; do
     gitops) gitops ;;
     scale) scale ;;
     peers) peers ;;
+    conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, peers or none' >&2 && exit 2
+        'images, gitops, scale, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done
