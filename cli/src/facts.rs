@@ -65,7 +65,7 @@ pub(crate) struct MemberFacts {
     pub halted: bool,
     /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
     pub abstains: bool,
-    /// Whether transactions have waited here for half a minute without any block.
+    /// Whether transactions have waited here for half a minute without a quorum.
     pub stands_still: bool,
     #[serde(skip)]
     sealers: Vec<String>,
@@ -80,6 +80,11 @@ impl MemberFacts {
     /// Whether the node can vote on the next block, if it seals.
     pub(crate) const fn can_vote(&self) -> bool {
         self.height.is_some() && !self.halted && !self.abstains
+    }
+
+    /// Whether the chain has this node among its sealers.
+    pub(crate) fn is_sealed_by(&self, node_id: &str) -> bool {
+        self.sealers.iter().any(|id| id == node_id)
     }
 
     /// Whether the chain has this node among its sealers or observers.
@@ -114,6 +119,8 @@ pub(crate) struct GroupFacts {
     pub namespace: String,
     pub id: u32,
     pub name: String,
+    /// Whether the manifests give the group to any node here.
+    pub declared: bool,
     pub sealers: usize,
     pub live_sealers: usize,
     pub faults_tolerable: usize,
@@ -278,6 +285,7 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
                     namespace: node.namespace.clone(),
                     id: member.group,
                     name: member.name.clone(),
+                    declared: false,
                     sealers: member.sealers.len(),
                     live_sealers: 0,
                     faults_tolerable: althing_types::sealers::faults_tolerable(member.sealers.len()),
@@ -285,7 +293,7 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
                     endpoint: None,
                 });
             if member.declared {
-                group.name.clone_from(&member.name);
+                (group.name, group.declared) = (member.name.clone(), true);
             }
             group.height = group.height.max(member.height);
             let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
@@ -366,6 +374,25 @@ mod tests {
             (2, 1, 0, Some(7))
         );
         assert_eq!(group.endpoint.as_deref(), Some("http://127.0.0.1:1/group/1"));
+    }
+
+    #[test]
+    fn group_stands_still_only_when_a_member_at_its_head_says_so() {
+        let stands_still = |telling: usize| {
+            let mut nodes = vec![
+                node("a", Some(7), &["a", "b"]),
+                node("b", Some(5), &["a", "b"]),
+                node("free", Some(7), &["a", "b"]),
+            ];
+            nodes[telling].groups[0].stands_still = true;
+            compare(&mut nodes);
+            let facts = Facts {
+                groups: groups(&nodes),
+                nodes,
+            };
+            facts.stands_still(&facts.groups[0])
+        };
+        assert_eq!([0, 1, 2].map(stands_still), [true, false, false]);
     }
 
     #[test]

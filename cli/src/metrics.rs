@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 pub(crate) const HALTED: &str = "althing_group_halted";
 /// The gauge that is 1 for each group in which a sealer does not vote.
 pub(crate) const ABSTAINING: &str = "althing_abstaining";
-/// For how long executable transactions of a group have waited without any block, seconds.
+/// For how long executable transactions of a group have waited without a quorum, seconds.
 pub(crate) const STANDSTILL: &str = "althing_standstill_seconds";
 
 /// One line of the Prometheus text format.

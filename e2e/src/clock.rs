@@ -9,6 +9,19 @@ use tokio::process::Command;
 /// Where Debian's package faketime puts its library, below the folder of the architecture's libraries.
 const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 
+/// The library, for `LD_PRELOAD`.
+pub fn faketime_library() -> anyhow::Result<PathBuf> {
+    let library = Path::new("/usr/lib")
+        .join(format!("{}-linux-gnu", std::env::consts::ARCH))
+        .join(LIBRARY);
+    ensure!(
+        library.is_file(),
+        "{} is not there: scripts/setup.sh clients installs it",
+        library.display()
+    );
+    Ok(library)
+}
+
 /// The clock of one consortium.
 #[derive(Debug)]
 pub(crate) struct Clock {
@@ -19,16 +32,8 @@ pub(crate) struct Clock {
 impl Clock {
     /// One that goes right, kept in a folder.
     pub(crate) fn in_folder(folder: &Path) -> anyhow::Result<Self> {
-        let library = Path::new("/usr/lib")
-            .join(format!("{}-linux-gnu", std::env::consts::ARCH))
-            .join(LIBRARY);
-        ensure!(
-            library.is_file(),
-            "{} is not there: scripts/setup.sh clients installs it",
-            library.display()
-        );
         let clock = Self {
-            library,
+            library: faketime_library()?,
             file: folder.join("clock"),
         };
         clock.set_ahead(0)?;

@@ -30,6 +30,7 @@ mod wait;
 
 pub use account::{Account, SmChain};
 pub use binaries::{binary, cache, repository};
+pub use clock::faketime_library;
 pub use consortium::Consortium;
 pub use dice::Dice;
 pub use manifests::{Edition, GroupPlan, Manifests, StateKind};

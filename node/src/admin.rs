@@ -51,6 +51,7 @@ pub struct AdminError {
 #[derive(Deserialize)]
 struct ReadyQuery {
     group: Option<String>,
+    among: Option<String>,
 }
 
 impl Admin {
@@ -118,11 +119,15 @@ async fn accept(listener: TcpListener, router: Router, stop: CancellationToken) 
 }
 
 /// `/readyz`: every group in sync and connected; `/readyz?group=N`: that one; `/readyz?group=any`: at least one, so that a group which
-/// stands still because of others takes no client away from its neighbours.
+/// stands still because of others takes no client away from its neighbours. `/readyz?among=1,2` is for a supervisor: it looks at these groups only,
+/// and not at membership.
 async fn ready(State(admin): State<Admin>, Query(query): Query<ReadyQuery>) -> Response {
     let groups = &admin.sampler.groups;
     let verdict = match query.group.as_deref() {
-        None => groups.readiness(),
+        None => match &query.among {
+            Some(list) => groups.readiness_among(|id| list.split(',').any(|text| text.parse() == Ok(id.get()))),
+            None => groups.readiness(),
+        },
         Some("any") => groups.serves(),
         Some(text) => match text.parse::<u32>().ok().and_then(|id| GroupId::try_from(id).ok()) {
             Some(id) => groups.readiness_of(id),

@@ -126,19 +126,33 @@ impl Groups {
         self.running().iter().map(|group| group.served()).collect()
     }
 
-    /// Whether every group of the node is ready; the first that is not says why.
+    /// Whether every group of the node is ready, and the node is a member of one if it runs any; else why not.
     pub fn readiness(&self) -> Result<(), String> {
-        if let Some(why) = self.failures().into_values().next() {
+        self.readiness_among(|_| true)?;
+        let running = self.running();
+        match running.is_empty() || running.iter().any(|group| group.is_member()) {
+            true => Ok(()),
+            false => Err("this node is neither sealer nor observer of any group that it runs".to_owned()),
+        }
+    }
+
+    /// Whether the groups that `counts` are ready; the first that is not says why. One that the node has left, or is yet to join, is no obstacle.
+    pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> Result<(), String> {
+        if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
             return Err(why);
         }
-        self.running().iter().try_for_each(|group| group.readiness())
+        let running = self.running();
+        running
+            .iter()
+            .filter(|group| counts(group.id()))
+            .try_for_each(|group| group.readiness())
     }
 
     /// Whether the node serves anybody: one of its groups does, even if it abstains there, or it has none. Otherwise the first that is not says why.
     pub fn serves(&self) -> Result<(), String> {
         match self.running().iter().any(|group| group.serves().is_ok()) {
             true => Ok(()),
-            false => self.readiness(),
+            false => self.readiness_among(|_| true),
         }
     }
 

@@ -70,6 +70,7 @@ struct Families {
     peers: ByGroup<Gauge>,
     in_sync: ByGroup<Gauge>,
     abstaining: ByGroup<Gauge>,
+    member: ByGroup<Gauge>,
     standstill: ByGroup<Gauge>,
     ready: ByGroup<Gauge>,
     certificate_end: Family<UseLabel, Gauge>,
@@ -151,6 +152,7 @@ impl Families {
             peers: Family::default(),
             in_sync: Family::default(),
             abstaining: Family::default(),
+            member: Family::default(),
             standstill: Family::default(),
             ready: Family::default(),
             certificate_end: Family::default(),
@@ -295,8 +297,13 @@ impl Families {
         );
         r.register(
             "standstill_seconds",
-            "For how long executable transactions have waited without any block",
+            "For how long executable transactions have waited without a quorum",
             self.standstill.clone(),
+        );
+        r.register(
+            "member",
+            "1 while this node is a sealer or an observer of the group",
+            self.member.clone(),
         );
         r.register(
             "group_ready",
@@ -469,10 +476,16 @@ impl Metrics {
             .set(i64::from(abstains));
     }
 
-    /// For how long executable transactions have waited without any block.
+    /// For how long executable transactions have waited without a quorum.
     pub fn standstill(&self, seconds: u64) {
         let gauge = self.families.standstill.get_or_create(&self.label());
         gauge.set(i64::try_from(seconds).unwrap_or(i64::MAX));
+    }
+
+    /// Whether this node is a sealer or an observer.
+    pub fn member(&self, is_member: bool) {
+        let gauge = self.families.member.get_or_create(&self.label());
+        gauge.set(i64::from(is_member));
     }
 
     /// How many blocks the node lacks of those announced.

@@ -28,6 +28,7 @@ impl Sampler {
             let highest = group.sync().highest.map_or(0, |highest| highest.height);
             group.metrics().status(&status, head.unix_ms());
             group.metrics().abstaining(group.abstains());
+            group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));
         }
         // A group that a person stopped is not ready, and says nothing more.

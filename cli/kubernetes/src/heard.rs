@@ -54,6 +54,8 @@ pub(crate) struct GroupHeard {
     pub view: Option<u64>,
     /// Whether the node is a sealer of the group.
     pub is_sealer: bool,
+    /// Whether it is neither sealer nor observer, although it has the ledger.
+    pub is_outside: bool,
     /// Whether it holds the newest block it knows of and, as a sealer, votes.
     pub is_in_sync: bool,
     /// Whether the group has halted on this node.
@@ -172,6 +174,7 @@ fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
             "althing_view" => group.view = number,
             "althing_sealing" => group.is_sealer = holds,
             // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
+            "althing_member" => group.is_outside = !holds,
             "althing_group_ready" => group.is_in_sync = holds,
             "althing_group_halted" => group.is_halted = holds,
             "althing_sealers" => group.sealers = number,

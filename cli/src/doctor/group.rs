@@ -35,11 +35,14 @@ pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
 
 fn without_quorum(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
     let needed = althing_types::quorum(group.sealers);
+    let members = || facts.members(&group.namespace, group.id);
     let own = facts
-        .members(&group.namespace, group.id)
-        .filter(|(_, member)| member.role == "sealer");
+        .nodes
+        .iter()
+        .filter(|node| members().any(|(_, member)| member.is_sealed_by(&node.node_id)));
+    let down = own.filter(|node| !node.groups.iter().any(|it| it.group == group.id && it.can_vote()));
     // Sealers elsewhere may make up the rest, which cannot be seen from here.
-    let possible = group.live_sealers + group.sealers.saturating_sub(own.count());
+    let possible = group.sealers.saturating_sub(down.count());
     (group.sealers > 0 && possible < needed).then(|| {
         Finding::problem(
             format!("group {}", group.id),
@@ -57,7 +60,7 @@ fn standstill(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
             format!("group {}", group.id),
             "makes no blocks, although transactions have waited for half a minute",
             format!(
-                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted, or its clock is wrong",
+                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted or is behind",
                 group.live_sealers, group.sealers
             ),
             format!("ask the other agencies to run althing doctor\n{}", way_to_a_quorum(facts, group)),
@@ -73,7 +76,7 @@ fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
     let steps = sealers.filter_map(|(node, member)| {
         let step = match (node.pid, member.height) {
             (None, _) => "is stopped: althing up starts it",
-            _ if member.abstains => "has lost its votes, and abstains until the others have made two more blocks: put its old data folder back",
+            _ if member.abstains => "has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has made two more blocks. If it had a data folder, put that back",
             (Some(_), Some(_)) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
         };
@@ -291,6 +294,7 @@ mod tests {
             namespace: "trade".into(),
             id: 1,
             name: "group-1".into(),
+            declared: true,
             sealers,
             live_sealers,
             faults_tolerable: 1,

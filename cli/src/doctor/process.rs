@@ -81,7 +81,7 @@ async fn not_ready(patient: &Patient<'_>, client: &NodeClient, pid: u32) -> Find
                 "" => "its /readyz gives no reason".to_owned(),
                 reason => format!("its /readyz says: {reason}"),
             },
-            "wait while it catches up; if LAG does not shrink in althing status, see the other findings",
+            "see the findings about its groups; if there are none, wait while it catches up",
         ),
         Err(error) => Finding::problem(
             patient.name(),

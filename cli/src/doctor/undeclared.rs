@@ -7,14 +7,19 @@ use crate::facts::{Facts, GroupFacts};
 pub(super) fn examine(facts: &Facts, group: &GroupFacts) -> Vec<Finding> {
     let id = group.id;
     let members = || facts.members(&group.namespace, id);
-    let unnamed = members().filter(|(_, member)| !member.declared);
+    let unnamed = members().filter(|(_, member)| !member.declared && member.role != "free");
     let unnamed: Vec<&str> = unnamed.map(|(node, _)| node.name.as_str()).collect();
     let runs = (!unnamed.is_empty()).then(|| {
         Finding::warning(
             format!("group {id}"),
             format!("runs on {}, and the manifests do not say so", unnamed.join(", ")),
             "it was made by generateGroup, its genesis was copied there, or its Group was taken out; althing up does not guard its quorum in restarts",
-            format!("declare it in a Group, or end it on each of these nodes: althing console stopGroup NODE {id}, then removeGroup NODE {id}"),
+            match group.declared {
+                true => "name them in spec.agreed.members of the Group (docs/operations/changes.md), or vote them out; do not stop the group on a sealer".to_owned(),
+                false => format!(
+                    "put its Group back if it had one; a new Group needs another groupId. To end it, on each of them: althing console stopGroup NODE {id}, then removeGroup NODE {id}"
+                ),
+            },
         )
     });
     let nodes = facts
@@ -29,7 +34,7 @@ pub(super) fn examine(facts: &Facts, group: &GroupFacts) -> Vec<Finding> {
             format!("{}, group {id}", node.name),
             "the node is a member of the group, and does not run it",
             format!("it was voted in and has no conf/group.{id}.genesis, or the group was stopped there"),
-            "name it in spec.agreed.members of the Group and run althing up, which writes the files (docs/operations/changes.md); or vote it out",
+            format!("if it was stopped: althing console startGroup {} {id}, after recoverGroup if it was removed. Else name it in spec.agreed.members of the Group and run althing up, or vote it out", node.name),
         )
     });
     runs.into_iter().chain(lacking).collect()

@@ -31,7 +31,7 @@ pub(super) async fn for_first_blocks(
     loop {
         let mut facts = facts::gather(view).await?;
         // A group that no manifest declares is not waited for, and is sent nothing.
-        facts.groups.retain(|group| group.name != "-");
+        facts.groups.retain(|group| group.declared);
         for group in &facts.groups {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {
@@ -150,6 +150,7 @@ mod tests {
             namespace: "trade".into(),
             id: 1,
             name: "group-1".into(),
+            declared: true,
             sealers: 4,
             live_sealers,
             faults_tolerable: 1,

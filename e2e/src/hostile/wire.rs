@@ -33,6 +33,7 @@ struct Status {
     hash: B256,
     begun: bool,
     unix_ms: u64,
+    abstains_through: u64,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -68,6 +69,7 @@ pub(super) fn false_status() -> Bytes {
             hash: B256::ZERO,
             begun: true,
             unix_ms: 1,
+            abstains_through: 0,
         },
     )
 }

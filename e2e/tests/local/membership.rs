@@ -226,7 +226,9 @@ async fn an_observer_that_is_removed_while_it_is_away_learns_of_it() {
         rpc.send_raw(&raw).await.is_err(),
         "its client would never get a receipt"
     );
-    assert_eq!(scene.nodes[3].page("/readyz?group=1").await, None);
+    for path in ["/readyz", "/readyz?group=1"] {
+        assert_eq!(scene.nodes[3].page(path).await, None);
+    }
     let rpc = scene.nodes[3].admin(1).unwrap();
     assert!(rpc.send_raw(&raw).await.is_err(), "a vote sent here would be lost");
     let (here, there) = (rpc.height().await.unwrap(), scene.rpc.height().await.unwrap());

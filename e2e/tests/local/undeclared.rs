@@ -24,10 +24,15 @@ async fn recover(consortium: &Consortium, sealers: &str) -> anyhow::Result<Strin
 #[tokio::test(flavor = "multi_thread")]
 async fn node_starts_again_when_it_has_a_generated_group() -> anyhow::Result<()> {
     let _room = room::enter().await;
-    let consortium = Consortium::start(&Manifests::uniform(1, 1)).await?;
+    let consortium = Consortium::start(&Manifests::uniform(2, 1)).await?;
     let node = consortium.member(0)?;
-    let id = std::fs::read_to_string(node.folder.join("conf/node.nodeid"))?;
-    let genesis = json!({"timestamp": "1767225600000", "sealers": [id.trim()]});
+    let id = |number| {
+        anyhow::Ok(std::fs::read_to_string(
+            consortium.member(number)?.folder.join("conf/node.nodeid"),
+        )?)
+    };
+    // The other sealer never gets the group, which therefore has no quorum.
+    let genesis = json!({"timestamp": "1767225600000", "sealers": [id(0)?.trim(), id(1)?.trim()]});
     for (method, params) in [("generateGroup", json!([7, genesis])), ("startGroup", json!([7]))] {
         assert_eq!(node.admin(1)?.call::<Value>(method, params).await?["code"], "0x0");
     }
@@ -75,6 +80,12 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
         (None, None)
     );
 
+    let survivor = consortium.member(0)?;
+    until("the other to say so too", PATIENCE, || async {
+        survivor.page("/readyz?group=1").await.is_none()
+    })
+    .await?;
+
     let refused = recover(&consortium, "node-0,node-1").await.unwrap_err().to_string();
     assert!(refused.contains("node-1 cannot"), "{refused}");
     let document = recover(&consortium, "node-0").await?;
@@ -101,11 +112,11 @@ async fn node_runs_a_group_until_it_is_removed_when_its_manifest_is_gone() -> an
     };
     Manifests::uniform(1, 1).write(consortium.manifests())?;
     consortium.up_with(&["--timeout", "10"]).await?;
+    let doctor = said(&consortium, "doctor").await;
+    assert!(doctor.contains("removeGroup NODE 2"), "{doctor}");
     consortium.down().await?;
     consortium.up().await?;
     assert_eq!(groups().await?, json!([1, 2]));
-    let doctor = said(&consortium, "doctor").await;
-    assert!(doctor.contains("removeGroup NODE 2"), "{doctor}");
 
     for method in ["stopGroup", "removeGroup"] {
         consortium
@@ -114,7 +125,6 @@ async fn node_runs_a_group_until_it_is_removed_when_its_manifest_is_gone() -> an
             .call::<Value>(method, json!([2]))
             .await?;
     }
-    consortium.down().await?;
     consortium.up().await?;
     assert_eq!(groups().await?, json!([1]));
     let doctor = said(&consortium, "doctor").await;

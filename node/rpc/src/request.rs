@@ -52,7 +52,7 @@ pub(crate) fn prepare(
         );
         return Err(Box::new(refusal(StatusCode::FORBIDDEN, &error)));
     }
-    if request.method() == Method::GET && !websocket {
+    if matches!(*request.method(), Method::GET | Method::HEAD) && !websocket {
         // Load balancers and scripts that wait for a node probe it with a GET, which geth answers with 200 too.
         let error = RpcError::new(INVALID_REQUEST, "JSON-RPC is asked by POST, or by WebSocket");
         return Err(Box::new(refusal(StatusCode::OK, &error)));

@@ -123,6 +123,8 @@ pub struct Interrupted {
     pub micros: u64,
     /// Whether it had all the time of the block.
     pub was_alone: bool,
+    /// Whether it loaded too much code, which does not depend on the machine as time does.
+    pub by_code: bool,
 }
 
 /// Makes and checks the blocks of one group.
@@ -433,12 +435,13 @@ fn fill(
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
                 if is_next(state, &recovered.sender, transaction)? => {}
             PushOutcome::Skipped(_) => leftovers.unusable.push(hash),
-            PushOutcome::Full(Limit::Time | Limit::Code) => {
+            PushOutcome::Full(limit @ (Limit::Time | Limit::Code)) => {
                 leftovers.interrupted = Some(Interrupted {
                     hash,
                     sender: recovered.sender,
                     micros,
                     was_alone: builder.transactions().is_empty(),
+                    by_code: limit == Limit::Code,
                 });
                 break;
             }

@@ -51,6 +51,7 @@ pub use handle::Group;
 pub use in_force::InForce;
 pub use open::{GroupSpec, OpenGroup, OpenGroupError};
 pub use recovery::Installed;
+pub(crate) use status::live;
 pub use used_ids::UsedIds;
 
 pub(crate) use audience::Audience;

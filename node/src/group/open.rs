@@ -12,7 +12,7 @@ use althing_ledger::{Ledger, OpenError, SharedMemory, VoteLog, vote_log};
 use althing_types::config::GroupConfig;
 use althing_types::genesis::{ConsensusKind, Cryptography, GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, NodeId};
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
 use super::recovery::Installed;
@@ -106,6 +106,7 @@ impl OpenGroup {
         supported(&spec)?;
         let changes = genesis_changes(&spec.genesis, genesis_hash(&spec.genesis, suite.hash_fn()));
         shared.grow_block_cache((spec.config.storage_cache_mb as usize) << 20);
+        info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", shared.limits().block_cache >> 20);
         let folder = spec.folder.join("block");
         let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), shared)?;
         let ledger = opened.ledger;

@@ -22,10 +22,13 @@ impl Group {
         abstention(&self.consensus()).is_some()
     }
 
-    /// Whether the node serves the group's clients and, as a sealer, votes; else why not.
+    /// Whether the node serves the group's clients and, as a sealer, votes, and a quorum does; else why not.
     pub fn readiness(&self) -> Result<(), String> {
         self.serves()?;
-        abstention(&self.consensus()).map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
+        let consensus = self.consensus();
+        let why =
+            abstention(&consensus).or_else(|| too_many_abstain(&consensus, &self.sync(), self.clock().monotonic_ms()));
+        why.map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
     }
 
     /// How the group fares on this node.
@@ -117,9 +120,27 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     }
 }
 
-/// The sealers that are connected, were heard of lately and have the newest block this node knows to be one, or the one
+/// Why a group whose sealers are connected cannot make a block.
+fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Option<String> {
+    let connected = consensus
+        .sealers
+        .as_slice()
+        .iter()
+        .filter(|sealer| consensus.connected.contains(sealer));
+    let abstains = |sealer: &&NodeId| {
+        let heard = sync.heard(sealer, now_ms, HEARD_MS);
+        heard.is_some_and(|status| status.abstains_through >= consensus.height.max(1))
+    };
+    let abstaining = connected.clone().filter(abstains).count();
+    let voting = connected.count() - abstaining + usize::from(consensus.sealing);
+    (abstaining > 0 && voting < consensus.sealers.quorum()).then(|| {
+        format!("{abstaining} of its sealers have lost their votes and abstain; the {voting} that vote are no quorum")
+    })
+}
+
+/// The sealers that are connected, do not abstain, were heard of lately and have the newest block this node knows to be one, or the one
 /// before; ascending.
-fn live(
+pub(crate) fn live(
     own: NodeId,
     own_in_sync: bool,
     own_height: u64,
@@ -132,7 +153,10 @@ fn live(
             return own_in_sync;
         }
         let heard = sync.heard(sealer, now_ms, HEARD_MS);
-        consensus.connected.contains(sealer) && heard.is_some_and(|status| status.height + ON_ITS_WAY >= own_height)
+        consensus.connected.contains(sealer)
+            && heard.is_some_and(|status| {
+                status.height.saturating_add(ON_ITS_WAY) >= own_height && status.abstains_through <= own_height
+            })
     };
     consensus.sealers.as_slice().iter().filter(is_live).copied().collect()
 }
@@ -151,6 +175,7 @@ mod tests {
             hash: B256::ZERO,
             begun: true,
             unix_ms: 0,
+            abstains_through: 0,
         };
         SyncView {
             peers: peers

@@ -22,6 +22,8 @@ pub struct Status {
     pub begun: bool,
     /// Its wall clock, milliseconds since 1970.
     pub unix_ms: u64,
+    /// The last height at which it does not vote; 0 when there is none, or it does not know yet.
+    pub abstains_through: u64,
 }
 
 /// A request for consecutive blocks.
@@ -115,6 +117,7 @@ mod tests {
             hash: B256::repeat_byte(1),
             begun: true,
             unix_ms: 5,
+            abstains_through: 9,
         }));
         check(SyncMessage::Request(Request { from: 1, count: 32 }));
         let certificate = CommitCertificate {

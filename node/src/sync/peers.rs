@@ -200,6 +200,7 @@ mod tests {
             hash: B256::ZERO,
             begun,
             unix_ms: 0,
+            abstains_through: 0,
         }
     }
 

@@ -19,7 +19,7 @@ use super::message::{ANSWER_BYTES, BLOCKS_PER_REQUEST, Request, Status, SyncMess
 use super::peers::SyncPeers;
 use crate::clock::Clock;
 use crate::gossip;
-use crate::group::{CoreEvent, Job, Liveness, Outlet};
+use crate::group::{CoreEvent, Job, Liveness, Outlet, live};
 use crate::metrics::Metrics;
 use crate::throttle::Throttle;
 use crate::txpool::TxPool;
@@ -163,7 +163,7 @@ impl SyncTask {
                     .tick(&self.parts.consensus.load(), behind_ms, now_ms);
                 ticks += 1;
                 if ticks.is_multiple_of(EXPIRE_TICKS) {
-                    self.parts.pool.expire(self.parts.ledger.head().height);
+                    self.expire(now_ms);
                 }
             }
             self.catch_up();
@@ -172,6 +172,20 @@ impl SyncTask {
     }
 
     /// Those of the next block, as far as this node knows.
+    fn expire(&self, now_ms: u64) {
+        let (height, consensus) = (self.parts.ledger.head().height, self.parts.consensus.load());
+        let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
+        let live = live(
+            self.parts.own,
+            votes,
+            height,
+            &consensus,
+            &self.parts.view.load(),
+            now_ms,
+        );
+        self.parts.pool.expire(height, live.len() >= consensus.sealers.quorum());
+    }
+
     fn sealers(&self) -> SealerSet {
         self.parts.ledger.head().next_sealers.clone()
     }
@@ -184,6 +198,13 @@ impl SyncTask {
             hash: head.hash,
             begun,
             unix_ms: self.parts.clock.unix_ms(),
+            abstains_through: self
+                .parts
+                .consensus
+                .load()
+                .abstaining_through
+                .filter(|through| *through != u64::MAX)
+                .unwrap_or(0),
         }
     }
 

@@ -20,6 +20,7 @@ mod pool;
 mod pool_tests;
 mod senders;
 mod shared;
+mod standstill;
 mod taken;
 mod turns;
 

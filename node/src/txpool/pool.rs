@@ -14,8 +14,11 @@ use super::cost::Cost;
 use super::holdings::Holdings;
 use super::limits::{PoolLimits, QUEUED_MIN, left_for_gossip};
 use super::offer::Offer;
+use super::standstill::Standstill;
 use super::turns::{Origin, Turns};
 
+/// How long an expired transaction is not taken from peers, milliseconds.
+const ECHO_MS: u64 = 60_000;
 /// How often a transaction may take too long.
 const TRIES: u8 = 3;
 /// Transactions that are remembered for each reason of dropping them.
@@ -51,13 +54,9 @@ pub struct Pool {
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
     too_long: LruCache<B256, u8>,
-    /// The last ones that expired, for clients that ask for their receipts.
-    expired: LruCache<B256, ()>,
-    expired_at_height: Option<u64>,
-    /// When the group was last seen to stand still.
-    stood_still_ms: u64,
-    /// When it was last seen not to.
-    moved_ms: u64,
+    /// The last ones that expired and when, for clients that ask for their receipts.
+    expired: LruCache<B256, u64>,
+    standstill: Standstill,
     next_sequence: u64,
     next_arrival: u64,
     bytes: usize,
@@ -77,9 +76,7 @@ impl Pool {
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(DROPPED_KEPT),
             expired: LruCache::new(DROPPED_KEPT),
-            expired_at_height: None,
-            stood_still_ms: 0,
-            moved_ms: 0,
+            standstill: Standstill::default(),
             next_sequence: 0,
             next_arrival: 0,
             bytes: 0,
@@ -151,7 +148,9 @@ impl Pool {
         now_ms: u64,
     ) -> Result<(), PoolError> {
         let hash = recovered.transaction.hash();
-        if self.contains(&hash) {
+        // Pools expire a transaction at slightly different times, and would hand it back to each other for ever.
+        let is_echo = !origin.is_ours() && self.expired.peek(&hash).is_some_and(|at| now_ms < at + ECHO_MS);
+        if self.contains(&hash) || is_echo {
             return Err(PoolError::AlreadyKnown);
         }
         if self.too_long.peek(&hash) == Some(&TRIES) {
@@ -191,7 +190,7 @@ impl Pool {
         let first_missing = self.pending_nonce(&sender).unwrap_or(next);
         let is_executable = matches!(slot, Slot::RandomId(_)) || slot == Slot::Nonce(first_missing);
         if !is_executable && self.queued.len() >= self.limits.queued() {
-            self.drop_queued();
+            self.drop_queued(sender, slot)?;
         }
         if self.senders.len() >= self.limits.senders && !self.has_of(&sender) {
             self.drop_account_for(origin)?;
@@ -202,7 +201,7 @@ impl Pool {
             if !is_executable && self.queued.len() < QUEUED_MIN {
                 return Err(PoolError::Full);
             }
-            if !self.drop_queued() {
+            if !self.drop_queued(sender, slot)? {
                 let (sender, slot) = self
                     .turns
                     .last_of_longest(origin, weight(size))
@@ -225,13 +224,24 @@ impl Pool {
         Ok(())
     }
 
-    /// Drops the oldest of the client with the most, and what follows it; whether there was one.
-    fn drop_queued(&mut self) -> bool {
-        let oldest = self.queued.heaviest().and_then(|(_, mut places)| places.next());
-        if let Some((sender, nonce)) = oldest {
-            self.truncate(sender, nonce);
+    /// Drops one of the oldest account of the client with the most; whether there was one. Fails when the new transaction would be that one.
+    fn drop_queued(&mut self, for_sender: Address, for_slot: Slot) -> Result<bool, PoolError> {
+        let Some((sender, _)) = self.queued.heaviest().and_then(|(_, mut places)| places.next()) else {
+            return Ok(false);
+        };
+        // Only the account's highest nonce: the lower ones can run without it.
+        let Some((last, _)) = self
+            .senders
+            .get(&sender)
+            .and_then(|queue| queue.waiting.last_key_value())
+        else {
+            return Ok(false);
+        };
+        if sender == for_sender && matches!(for_slot, Slot::Nonce(nonce) if nonce > *last) {
+            return Err(PoolError::Full);
         }
-        oldest.is_some()
+        self.truncate(sender, *last);
+        Ok(true)
     }
 
     fn check_nonce(&self, nonce: u64, next: u64) -> Result<(), PoolError> {
@@ -439,10 +449,14 @@ impl Pool {
         }
     }
 
-    /// A transaction had a block to itself and did not end. Whether it was dropped for that: it may have been the machine, but not each time.
-    pub fn was_too_long(&mut self, hash: B256) -> bool {
+    /// A transaction had a block to itself and did not end. Whether it was dropped for that: unless it `is_certain`, it may have been the machine.
+    pub fn was_too_long(&mut self, hash: B256, is_certain: bool) -> bool {
         let tries = self.too_long.get_or_insert_mut(hash, u8::default);
-        *tries = tries.saturating_add(1).min(TRIES);
+        *tries = if is_certain {
+            TRIES
+        } else {
+            tries.saturating_add(1).min(TRIES)
+        };
         let is_over = *tries == TRIES;
         if is_over {
             self.remove(&hash);
@@ -458,15 +472,12 @@ impl Pool {
     }
 
     /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many. A wait begins anew whenever the group stands still:
-    /// executable transactions wait, and `height` is what it was at the last call. No client should lose one to an outage of the sealers.
-    pub fn expire(&mut self, now_ms: u64, height: u64) -> usize {
-        if self.expired_at_height.replace(height) == Some(height) && self.turns.len() > 0 {
-            self.stood_still_ms = now_ms;
-        } else {
-            self.moved_ms = now_ms;
-        }
+    /// executable transactions wait, `height` is what it was at the last call, and no quorum votes. No client should lose one to an outage of the sealers.
+    pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
+        self.standstill
+            .look(now_ms, height, self.turns.len() > 0 && !has_quorum);
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
-        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.stood_still_ms) < deadline;
+        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.standstill.last_seen_ms()) < deadline;
         let expired = self.senders.values().flat_map(|queue| {
             let ordered = queue.waiting.values().skip_while(|waiting| !is_old(waiting));
             ordered.chain(queue.unordered.values().filter(is_old))
@@ -474,14 +485,14 @@ impl Pool {
         let expired: Vec<B256> = expired.map(|waiting| waiting.recovered.transaction.hash()).collect();
         for hash in &expired {
             self.remove(hash);
-            self.expired.put(*hash, ());
+            self.expired.put(*hash, now_ms);
         }
         expired.len()
     }
 
     /// For how long the group had stood still at the last call of [`Self::expire`], milliseconds.
     pub const fn standstill_ms(&self) -> u64 {
-        self.stood_still_ms.saturating_sub(self.moved_ms)
+        self.standstill.duration_ms()
     }
 
     /// Whether a transaction was dropped by [`Self::expire`] lately, and has not come again.

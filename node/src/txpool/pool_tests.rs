@@ -184,7 +184,7 @@ fn a_full_pool_takes_a_replacement_only() {
 fn what_waits_too_long_expires_with_what_follows_it() {
     let mut pool = pool_of(&[(1, 0), (1, 1)]);
     pool.insert(transaction(2, 0, 0), Origin::OWN, 0, 900).unwrap();
-    assert_eq!(pool.expire(1_001, 1), 2);
+    assert_eq!(pool.expire(1_001, 1, false), 2);
     assert_eq!(executable(&pool), [(2, 0)]);
 }
 
@@ -192,11 +192,15 @@ fn what_waits_too_long_expires_with_what_follows_it() {
 fn wait_begins_anew_when_the_group_stands_still() {
     let mut pool = pool_of(&[(1, 0)]);
     assert_eq!(
-        (pool.expire(0, 1), pool.expire(5_000, 1), pool.expire(6_000, 2)),
+        (
+            pool.expire(0, 1, false),
+            pool.expire(5_000, 1, false),
+            pool.expire(6_000, 2, false)
+        ),
         (0, 0, 0)
     );
     assert!(!pool.has_expired(&hash(1, 0, 0)));
-    assert_eq!(pool.expire(6_001, 3), 1);
+    assert_eq!(pool.expire(6_001, 3, false), 1);
     assert!(pool.has_expired(&hash(1, 0, 0)));
     pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 7_000).unwrap();
     assert!(!pool.has_expired(&hash(1, 0, 0)), "it was sent again");
@@ -291,7 +295,7 @@ fn one_that_leaves_takes_no_other_without_a_nonce_along() {
     }
     pool.remove(&fisco(1, 6, 500, 0).transaction.hash());
     assert_eq!(executable(&pool), [(1, 0), (1, 1), (1, 5), (1, 7)]);
-    assert_eq!(pool.expire(1_501, 1), 3, "both nonces, and one that is as old");
+    assert_eq!(pool.expire(1_501, 1, false), 3, "both nonces, and one that is as old");
     assert_eq!(executable(&pool), [(1, 7)]);
     pool.drop_above_gas(0);
     assert_eq!(executable(&pool), [(1, 7)], "its gas is what is in force");
@@ -464,7 +468,7 @@ fn what_has_a_block_to_itself_three_times_and_does_not_end_is_taken_no_more() {
     let slow = transaction(1, 0, 0);
     let hash = slow.transaction.hash();
     pool.insert(slow.clone(), Origin::OWN, 0, 0).unwrap();
-    assert_eq!([(); 3].map(|()| pool.was_too_long(hash)), [false, false, true]);
+    assert_eq!([(); 3].map(|()| pool.was_too_long(hash, false)), [false, false, true]);
     assert!(!pool.contains(&hash));
     assert_eq!(pool.insert(slow, Origin::OWN, 0, 0), Err(PoolError::TooLong));
 }
@@ -521,4 +525,38 @@ fn gossip_is_not_read_when_its_client_has_its_share_of_accounts() {
         pool.insert(first, client, 0, 0).unwrap();
     }
     assert_eq!(pool.room_for_gossip(client), 0);
+}
+
+#[test]
+fn transaction_expires_for_good_when_a_quorum_votes_and_leaves_it_out() {
+    let mut pool = pool_of(&[(1, 0)]);
+    assert_eq!(
+        (
+            pool.expire(0, 1, true),
+            pool.expire(5_000, 1, true),
+            pool.standstill_ms()
+        ),
+        (0, 1, 0)
+    );
+    let peer = Origin::of_peer(althing_types::NodeId::new([1; 64]), 2);
+    assert_eq!(
+        pool.insert(transaction(1, 0, 0), peer, 0, 6_000),
+        Err(PoolError::AlreadyKnown)
+    );
+    pool.insert(transaction(1, 0, 0), peer, 0, 70_000).unwrap();
+}
+
+#[test]
+fn lowest_nonces_stay_when_an_account_queues_more_than_its_room() {
+    let mut pool = Pool::new(PoolLimits {
+        transactions: 200,
+        ..PoolLimits::default()
+    });
+    let taken = (1..=200).filter(|nonce| pool.insert(transaction(1, *nonce, 0), Origin::OWN, 0, 0).is_ok());
+    let taken = taken.count();
+    pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 0).unwrap();
+    assert_eq!(
+        (taken, pool.pending_nonce(&transaction(1, 0, 0).sender)),
+        (64, Some(65))
+    );
 }

@@ -174,9 +174,9 @@ impl TxPool {
     }
 
     /// Drops what has waited too long.
-    pub fn expire(&self, height: u64) {
+    pub fn expire(&self, height: u64, has_quorum: bool) {
         let now_ms = self.clock.monotonic_ms();
-        let count = self.lock().expire(now_ms, height);
+        let count = self.lock().expire(now_ms, height, has_quorum);
         self.metrics.standstill(self.lock().standstill_ms() / 1_000);
         if count > 0 {
             tracing::warn!(

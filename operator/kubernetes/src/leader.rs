@@ -20,8 +20,8 @@ const DURATION_SECONDS: u64 = 15;
 /// Seconds before its end at which it is renewed.
 const GRACE_SECONDS: u64 = 10;
 
-/// Less harms no certificate.
-const CLOCKS_APART_MAX: SignedDuration = SignedDuration::from_hours(1);
+/// Below the five minutes by which certificates are dated back.
+const CLOCKS_APART_MAX: SignedDuration = SignedDuration::from_mins(4);
 
 /// How often a leader looks whether the Lease is there.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -61,20 +61,29 @@ impl Leadership {
     /// Waits for the Lease. An API server that does not answer yet, or not yet allows it, is asked again: a process that ended
     /// instead would only be started again later and later.
     pub async fn win(client: &Client, namespace: &str, identity: &str) -> anyhow::Result<Self> {
-        let manager = loop {
-            match manager(client, namespace, identity).await {
-                Ok(manager) => break manager,
-                Err(error) => warn!(
-                    "Lease {LEASE} in namespace {namespace} cannot be read yet, asking again: {}",
-                    told(&error)
-                ),
+        let (held, renewal) = loop {
+            let manager = match manager(client, namespace, identity).await {
+                Ok(manager) => manager,
+                Err(error) => {
+                    warn!(
+                        "Lease {LEASE} in namespace {namespace} cannot be read yet, asking again: {}",
+                        told(&error)
+                    );
+                    tokio::time::sleep(AGAIN).await;
+                    continue;
+                }
+            };
+            let (mut held, task) = manager.watch().await;
+            info!(%identity, "waiting for the Lease");
+            let has_won = tokio::select! {
+                won = held.wait_for(|held| *held) => won.map(|_| true).context("the election has ended")?,
+                () = outlast_future_lease(Api::namespaced(client.clone(), namespace)) => false,
+            };
+            match has_won {
+                true => break (held, task.abort_handle()),
+                false => task.abort(),
             }
-            tokio::time::sleep(AGAIN).await;
         };
-        let (mut held, task) = manager.watch().await;
-        info!(%identity, "waiting for the Lease");
-        let renewal = task.abort_handle();
-        held.wait_for(|held| *held).await.context("the election has ended")?;
         info!(%identity, "this replica leads");
         tokio::spawn(keep(
             client.clone(),
@@ -129,9 +138,19 @@ impl Leadership {
         Ok(())
     }
 
-    /// Asks the API server whether this replica leads at this moment, and whether their clocks agree: before something that two replicas
-    /// must not both do, or that depends on the date.
+    /// Asks the API server whether this replica leads at this moment: before something that two replicas must not both do.
     pub async fn confirm(&self) -> anyhow::Result<()> {
+        self.held_lease().await.map(drop)
+    }
+
+    /// The same, and whether their clocks agree: before something that depends on the date.
+    pub async fn confirm_clock(&self) -> anyhow::Result<()> {
+        let lease = self.held_lease().await?;
+        lease.map_or(Ok(()), |lease| check_clock(&lease, Timestamp::now()))
+    }
+
+    /// The Lease's metadata, when this replica holds it; none without an election.
+    async fn held_lease(&self) -> anyhow::Result<Option<ObjectMeta>> {
         let Self::Elected {
             client,
             namespace,
@@ -140,7 +159,7 @@ impl Leadership {
             ..
         } = self
         else {
-            return Ok(());
+            return Ok(None);
         };
         if !*held.borrow() {
             bail!("the Lease is lost");
@@ -150,12 +169,39 @@ impl Leadership {
         let lease = read
             .context("reading the Lease takes too long")?
             .context("read the Lease")?;
-        check_clock(&lease.metadata, Timestamp::now())?;
         let spec = lease.spec;
         let holder = spec.and_then(|spec| spec.holder_identity).unwrap_or_default();
         match holder == *identity {
-            true => Ok(()),
+            true => Ok(Some(lease.metadata)),
             false => bail!("the Lease is held by {holder:?}"),
+        }
+    }
+}
+
+/// Returns when a Lease that was renewed by a clock far ahead is so no more. The election would sleep until that date, so it has to begin anew.
+/// Such a Lease is released once it has stayed unchanged for its duration.
+async fn outlast_future_lease(api: Api<Lease>) {
+    let duration = Duration::from_secs(DURATION_SECONDS);
+    let mut seen = None;
+    loop {
+        tokio::time::sleep(if seen.is_some() { duration } else { GLANCE }).await;
+        let Ok(found) = api.get_opt(LEASE).await else { continue };
+        let is_ahead = |lease: &Lease| {
+            let renewed = lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref());
+            renewed.is_some_and(|at| at.0.duration_since(Timestamp::now()) > CLOCKS_APART_MAX)
+        };
+        match found.filter(is_ahead) {
+            None if seen.is_some() => return,
+            None => {}
+            Some(mut lease) if seen == lease.metadata.resource_version => {
+                warn!("Lease {LEASE} is dated in the future and is not renewed; it is released");
+                lease.spec = Some(LeaseSpec::default());
+                // The write fails if its holder has renewed it meanwhile.
+                if api.replace(LEASE, &PostParams::default(), &lease).await.is_ok() {
+                    return;
+                }
+            }
+            Some(lease) => seen = lease.metadata.resource_version,
         }
     }
 }
@@ -171,7 +217,10 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
         .map(|time| time.0)
         .min_by_key(|time| now.duration_since(*time).abs());
     match nearest.filter(|time| now.duration_since(*time).abs() > CLOCKS_APART_MAX) {
-        Some(time) => bail!("the operator's clock says {now:.0}, the API server's {time}; set the clock that is wrong"),
+        Some(time) => bail!(
+            "the operator's clock is {} minutes from the API server's; set the clock that is wrong",
+            now.duration_since(time).as_mins().abs()
+        ),
         None => Ok(()),
     }
 }

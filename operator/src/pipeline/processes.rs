@@ -92,7 +92,9 @@ impl Work {
         if let Some(reason) = halted.or_else(|| running.needs_restart(wanted)).or(asked) {
             let step = Step::RestartProcess(wanted.clone());
             self.disturbing.insert(wanted.node.clone(), (reason, step));
-        } else if running.groups != wanted.groups {
+        } else if running.groups != wanted.groups
+            || (ctx.observed.keeps_group_files && found.process.groups != wanted.groups)
+        {
             self.free.push(Step::AmendProcess(wanted.clone()));
         }
     }

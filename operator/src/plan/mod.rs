@@ -65,7 +65,7 @@ pub struct NamespacePlan {
 }
 
 impl NamespacePlan {
-    /// Whether a certificate is issued anew because of what the clock says. An edge makes sure of its clock first.
+    /// Whether a certificate is issued anew because of what the clock says.
     pub fn renews_by_date(&self) -> bool {
         let is_by_date = |reason| matches!(reason, IssueReason::Renewal | IssueReason::NotYetValid);
         self.steps

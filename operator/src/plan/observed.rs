@@ -19,7 +19,7 @@ pub struct Observed {
     pub identities: BTreeMap<Identity, ObservedIdentity>,
     /// The recorded canonical genesis documents, verbatim.
     pub genesis: BTreeMap<GroupName, String>,
-    /// The groups that a person has ended here: their records of genesis say so.
+    /// The groups that count as ended here once their manifests are gone: on a cluster those whose records say so, on a machine all.
     pub ended: BTreeSet<GroupName>,
     /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
     pub keeps_group_files: bool,

@@ -167,11 +167,13 @@ impl<'a> Builder<'a> {
         Membership {
             role: match found {
                 Some(found) if found.is_sealer => Some("sealer"),
+                Some(found) if found.is_outside => Some("free"),
                 Some(_) => Some("observer"),
                 None => self.recorded_role(&group, node),
             },
             state: match found {
                 Some(found) if found.is_halted => Some("halted"),
+                Some(found) if found.is_outside => Some("no member"),
                 Some(found) if found.is_in_sync => Some("in sync"),
                 Some(_) => Some("not ready"),
                 None if is_asked => Some("not run"),

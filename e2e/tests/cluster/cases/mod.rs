@@ -5,6 +5,7 @@ mod api_faults;
 mod authority;
 mod canary;
 mod certificates;
+mod clock;
 mod consortium;
 mod deletion;
 mod documents;
@@ -113,6 +114,7 @@ pub(crate) fn all() -> Vec<Named> {
         case!(rollout::a_broken_image_stops_after_one_pod),
         case!(rollout::another_operator_restarts_no_pod),
         case!(rollout::a_drain_opens_one_budget_at_a_time),
+        case!(clock::fast_clock_issues_nothing_and_locks_no_successor_out),
         case!(turns::a_restart_that_a_person_asks_for_waits_for_its_turn),
         case!(turns::a_pod_stays_when_admission_would_refuse_its_successor),
         case!(turns::pod_stays_when_a_write_for_its_restart_is_refused),

@@ -281,8 +281,14 @@ impl Inner {
             cache: StateCache::new(options.state_cache_bytes, head.height),
             begun: AtomicU64::new(head.height),
             genesis_hash: genesis_hash(&genesis, hash),
-            hasher: (genesis.state == StateKind::Storage)
-                .then(|| StateHasher::new(Arc::clone(&storage), hash, options.full_state_interval)),
+            hasher: (genesis.state == StateKind::Storage).then(|| {
+                StateHasher::new(
+                    genesis.group_id,
+                    Arc::clone(&storage),
+                    hash,
+                    options.full_state_interval,
+                )
+            }),
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
             commits: Mutex::new(None),

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
+use std::time::Instant;
 
-use althing_types::{B256, HashFn};
+use althing_types::{B256, GroupId, HashFn};
 use parking_lot::Mutex;
+use tracing::{info, info_span, warn};
 
 use super::full::full_state_hash;
 use crate::error::During;
@@ -17,12 +19,14 @@ type Walked = Result<Option<B256>, LedgerError>;
 #[derive(Debug)]
 enum Walk {
     Running(JoinHandle<Walked>),
+    Failed,
     Done { hash: B256, is_stored: bool },
 }
 
 /// The walks of one ledger, one at a time. Dropping it ends the walk, so that the database can be opened again.
 #[derive(Debug)]
 pub(crate) struct StateHasher {
+    group: GroupId,
     storage: Arc<dyn Storage>,
     hash: HashFn,
     interval: u64,
@@ -33,8 +37,9 @@ pub(crate) struct StateHasher {
 
 impl StateHasher {
     /// One that hashes every `interval` blocks.
-    pub(crate) fn new(storage: Arc<dyn Storage>, hash: HashFn, interval: u64) -> Self {
+    pub(crate) fn new(group: GroupId, storage: Arc<dyn Storage>, hash: HashFn, interval: u64) -> Self {
         Self {
+            group,
             storage,
             hash,
             interval: interval.max(2),
@@ -66,8 +71,20 @@ impl StateHasher {
             return;
         }
         let (storage, hash, cancelled) = (Arc::clone(&self.storage), self.hash, Arc::clone(&self.cancelled));
+        let span = info_span!("state_hash", group = %self.group, height = base);
         let thread = std::thread::Builder::new().name("state-hash".to_owned());
-        let spawned = thread.spawn(move || full_state_hash(storage.as_ref(), base, hash, &cancelled));
+        let spawned = thread.spawn(move || {
+            let (_entered, began) = (span.enter(), Instant::now());
+            let walked = full_state_hash(storage.as_ref(), base, hash, &cancelled);
+            match &walked {
+                Ok(None) => {}
+                Ok(Some(_)) => info!(seconds = began.elapsed().as_secs(), "the whole state is hashed"),
+                Err(error) => {
+                    warn!("the whole state could not be hashed, which is tried again when the hash is due: {error}")
+                }
+            }
+            walked
+        });
         *walk = spawned.ok().map(|thread| (base, Walk::Running(thread)));
     }
 
@@ -79,7 +96,12 @@ impl StateHasher {
                 *walk = Some((of, done));
                 return Ok(hash);
             }
-            Some((of, Walk::Running(thread))) if of == base => thread.join().unwrap_or(Ok(None))?,
+            Some((of, Walk::Running(thread))) if of == base => {
+                if !thread.is_finished() {
+                    warn!(group = %self.group, height = base, "the next block waits until the whole state is hashed");
+                }
+                thread.join().ok().and_then(Result::ok).flatten()
+            }
             _ => None,
         };
         let hash = match walked {
@@ -96,10 +118,12 @@ impl StateHasher {
     pub(crate) fn store(&self, batch: &mut Batch) {
         let mut walk = self.walk.lock();
         let is_finished = |(_, walk): &mut (u64, Walk)| matches!(walk, Walk::Running(thread) if thread.is_finished());
-        if let Some((base, Walk::Running(thread))) = walk.take_if(is_finished)
-            && let Ok(Ok(Some(hash))) = thread.join()
-        {
-            *walk = Some((base, Walk::Done { hash, is_stored: false }));
+        if let Some((base, Walk::Running(thread))) = walk.take_if(is_finished) {
+            let hash = thread.join().ok().and_then(Result::ok).flatten();
+            *walk = Some((
+                base,
+                hash.map_or(Walk::Failed, |hash| Walk::Done { hash, is_stored: false }),
+            ));
         }
         if let Some((base, Walk::Done { hash, is_stored })) = &mut *walk
             && !std::mem::replace(is_stored, true)

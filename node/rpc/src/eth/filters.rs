@@ -113,24 +113,40 @@ impl FilterStore {
         place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// Forgets the idle filters of a client that asks for `weight` more places, and of those that would still hold more than it: a flood displaces
-    /// no listener of a modest client. Abandoned ones go whoever holds them.
-    fn forget_idle(&self, filters: &mut HashMap<FilterId, Filter>, asker: &Asker, weight: usize, now: Instant) {
-        let idle_for = |filter: &Filter| now.duration_since(filter.asked);
-        if filters.values().all(|filter| idle_for(filter) < self.idle) {
-            return;
+    /// The filters that may make room for `weight` more places, the longest idle first: idle ones of the same client and of those that would still
+    /// hold more, so that a flood displaces no listener of a modest client, and abandoned ones of any. A client without a filter may displace any idle one. For a full connection, only its own.
+    fn displaceable(
+        &self,
+        filters: &HashMap<FilterId, Filter>,
+        session: &Session,
+        weight: usize,
+        now: Instant,
+    ) -> Vec<FilterId> {
+        let mut idle: Vec<_> = filters
+            .iter()
+            .filter(|(_, it)| now.duration_since(it.asked) >= self.idle)
+            .collect();
+        if idle.is_empty() {
+            return Vec::new();
         }
-        let mut places: HashMap<Asker, usize> = HashMap::new();
+        let mut places: HashMap<&Asker, usize> = HashMap::new();
         for filter in filters.values() {
-            *places.entry(filter.asker.clone()).or_default() += filter.places.len();
+            *places.entry(&filter.asker).or_default() += filter.places.len();
         }
         let held = |asker: &Asker| places.get(asker).copied().unwrap_or_default();
-        filters.retain(
-            |_, filter| match filter.asker == *asker || held(&filter.asker) > held(asker) + weight {
-                true => idle_for(filter) < self.idle,
-                false => idle_for(filter) < ABANDONED,
-            },
-        );
+        let is_own = |filter: &Filter| filter.connection == session.connection;
+        let is_full = filters.values().filter(|it| is_own(it)).count() >= self.limit_per_connection;
+        idle.retain(|(_, it)| match is_full {
+            true => is_own(it),
+            false => {
+                held(&session.asker) == 0
+                    || it.asker == session.asker
+                    || held(&it.asker) > held(&session.asker) + weight
+                    || now.duration_since(it.asked) >= ABANDONED
+            }
+        });
+        idle.sort_by_key(|(_, it)| it.asked);
+        idle.into_iter().map(|(id, _)| *id).collect()
     }
 
     fn insert(&self, session: &Session, watch: Watch) -> Result<FilterId, RpcError> {
@@ -141,9 +157,13 @@ impl FilterStore {
             Watch::Blocks { .. } | Watch::Pending(_) => 1,
         };
         let mut filters = self.filters.lock();
-        let place = self.find_room(&filters, session, weight).or_else(|_| {
-            self.forget_idle(&mut filters, &session.asker, weight, now);
-            self.find_room(&filters, session, weight)
+        let place = self.find_room(&filters, session, weight).or_else(|refusal| {
+            let mut displaceable = self.displaceable(&filters, session, weight, now).into_iter();
+            let found = displaceable.find_map(|id| {
+                filters.remove(&id);
+                self.find_room(&filters, session, weight).ok()
+            });
+            found.ok_or(refusal)
         })?;
         let id = FilterId(rand::random());
         filters.insert(

@@ -3,19 +3,20 @@
 //! ethers 6 caches every answer for 250 ms, which is longer than a block takes here. Its next transaction would have the same nonce, and
 //! `waitForTransaction` would compare the receipt with an old block number and wait for another block.
 
-use std::collections::HashMap;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use althing_types::{Address, B256, GroupId};
 use http::{HeaderMap, header};
+use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::backend::GroupBackend;
 use crate::session::Session;
 
-/// Accounts that are remembered at most; further ones are not held.
-const ACCOUNTS: usize = 4096;
+/// Accounts that are remembered at most; the oldest gives way.
+const ACCOUNTS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
 /// A transaction that comes this soon after a question for its nonce is taken to have got the nonce from it.
 const REMEMBERED: Duration = Duration::from_secs(2);
 
@@ -32,24 +33,23 @@ pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
 }
 
 /// The accounts whose nonce such a client was told, and when.
-#[derive(Default)]
-pub(crate) struct ToldNonces(Mutex<HashMap<(GroupId, Address), Instant>>);
+pub(crate) struct ToldNonces(Mutex<LruCache<(GroupId, Address), Instant>>);
+
+impl Default for ToldNonces {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::new(ACCOUNTS)))
+    }
+}
 
 impl ToldNonces {
     /// Notes that a nonce is told now.
     pub(crate) fn note(&self, group: GroupId, account: Address, now: Instant) {
-        let mut told = self.0.lock();
-        if told.len() >= ACCOUNTS {
-            told.retain(|_, at| now.duration_since(*at) < REMEMBERED);
-        }
-        if told.len() < ACCOUNTS {
-            told.insert((group, account), now);
-        }
+        self.0.lock().put((group, account), now);
     }
 
     /// Whether the nonce was told lately. True once for each time: a client that counts on by itself is not held again.
     fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
-        let told = self.0.lock().remove(&(group, account));
+        let told = self.0.lock().pop(&(group, account));
         told.is_some_and(|at| now.duration_since(at) < REMEMBERED)
     }
 }
@@ -63,10 +63,11 @@ pub(crate) async fn hold(
     deadline: Instant,
 ) {
     let (shared, id) = (&session.shared, group.info().group);
-    // One that has left the pool already is held as well: its sender would take a read of the disk.
+    // The sender of one that has left the pool already would take a read of the disk. A single one is held, since ethers sends no more.
+    let is_single = hashes.len() == 1;
     hashes.retain(|hash| {
         let pending = group.pending_transaction(hash);
-        pending.is_none_or(|it| shared.told_nonces.take(id, it.sender, arrived))
+        pending.map_or(is_single, |it| shared.told_nonces.take(id, it.sender, arrived))
     });
     if !hashes.is_empty() {
         shared.receipt_waits.settle(group, hashes, deadline).await;
@@ -92,16 +93,5 @@ mod tests {
         assert!(!told.take(group(), asked, now));
         told.note(group(), asked, now);
         assert!(!told.take(group(), asked, now + REMEMBERED));
-    }
-
-    #[test]
-    fn memory_stays_bounded_when_many_accounts_are_asked_for() {
-        let (now, told) = (Instant::now(), ToldNonces::default());
-        for number in 0..2 * ACCOUNTS as u64 {
-            told.note(group(), Address::left_padding_from(&number.to_be_bytes()), now);
-        }
-        assert_eq!(told.0.lock().len(), ACCOUNTS);
-        told.note(group(), Address::repeat_byte(9), now + REMEMBERED);
-        assert_eq!(told.0.lock().len(), 1);
     }
 }

@@ -10,6 +10,9 @@ use crate::body::COMMAS_MAX;
 /// Frames of one message at most, since the transport decodes them all without a pause. Fragments of 256 bytes make 16 MiB.
 const FRAMES_MAX: usize = 1 << 16;
 
+/// The longest frame that is read to its end in order to refuse it, bytes.
+const DISCARDED_MAX: usize = 128 << 20;
+
 /// A whole message.
 pub(crate) struct Message {
     pub(crate) bytes: Bytes,
@@ -86,7 +89,7 @@ impl Frames {
             };
             let payload = header.payload.saturating_add(self.fragments.unwrap_or(0));
             if payload > limit {
-                if self.fragments.is_some() || !header.is_final || header.is_control {
+                if self.fragments.is_some() || !header.is_final || header.is_control || payload > DISCARDED_MAX {
                     return Err(io::Error::other(format!("a message has more than {limit} bytes")));
                 }
                 self.bytes.advance(header.length);

@@ -48,7 +48,10 @@ impl OverLong {
     /// The id before or after the parameters; null for a batch, or when there is none.
     fn id(&self) -> Value {
         let (head, tail) = (String::from_utf8_lossy(&self.head), String::from_utf8_lossy(&self.tail));
-        let ends = [head.split('[').next(), tail.rsplit(']').next()];
+        let ends = [
+            head.split('[').next().and_then(|it| it.split("\"params\"").next()),
+            tail.rsplit(']').next(),
+        ];
         let found = ends.into_iter().flatten().find_map(|end| {
             let value = end.split_once("\"id\"")?.1.trim_start().strip_prefix(':')?;
             // The delimiter shows that the value is not cut off.

@@ -34,6 +34,7 @@ struct Status {
     hash: B256,
     begun: bool,
     unix_ms: u64,
+    abstains_through: u64,
 }
 
 /// The transactions of one client, as gossip carries them.
@@ -132,6 +133,7 @@ fn false_status(_: &Running) -> Vec<u8> {
         hash: B256::ZERO,
         begun: true,
         unix_ms: 1,
+        abstains_through: 0,
     };
     [vec![0], alloy_rlp::encode(status)].concat()
 }

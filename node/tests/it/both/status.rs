@@ -64,3 +64,10 @@ fn node_tells_its_edition_and_its_peers_without_a_group() {
         json!([folder.node_id])
     );
 }
+
+#[test]
+fn cache_has_the_size_that_max_capacity_names() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[storage]\nmax_capacity=256\n");
+    Running::start(&folder.file("config.ini"), folder.ports).until_said("cache of 256 MiB");
+}

@@ -16,5 +16,5 @@ mod writer;
 
 pub use error::WriteError;
 pub(crate) use steps::adopt_key;
-pub use steps::{StepFailure, Steps};
+pub use steps::{StepFailure, Steps, object_of};
 pub use writer::{Made, Target, Writer};

@@ -220,7 +220,7 @@ impl Steps<'_> {
 }
 
 /// The object of a step that is written by itself.
-fn object_of(step: &Step) -> Option<ObjectRef> {
+pub fn object_of(step: &Step) -> Option<ObjectRef> {
     match step {
         Step::MakeKey(order) => Some(names::owner_of(&order.identity)),
         Step::MakeRequest(order) => Some(names::owner_of(&order.identity)),

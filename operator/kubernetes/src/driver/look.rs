@@ -21,7 +21,7 @@ use super::failures::{Failures, told};
 use super::rounds::{doors, pace};
 use super::written::Written;
 use super::{Backoff, Context, keys, pods, statuses, votes};
-use crate::apply::{Steps, Target, WriteError};
+use crate::apply::{Steps, Target, WriteError, object_of};
 use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Withheld, Writes};
@@ -128,13 +128,6 @@ impl Look<'_> {
                 Ok(None) => return None,
                 Err(error) => return Some(self.unseen(&error)),
             };
-            if picture.plan.renews_by_date()
-                && let Err(error) = self.context.leadership.confirm().await
-            {
-                warn!(namespace = %self.namespace, "certificates are due, and nothing is written: {error:#}");
-                self.context.metrics.failed("Step", "Unconfirmed");
-                return Some(WAITING);
-            }
             // Before the writes, which open a budget for a drain.
             if self.dry_runs.refresh(&self.context.writer, &picture, started).await {
                 continue;
@@ -284,7 +277,19 @@ impl Look<'_> {
             .filter_map(|status| picture.gathered.manifests.metadata(&status.object));
         let generations = format!("{:?}", manifests.map(|it| it.generation).collect::<Vec<_>>());
         let open = |step: &&Step| self.backoff.is_open(&step.to_string(), &generations, picture.now);
-        let steps: Vec<Step> = picture.plan.steps.iter().filter(open).cloned().collect();
+        let mut steps: Vec<Step> = picture.plan.steps.iter().filter(open).cloned().collect();
+        let is_dated = |step: &Step| matches!(step, Step::IssueCertificate(_));
+        if steps.iter().any(is_dated)
+            && let Err(error) = self.context.leadership.confirm_clock().await
+        {
+            let text = format!("no certificate is issued: {error:#}");
+            warn!(namespace = %self.namespace, "{text}");
+            for step in steps.extract_if(.., |step| is_dated(step)) {
+                let held = Progress::Reconciling(Obstacle::new(Reason::DependencyNotReady, text.clone()));
+                let told = object_of(&step).map(|object| (object, held));
+                self.backoff.failed(&step.to_string(), &generations, picture.now, told);
+            }
+        }
         let carrier = Steps {
             writer: &self.context.writer,
             namespace: self.namespace.as_str(),

@@ -45,7 +45,9 @@ impl Supervisor {
     pub(super) fn observe(&self, record: &ProcessRecord) -> ObservedProcess {
         let state = match self.live(record) {
             None => ProcessState::Stopped,
-            Some(_) if health::is_ready(self.listen, record.process.ports.metrics) => ProcessState::Ready,
+            Some(_) if health::is_ready(self.listen, record.process.ports.metrics, &record.process.groups) => {
+                ProcessState::Ready
+            }
             Some(_) => ProcessState::Running,
         };
         ObservedProcess {

@@ -163,3 +163,25 @@ async fn filters_are_left_when_one_client_asks_for_all() {
     assert!(answers.contains("its share"), "{answers}");
     server.result("eth_newBlockFilter", json!([])).await;
 }
+
+#[tokio::test]
+async fn idle_filter_stays_when_another_connection_of_its_address_is_full() {
+    let server = start(Limits {
+        filters_per_connection: 1,
+        filter_idle: Duration::ZERO,
+        ..Limits::default()
+    })
+    .await;
+    let listener = server.result("eth_newBlockFilter", json!([])).await;
+    let leak = vec![json!({"jsonrpc": "2.0", "id": 1, "method": "eth_newBlockFilter"}); 3];
+    reqwest::Client::new()
+        .post(server.url("/"))
+        .json(&leak)
+        .send()
+        .await
+        .unwrap();
+    assert_eq!(
+        server.result("eth_getFilterChanges", json!([listener])).await,
+        json!([])
+    );
+}

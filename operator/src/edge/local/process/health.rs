@@ -4,19 +4,23 @@ use std::io::{Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::Duration;
 
+use crate::plan::ProcessGroup;
+
 /// How long one answer may take: a node that is busy counts as running, not as ready.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// Whether `GET /readyz` answers 200.
-pub(in crate::edge::local) fn is_ready(address: IpAddr, port: u16) -> bool {
-    ask(SocketAddr::new(address, port)).unwrap_or(false)
+/// Whether `/readyz` answers 200 for these groups. Others that the node runs are not the plan's, and hold nothing up.
+pub(in crate::edge::local) fn is_ready(address: IpAddr, port: u16, groups: &[ProcessGroup]) -> bool {
+    let ids: Vec<String> = groups.iter().map(|group| group.id.to_string()).collect();
+    ask(SocketAddr::new(address, port), &ids.join(",")).unwrap_or(false)
 }
 
-fn ask(address: SocketAddr) -> std::io::Result<bool> {
+fn ask(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
     let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
     stream.set_read_timeout(Some(PATIENCE))?;
     stream.set_write_timeout(Some(PATIENCE))?;
-    stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
+    let request = format!("GET /readyz?among={ids} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes())?;
     let mut status = [0; 12];
     stream.read_exact(&mut status)?;
     // `HTTP/1.0` or `HTTP/1.1`, then the code (RFC 9112, 4).
@@ -39,11 +43,11 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let server = std::thread::spawn(move || {
             let (mut stream, _) = listener.accept().unwrap();
-            let mut request = [0; 64];
+            let mut request = [0; 128];
             let _ = stream.read(&mut request).unwrap();
             stream.write_all(text.as_bytes()).unwrap();
         });
-        let ready = is_ready(address.ip(), address.port());
+        let ready = is_ready(address.ip(), address.port(), &[]);
         server.join().unwrap();
         ready
     }
