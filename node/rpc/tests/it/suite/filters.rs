@@ -106,11 +106,12 @@ async fn idle_filter_is_forgotten_only_when_its_room_is_needed() {
     })
     .await;
     let id = server.result("eth_newBlockFilter", json!([])).await;
-    server.result("eth_newBlockFilter", json!([])).await;
+    let longest_idle = server.result("eth_newBlockFilter", json!([])).await;
     assert_eq!(server.result("eth_getFilterChanges", json!([id])).await, json!([]));
     server.result("eth_newBlockFilter", json!([])).await;
+    assert_eq!(server.result("eth_getFilterChanges", json!([id])).await, json!([]));
     assert_eq!(
-        server.error("eth_getFilterChanges", json!([id])).await.1,
+        server.error("eth_getFilterChanges", json!([longest_idle])).await.1,
         "filter not found"
     );
 }
