@@ -17,8 +17,6 @@ use super::offer::Offer;
 use super::standstill::Standstill;
 use super::turns::{Origin, Turns};
 
-/// How long an expired transaction is not taken from peers, milliseconds.
-const ECHO_MS: u64 = 60_000;
 /// How often a transaction may take too long.
 const TRIES: u8 = 3;
 /// Transactions that are remembered for each reason of dropping them.
@@ -54,8 +52,8 @@ pub struct Pool {
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
     too_long: LruCache<B256, u8>,
-    /// The last ones that expired and when, for clients that ask for their receipts.
-    expired: LruCache<B256, u64>,
+    /// The last ones that expired, for clients that ask for their receipts.
+    expired: LruCache<B256, ()>,
     standstill: Standstill,
     next_sequence: u64,
     next_arrival: u64,
@@ -149,7 +147,7 @@ impl Pool {
     ) -> Result<(), PoolError> {
         let hash = recovered.transaction.hash();
         // Pools expire a transaction at slightly different times, and would hand it back to each other for ever.
-        let is_echo = !origin.is_ours() && self.expired.peek(&hash).is_some_and(|at| now_ms < at + ECHO_MS);
+        let is_echo = origin.is_relayed() && self.expired.contains(&hash);
         if self.contains(&hash) || is_echo {
             return Err(PoolError::AlreadyKnown);
         }
@@ -485,7 +483,7 @@ impl Pool {
         let expired: Vec<B256> = expired.map(|waiting| waiting.recovered.transaction.hash()).collect();
         for hash in &expired {
             self.remove(hash);
-            self.expired.put(*hash, now_ms);
+            self.expired.put(*hash, ());
         }
         expired.len()
     }

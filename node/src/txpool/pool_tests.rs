@@ -538,12 +538,13 @@ fn transaction_expires_for_good_when_a_quorum_votes_and_leaves_it_out() {
         ),
         (0, 1, 0)
     );
-    let peer = Origin::of_peer(althing_types::NodeId::new([1; 64]), 2);
+    let of_client = Origin::of_peer(althing_types::NodeId::new([1; 64]), 2);
+    let peer = Origin::of_peer(althing_types::NodeId::new([2; 64]), of_client.number());
     assert_eq!(
         pool.insert(transaction(1, 0, 0), peer, 0, 6_000),
         Err(PoolError::AlreadyKnown)
     );
-    pool.insert(transaction(1, 0, 0), peer, 0, 70_000).unwrap();
+    pool.insert(transaction(1, 0, 0), of_client, 0, 6_000).unwrap();
 }
 
 #[test]

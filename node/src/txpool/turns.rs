@@ -75,6 +75,11 @@ impl Origin {
         self.peer.is_none()
     }
 
+    /// Whether a peer passes on what it has from another peer, and no client of its own has sent.
+    pub(super) const fn is_relayed(&self) -> bool {
+        self.peer.is_some() && self.client == 1
+    }
+
     /// The number by which peers know the client. The node itself and all that it relays have numbers that no client shares.
     pub const fn number(&self) -> u64 {
         match (self.peer, self.client) {

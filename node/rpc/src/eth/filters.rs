@@ -1,6 +1,7 @@
 //! Filters that clients poll. An idle one is forgotten only when its room is needed: ethers polls when it sees a block, which on an idle group
 //! may be after days.
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -113,8 +114,8 @@ impl FilterStore {
         place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// The filters that may make room for `weight` more places, the longest idle first: idle ones of the same client and of those that would still
-    /// hold more, so that a flood displaces no listener of a modest client, and abandoned ones of any. A client without a filter may displace any idle one. For a full connection, only its own.
+    /// The idle filters that may make room for `weight` more places, those of the largest holder and the longest idle first: the client's own, those
+    /// of clients that would still hold more, and abandoned ones. For a full connection only its own count; for a client's first on a full node, any.
     fn displaceable(
         &self,
         filters: &HashMap<FilterId, Filter>,
@@ -136,16 +137,17 @@ impl FilterStore {
         let held = |asker: &Asker| places.get(asker).copied().unwrap_or_default();
         let is_own = |filter: &Filter| filter.connection == session.connection;
         let is_full = filters.values().filter(|it| is_own(it)).count() >= self.limit_per_connection;
+        let is_locked_out = filters.len() >= self.limit && held(&session.asker) == 0;
         idle.retain(|(_, it)| match is_full {
             true => is_own(it),
             false => {
-                held(&session.asker) == 0
+                is_locked_out
                     || it.asker == session.asker
                     || held(&it.asker) > held(&session.asker) + weight
                     || now.duration_since(it.asked) >= ABANDONED
             }
         });
-        idle.sort_by_key(|(_, it)| it.asked);
+        idle.sort_by_key(|(_, it)| (Reverse(held(&it.asker)), it.asked));
         idle.into_iter().map(|(id, _)| *id).collect()
     }
 
