@@ -202,6 +202,11 @@ pub struct NetworkSecurity {
 }
 
 impl NetworkSecurity {
+    /// Up to 2.4, FISCO had a program for each edition, and only the key's name tells its files apart.
+    pub(super) fn names_sm_key(&self) -> bool {
+        self.key == IdentityFiles::of(Cryptography::Sm).key
+    }
+
     /// The files of an edition, below `conf/`.
     pub fn of(cryptography: Cryptography) -> Self {
         let files = IdentityFiles::of(cryptography);

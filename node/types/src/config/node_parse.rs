@@ -5,8 +5,8 @@ use std::ops::RangeInclusive;
 
 use super::group_file::read_flow_control;
 use super::{
-    Blacklist, ChainConfig, ClientAuth, ConfigError, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel,
-    MetricsConfig, NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
+    Blacklist, ChainConfig, ClientAuth, ConfigError, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig,
+    NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
 use crate::genesis::{CHAIN_IDS, Cryptography};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -22,8 +22,7 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
     let (id, sm_crypto) = read_chain(file.section(&["chain"])?)?;
     let named = Cryptography::of_sm_crypto(sm_crypto.unwrap_or(false));
     let security = read_security(file.section(&["network_security", "secure"])?, named)?;
-    // Up to 2.4, FISCO had a program for each edition, and only the key's name tells its files apart.
-    let is_sm = sm_crypto.unwrap_or_else(|| security.key == IdentityFiles::of(Cryptography::Sm).key);
+    let is_sm = sm_crypto.unwrap_or_else(|| security.names_sm_key());
     let cryptography = Cryptography::of_sm_crypto(is_sm);
     let config = NodeConfig {
         rpc: read_rpc(file_name, file.section(&["rpc"])?)?,
