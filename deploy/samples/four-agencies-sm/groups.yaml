@@ -16,6 +16,8 @@ spec:
       type: PBFT
       maxTransactions: 1000
       timeout: 3s
+      # An idle group makes no blocks. For Hardhat Ignition and all that waits for several confirmations, add:
+      # heartbeat: 2s
     state: Storage
     # Who votes on changes to members, committee and system configuration: more than half of the weight.
     committee:
