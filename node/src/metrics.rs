@@ -479,7 +479,7 @@ impl Metrics {
     /// For how long executable transactions have waited without a quorum.
     pub fn standstill(&self, seconds: u64) {
         let gauge = self.families.standstill.get_or_create(&self.label());
-        gauge.set(i64::try_from(seconds).unwrap_or(i64::MAX));
+        gauge.set(signed(seconds));
     }
 
     /// Whether this node is a sealer or an observer.

@@ -173,8 +173,8 @@ fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
             "althing_blocks_behind" => group.behind = number,
             "althing_view" => group.view = number,
             "althing_sealing" => group.is_sealer = holds,
-            // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
             "althing_member" => group.is_outside = !holds,
+            // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
             "althing_group_ready" => group.is_in_sync = holds,
             "althing_group_halted" => group.is_halted = holds,
             "althing_sealers" => group.sealers = number,

@@ -99,7 +99,7 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn node_runs_a_group_until_it_is_removed_when_its_manifest_is_gone() -> anyhow::Result<()> {
+async fn group_runs_until_it_is_removed_when_its_manifest_is_gone() -> anyhow::Result<()> {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(1, 2)).await?;
     let groups = || async {

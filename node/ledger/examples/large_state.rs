@@ -1,4 +1,4 @@
-//! What a large state costs: cold reads, and blocks while the whole state is hashed (ADR 0039).
+//! Measures a large state: cold reads, and blocks while the whole state is hashed (ADR 0039).
 //!
 //! `cargo run -p althing-ledger --example large_state [millions of slots]`
 

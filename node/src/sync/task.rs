@@ -171,7 +171,7 @@ impl SyncTask {
         }
     }
 
-    /// Those of the next block, as far as this node knows.
+    /// Lets the pool drop old transactions, and tells it whether a quorum could have included them.
     fn expire(&self, now_ms: u64) {
         let (height, consensus) = (self.parts.ledger.head().height, self.parts.consensus.load());
         let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
@@ -186,6 +186,7 @@ impl SyncTask {
         self.parts.pool.expire(height, live.len() >= consensus.sealers.quorum());
     }
 
+    /// Those of the next block, as far as this node knows.
     fn sealers(&self) -> SealerSet {
         self.parts.ledger.head().next_sealers.clone()
     }

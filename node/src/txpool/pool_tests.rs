@@ -528,7 +528,7 @@ fn gossip_is_not_read_when_its_client_has_its_share_of_accounts() {
 }
 
 #[test]
-fn transaction_expires_for_good_when_a_quorum_votes_and_leaves_it_out() {
+fn transaction_expires_for_good_when_a_quorum_leaves_it_out() {
     let mut pool = pool_of(&[(1, 0)]);
     assert_eq!(
         (

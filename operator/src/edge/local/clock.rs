@@ -5,6 +5,8 @@ use std::fs;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
+use super::ProcessId;
+
 /// Less is a correction by a time service, and harms no certificate.
 const JUMP_MIN: SignedDuration = SignedDuration::from_hours(1);
 
@@ -24,10 +26,7 @@ impl Reading {
         let uptime = fs::read_to_string("/proc/uptime").ok()?;
         Some(Self {
             now,
-            boot: fs::read_to_string("/proc/sys/kernel/random/boot_id")
-                .ok()?
-                .trim()
-                .to_owned(),
+            boot: ProcessId::of(std::process::id())?.boot,
             uptime_seconds: uptime.split('.').next()?.parse().ok()?,
         })
     }

@@ -166,7 +166,7 @@ async fn filters_are_left_when_one_client_asks_for_all() {
 }
 
 #[tokio::test]
-async fn idle_filter_stays_when_another_connection_of_its_address_is_full() {
+async fn idle_filter_stays_when_another_connection_is_full() {
     let server = start(Limits {
         filters_per_connection: 1,
         filter_idle: Duration::ZERO,

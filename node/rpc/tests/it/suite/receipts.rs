@@ -147,7 +147,7 @@ async fn ask_as(server: &TestServer, agent: Option<&str>, method: &str, params: 
 }
 
 #[tokio::test]
-async fn send_is_answered_after_its_block_when_the_client_may_be_ethers() {
+async fn send_waits_for_its_block_when_the_client_may_be_ethers() {
     for agent in [None, Some("Mozilla/5.0")] {
         let server = start(long()).await;
         let sent = dynamic_fee(7, Some(TOKEN));
