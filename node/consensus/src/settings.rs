@@ -10,7 +10,7 @@ pub struct Settings {
     pub timeout_ms_max: u64,
     /// How long a round may last while its leader is disconnected or missed its last turn, until a proposal is seen.
     pub timeout_ms_absent: u64,
-    /// The least time between the parent's commit and the next block, in milliseconds.
+    /// The least time between the parent's proposal and the next block, in milliseconds (ADR 0040).
     pub seal_pause_ms: u64,
     /// How often an unanswered round change, or a vote of a later view, is sent again, in milliseconds.
     pub resend_ms: u64,

@@ -224,7 +224,7 @@ impl Turns {
     }
 
     /// The clients that have transactions waiting, or had some in a block lately.
-    fn present(&self) -> impl Iterator<Item = (&Origin, &Line)> + Clone {
+    fn present(&self) -> impl Iterator<Item = (&Origin, &Line)> {
         let lines = self.lines.iter();
         lines.filter(|(_, line)| !line.places.is_empty() || line.worked_lately(self.now_ms))
     }
@@ -240,15 +240,11 @@ impl Turns {
         }
     }
 
-    /// Microseconds that each client may take of the next block; no entry while a client is the only one.
+    /// Microseconds that each client may take of the next block. The only client has no more: the next one to come waits for that block.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
-        let there = self.present();
-        if there.clone().nth(1).is_none() {
-            return BTreeMap::new();
-        }
         // A client that does not rest begins one transaction at least.
         let allowance = |line: &Line| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
-        there.map(|(origin, line)| (*origin, allowance(line))).collect()
+        self.present().map(|(origin, line)| (*origin, allowance(line))).collect()
     }
 
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.
@@ -397,9 +393,9 @@ mod tests {
     }
 
     #[test]
-    fn client_has_an_allowance_only_when_others_are_there() {
+    fn client_has_an_allowance_also_when_it_is_alone() {
         let mut turns = turns(&[(1, 9)]);
-        assert_eq!(turns.allowances(), BTreeMap::new());
+        assert_eq!(turns.allowances(), [(Origin::client(1), BURST)].into());
         insert(&mut turns, Origin::client(2), 100, 2);
         turns.charge(Origin::client(2), of_time(0));
         turns.charge(Origin::client(1), of_time(40_000));

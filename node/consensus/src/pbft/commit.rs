@@ -96,7 +96,7 @@ impl Pbft {
             candidate,
             certificate: stored,
         });
-        self.committed_at_ms = Some(self.now.monotonic_ms);
+        self.pause_began_ms = self.round.accepted_at_ms.or(Some(self.now.monotonic_ms));
         self.head_certificate = Some(certificate);
         self.enter_height(head, next_sealers);
         true
@@ -145,7 +145,7 @@ impl Pbft {
             return;
         }
         self.discard_all_but(None);
-        self.committed_at_ms = Some(self.now.monotonic_ms);
+        self.pause_began_ms = Some(self.now.monotonic_ms);
         self.head_certificate = Some(Arc::new(certificate));
         self.enter_height(head, next_sealers);
     }

@@ -39,8 +39,8 @@ pub struct Pbft {
     pub(super) halted: bool,
     pub(super) abstain_through: Option<u64>,
     pub(super) head: Head,
-    /// When the head was committed, by the monotonic clock; none before the first commit of this run.
-    pub(super) committed_at_ms: Option<u64>,
+    /// When the head was proposed, or committed if this node saw no proposal, by the monotonic clock; none before the first commit of this run.
+    pub(super) pause_began_ms: Option<u64>,
     /// The certificate of the head, for peers that are behind.
     pub(super) head_certificate: Option<Arc<VoteCertificate>>,
     pub(super) sealers: SealerSet,
@@ -79,7 +79,7 @@ impl Pbft {
             halted: false,
             abstain_through: None,
             head: Head::default(),
-            committed_at_ms: None,
+            pause_began_ms: None,
             head_certificate: None,
             sealers: SealerSet::new(Vec::new()),
             round: Round::default(),

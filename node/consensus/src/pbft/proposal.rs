@@ -52,7 +52,7 @@ impl Pbft {
     }
 
     /// The leader's turn. In view 0: a block of what waits in the pool, no sooner than the pause after the parent's
-    /// commit. Later: with a quorum of round changes the highest prepared block, else a fresh one, be it empty.
+    /// proposal. Later: with a quorum of round changes the highest prepared block, else a fresh one, be it empty.
     pub(super) fn rule_propose(&mut self) -> bool {
         let slot = self.round.slot;
         let my_turn = self.leader() == Some(self.me) && self.may_vote();
@@ -79,10 +79,10 @@ impl Pbft {
         }
     }
 
-    /// Whether the least time since the parent's commit has passed, or the block is full; sets the timer if not.
+    /// Whether the least time since the parent's proposal has passed, or the block is full; sets the timer if not.
     fn pause_is_over(&mut self) -> bool {
         let due = self
-            .committed_at_ms
+            .pause_began_ms
             .map_or(0, |at| at.saturating_add(self.settings.seal_pause_ms));
         let left = due.saturating_sub(self.now.monotonic_ms);
         if left == 0 || self.reasons.full() {
@@ -260,6 +260,7 @@ impl Pbft {
     /// The proposal of this view may be voted for, once it has executed.
     fn accept(&mut self, view: u64, block: B256) {
         self.round.accepted = Some((view, block));
+        self.round.accepted_at_ms = Some(self.now.monotonic_ms);
         self.round.proposal_seen = true;
         self.execute(block);
         if matches!(self.round.candidates.state(&block), Some(State::Invalid(_))) {

@@ -7,8 +7,8 @@ use crate::NodeId;
 /// The settings of one group on one node. They never touch what blocks say.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
-    /// `[consensus] min_block_generation_time`, milliseconds: how long after its parent a block is sealed at the earliest,
-    /// unless it is full. 100 ms unless said otherwise (LEDGER.md 2).
+    /// `[consensus] min_block_generation_time`, milliseconds: how long after its parent's proposal a block is sealed at the earliest,
+    /// unless it is full. 100 ms unless said otherwise (ADR 0040).
     pub min_block_generation_ms: u64,
     /// `[tx_pool]`.
     pub tx_pool: TxPoolConfig,

@@ -48,8 +48,8 @@ fn leader_asks_for_no_second_block_while_one_is_built() {
     );
 }
 
-/// One sealer that has just committed block 1.
-fn just_committed() -> (House, Vec<Output>) {
+/// One sealer that has just committed block 1, `round_ms` after it proposed it.
+fn just_committed(round_ms: u64) -> (House, Vec<Output>) {
     let mut house = House::new(1, 0);
     house.step(POOL);
     let candidate = house.child(1);
@@ -62,23 +62,29 @@ fn just_committed() -> (House, Vec<Output>) {
         fresh: Some(fresh),
     });
     let prepared = house.persist(&built);
+    house.now_ms += round_ms;
     let done = house.persist(&prepared);
     assert!(committed(&done).is_some());
     (house, done)
 }
 
 #[test]
-fn the_next_block_waits_100_ms_since_the_parents_commit() {
-    let (mut house, done) = just_committed();
+fn next_block_waits_100_ms_from_the_parents_proposal() {
+    let (mut house, done) = just_committed(30);
     assert!(!builds(&done));
-    assert_eq!(timer(&done, Timer::Seal), Some(100));
-    assert!(!builds(&house.wake(Timer::Seal, 99)));
+    assert_eq!(timer(&done, Timer::Seal), Some(70));
+    assert!(!builds(&house.wake(Timer::Seal, 69)));
     assert!(builds(&house.wake(Timer::Seal, 1)));
 }
 
 #[test]
+fn next_block_does_not_wait_when_the_round_took_the_pause() {
+    assert!(builds(&just_committed(100).1));
+}
+
+#[test]
 fn a_full_block_does_not_wait() {
-    let (mut house, _) = just_committed();
+    let (mut house, _) = just_committed(0);
     assert!(builds(&house.step(Input::Work {
         reason: Reason::Full,
         on: true
