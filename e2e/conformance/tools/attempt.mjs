@@ -46,7 +46,7 @@ export async function attempt(check, group, { python, folder, patienceMs }) {
   const account = Wallet.createRandom();
   const url = check.webSocket ? group.replace(/^http/, 'ws') : group;
   const [program, ...args] = check.command({ url, key: account.privateKey, python });
-  const env = { ...process.env, ...check.env, GROUP_URL: url, GROUP_KEY: account.privateKey };
+  const env = { ...process.env, ...check.env, GROUP_URL: url, GROUP_KEY: account.privateKey, IDLE_MS: check.idleMs ?? 0 };
   const started = performance.now();
   const child = spawn(program, args, {
     cwd: copyOfProject(folder), env, stdio: ['ignore', 'pipe', 'pipe'], timeout: patienceMs, killSignal: 'SIGKILL',

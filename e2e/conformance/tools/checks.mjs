@@ -20,6 +20,8 @@ export const checks = [
   ...overBoth('ethers 5: wait(), listener', library('ethers5', 'listen')),
   { name: 'ethers 5: wait(2)', command: library('ethers5', 'confirm'), needsHeartbeat: true },
   ...overBoth('ethers 6: wait(), listener', library('ethers6', 'listen')),
+  // Nodes of Ethereum forget a filter after five minutes, and ethers polls it only when it sees a block.
+  { name: 'ethers 6: listener after five idle minutes', command: library('ethers6', 'listen'), idleMs: 330_000 },
   { name: 'ethers 6: wait(2)', command: library('ethers6', 'confirm'), needsHeartbeat: true },
   ...overBoth('viem: receipt, watchContractEvent', library('viem', 'listen')),
   { name: 'viem: confirmations: 2', command: library('viem', 'confirm'), needsHeartbeat: true },

@@ -5,7 +5,7 @@
 import { attempt } from './attempt.mjs';
 import { checks } from './checks.mjs';
 
-// The slowest check takes about half a minute. One that should end gets more, so that a busy machine does not fail it.
+// Without its idle time, the slowest check takes about half a minute. One that should end gets more, so that a busy machine does not fail it.
 const PATIENCE_MS = { works: 180_000, waits: 60_000 };
 
 const [endpoint, python, folder] = process.argv.slice(2);
@@ -16,7 +16,7 @@ let unexpected = 0;
 async function runOn(group, label, expectedOf) {
   for (const check of chosen) {
     const expected = expectedOf(check);
-    const patienceMs = PATIENCE_MS[expected];
+    const patienceMs = PATIENCE_MS[expected] + (check.idleMs ?? 0);
     const { outcome, seconds, output } = await attempt(check, `${endpoint}/group/${group}`, { python, folder, patienceMs });
     console.log(`${outcome === expected ? 'ok    ' : 'not ok'}  ${label}  ${outcome}  ${String(seconds).padStart(2)} s  ${check.name}`);
     if (outcome === expected) continue;

@@ -44,6 +44,27 @@ async fn node_starts_again_when_it_has_a_generated_group() -> anyhow::Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn generated_group_stays_when_a_new_group_names_its_number() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(1, 1)).await?;
+    let node = consortium.member(0)?;
+    let read = |file| std::fs::read_to_string(node.folder.join(file));
+    let genesis = json!({"timestamp": "1767225600000", "sealers": [read("conf/node.nodeid")?.trim()]});
+    node.admin(1)?
+        .call::<Value>("generateGroup", json!([2, genesis]))
+        .await?;
+    let generated = read("conf/group.2.genesis")?;
+    consortium.down().await?;
+
+    Manifests::uniform(1, 2).write(consortium.manifests())?;
+    let outcome = consortium.up_with(&["--timeout", "10"]).await;
+    assert_eq!(read("conf/group.2.genesis")?, generated);
+    let refused = outcome.unwrap_err().to_string();
+    assert!(refused.contains("Node node-0 has a group 2 already"), "{refused}");
+    consortium.ready(&consortium.member(0)?, PATIENCE).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn doctor_names_start_group_when_a_group_is_stopped_everywhere() -> anyhow::Result<()> {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(1, 1)).await?;

@@ -244,7 +244,9 @@ impl Turns {
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
         // A client that does not rest begins one transaction at least.
         let allowance = |line: &Line| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
-        self.present().map(|(origin, line)| (*origin, allowance(line))).collect()
+        self.present()
+            .map(|(origin, line)| (*origin, allowance(line)))
+            .collect()
     }
 
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.

@@ -244,13 +244,17 @@ pub(crate) fn ended<'a>(ctx: &Context<'a>) -> BTreeMap<GroupId, &'a GroupName> {
     numbered.collect()
 }
 
-/// Whether the number of a Group that is not in force belongs to another one, live or ended. Nodes report by number, so that their
+/// Whether the number of a Group that is not in force belongs to another one: live, ended or generated. Nodes report by number, so that their
 /// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
 pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &GroupName, id: GroupId) -> bool {
     let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
     let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
-        return same_number.next().is_some() || ended(ctx).contains_key(&id);
+        let is_generated = ctx.observed.keeps_group_files
+            && own_nodes(ctx)
+                .iter()
+                .any(|node| groups_written(ctx, node).contains(&id));
+        return is_generated || same_number.next().is_some() || ended(ctx).contains_key(&id);
     }
     let consortium = ctx.manifests.groups.get(name).map(|it| it.spec.consortium.as_str());
     same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)

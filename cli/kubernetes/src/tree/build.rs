@@ -210,16 +210,8 @@ impl<'a> Builder<'a> {
         self.heard_of(id).filter_map(|found| found.height).max()
     }
 
-    /// Peers count a sealer that has the newest block as live although it abstains; its own answer corrects them.
     fn sealers_live(&self, id: i32) -> Option<u64> {
-        let abstains = |found: &GroupHeard| {
-            u64::from(
-                found.is_sealer && !found.is_in_sync && found.height == self.highest(id) && found.peers != Some(0),
-            )
-        };
-        let abstaining: u64 = self.heard_of(id).map(abstains).sum();
-        let live = |found: &GroupHeard| Some(found.sealers_live?.saturating_sub(abstaining - abstains(found)));
-        self.heard_of(id).filter_map(live).max()
+        self.heard_of(id).filter_map(|found| found.sealers_live).max()
     }
 
     fn group(&self, name: &str, object: &Group) -> GroupBranch {
@@ -286,12 +278,12 @@ mod tests {
     }
 
     #[test]
-    fn sealer_is_not_counted_live_when_it_abstains() {
+    fn sealer_is_counted_down_once_when_it_abstains() {
         let (seen, mut heard) = whole();
-        for node in [0, 1] {
+        for node in 0..4 {
             let answer = heard.get_mut(&node_name(node)).unwrap().as_mut().unwrap();
             let group = answer.groups.get_mut(&1).unwrap();
-            (group.is_in_sync, group.sealers_live) = (false, Some(3));
+            (group.is_in_sync, group.sealers_live) = (node >= 2, Some(2));
         }
         assert_eq!(tree(&seen, &heard).consortiums[0].groups[0].sealers_live, Some(2));
     }

@@ -10,5 +10,5 @@ export const { abi, bytecode } = JSON.parse(readFileSync('Tally.json', 'utf8'));
 export const task = process.argv[2];
 export const overWebSocket = url.startsWith('ws');
 
-/** Most listeners do not tell when they are in place. */
-export const listenerInPlace = () => sleep(2000);
+/** Most listeners do not tell when they are in place. A check may leave the group idle for longer. */
+export const listenerInPlace = () => sleep(2000 + Number(process.env.IDLE_MS));

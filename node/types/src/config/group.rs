@@ -1,9 +1,5 @@
 //! What `group.N.ini` says: one node's own settings for one group.
 
-use std::collections::BTreeSet;
-
-use crate::NodeId;
-
 /// The settings of one group on one node. They never touch what blocks say.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
@@ -18,10 +14,6 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
     pub storage_cache_mb: u32,
-    /// `[flow_control]`.
-    pub flow_control: FlowControl,
-    /// `[sdk_allowlist] public_key.N`: when not empty, only these applications may use the group.
-    pub sdk_allowlist: BTreeSet<NodeId>,
     /// `[tx_execute] enable_parallel`.
     pub parallel_execution: bool,
 }
@@ -34,8 +26,6 @@ impl Default for GroupConfig {
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,
             storage_cache_mb: 32,
-            flow_control: FlowControl::default(),
-            sdk_allowlist: BTreeSet::new(),
             parallel_execution: true,
         }
     }
@@ -100,13 +90,4 @@ impl Default for SyncConfig {
 pub enum StorageEngine {
     /// RocksDB, in the node's own process.
     RocksDb,
-}
-
-/// `[flow_control]`, of a node or of a group; absent is unlimited.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct FlowControl {
-    /// `limit_req`: requests a second.
-    pub requests_per_second: Option<u32>,
-    /// `outgoing_bandwidth_limit`: in the file Mb/s with decimals, here kilobits a second.
-    pub outgoing_kilobits_per_second: Option<u64>,
 }

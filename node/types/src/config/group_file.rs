@@ -1,8 +1,7 @@
 //! `group.N.ini` ⇄ [`GroupConfig`].
 
-use super::{ConfigError, FlowControl, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
-use crate::NodeId;
-use crate::ini_file::{IniError, IniFile, IniWriter, SectionReader, thousandths_text};
+use super::{ConfigError, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
+use crate::ini_file::{IniError, IniFile, IniWriter, SectionReader};
 
 /// Reads a `group.N.ini`; `file_name` is for errors only.
 pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, ConfigError> {
@@ -15,10 +14,10 @@ pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, Co
         sync: read_sync(file.section(&["sync"])?)?,
         storage,
         storage_cache_mb,
-        flow_control: read_flow_control(file.section(&["flow_control"])?)?,
-        sdk_allowlist: read_sdk_allowlist(file.section(&["sdk_allowlist"])?)?,
         parallel_execution: read_execution(file.section(&["tx_execute"])?)?,
     };
+    refuse_flow_control(file.section(&["flow_control"])?)?;
+    refuse_sdk_allowlist(file.section(&["sdk_allowlist"])?)?;
     file.finish()?;
     Ok(config)
 }
@@ -102,19 +101,20 @@ fn read_sync(mut section: SectionReader) -> Result<SyncConfig, IniError> {
     Ok(config)
 }
 
-pub(super) fn read_flow_control(mut section: SectionReader) -> Result<FlowControl, IniError> {
-    let flow = FlowControl {
-        requests_per_second: section.optional_number(&["limit_req"], 1..=10_000_000)?,
-        outgoing_kilobits_per_second: section.optional_thousandths("outgoing_bandwidth_limit", 1..=1_000_000_000)?,
-    };
-    section.finish()?;
-    Ok(flow)
+/// FISCO's files have this section and the next without keys. A key asks for a protection that the node lacks, so it must not pass silently.
+pub(super) fn refuse_flow_control(mut section: SectionReader) -> Result<(), IniError> {
+    let accepted = "no value: this limit is not implemented. Remove the key; docs/limits.md has the limits in force";
+    for key in ["limit_req", "outgoing_bandwidth_limit"] {
+        section.optional(&[key], accepted, |_| None::<()>)?;
+    }
+    section.finish()
 }
 
-fn read_sdk_allowlist(mut section: SectionReader) -> Result<std::collections::BTreeSet<NodeId>, IniError> {
-    let keys: Vec<NodeId> = section.list("public_key", "a public key of 128 hex digits", |text| text.parse().ok())?;
-    section.finish()?;
-    Ok(keys.into_iter().collect())
+fn refuse_sdk_allowlist(mut section: SectionReader) -> Result<(), IniError> {
+    let accepted =
+        "no value: this list is not implemented. Remove the key; docs/security.md says how to restrict clients";
+    section.list("public_key", accepted, |_| None::<()>)?;
+    section.finish()
 }
 
 fn read_execution(mut section: SectionReader) -> Result<bool, IniError> {
@@ -148,27 +148,7 @@ pub fn render_group_config(config: &GroupConfig) -> String {
         .plain("gossip_peers_number", config.sync.gossip_peers)
         .plain("txs_max_gossip_peers_num", config.sync.transaction_gossip_peers)
         .plain("allow_free_node", config.sync.allow_free_node);
-    write_flow_control(&mut ini, &config.flow_control);
-    if !config.sdk_allowlist.is_empty() {
-        ini.section("sdk_allowlist");
-        for (index, key) in config.sdk_allowlist.iter().enumerate() {
-            ini.plain(&format!("public_key.{index}"), key);
-        }
-    }
     ini.section("tx_execute")
         .plain("enable_parallel", config.parallel_execution);
     ini.finish()
-}
-
-pub(super) fn write_flow_control(ini: &mut IniWriter, flow: &FlowControl) {
-    if *flow == FlowControl::default() {
-        return;
-    }
-    ini.section("flow_control");
-    if let Some(limit) = flow.requests_per_second {
-        ini.plain("limit_req", limit);
-    }
-    if let Some(limit) = flow.outgoing_kilobits_per_second {
-        ini.plain("outgoing_bandwidth_limit", thousandths_text(limit));
-    }
 }

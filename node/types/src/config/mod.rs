@@ -14,7 +14,7 @@ mod nodes_json;
 mod ports;
 
 pub use address::{PeerAddress, PeerAddressError};
-pub use group::{FlowControl, GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
+pub use group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
 pub use group_file::{parse_group_config, render_group_config};
 pub use node::{
     Blacklist, ChainConfig, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel, MetricsConfig,

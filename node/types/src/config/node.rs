@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::{FlowControl, PeerAddress};
+use super::PeerAddress;
 use crate::genesis::Cryptography;
 use crate::{GroupId, NodeId};
 
@@ -30,8 +30,6 @@ pub struct NodeConfig {
     pub supported_version: Option<String>,
     /// `[log]`.
     pub log: LogConfig,
-    /// `[flow_control]`: over all groups.
-    pub flow_control: FlowControl,
 }
 
 /// `[rpc]`.

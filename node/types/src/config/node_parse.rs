@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
-use super::group_file::read_flow_control;
+use super::group_file::refuse_flow_control;
 use super::{
     Blacklist, ChainConfig, ClientAuth, ConfigError, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig,
     NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
@@ -35,8 +35,8 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
         chain: ChainConfig { id, cryptography },
         supported_version: read_compatibility(file.section(&["compatibility"])?)?,
         log: read_log(file.section(&["log"])?)?,
-        flow_control: read_flow_control(file.section(&["flow_control"])?)?,
     };
+    refuse_flow_control(file.section(&["flow_control"])?)?;
     refuse_storage_security(file.section(&["storage_security", "data_secure"])?)?;
     file.finish()?;
     Ok(config)

@@ -1,6 +1,5 @@
 //! [`NodeConfig`] → `config.ini`, every default written out.
 
-use super::group_file::write_flow_control;
 use super::{Blacklist, ClientAuth, ConfigError, LogConfig, LogFormat, LogLevel, NodeConfig, P2pConfig, RpcConfig};
 use crate::ini_file::{IniError, IniWriter};
 
@@ -32,7 +31,6 @@ pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
         ini.section("compatibility").text("supported_version", version)?;
     }
     write_log(&mut ini, &config.log)?;
-    write_flow_control(&mut ini, &config.flow_control);
     Ok(ini.finish())
 }
 

@@ -2,7 +2,7 @@
 
 use althing_types::NodeId;
 use althing_types::config::{
-    ClientAuth, FlowControl, GroupConfig, LogFormat, LogLevel, NodeConfig, PeerAddress, RpcTls, parse_group_config,
+    ClientAuth, GroupConfig, LogFormat, LogLevel, NodeConfig, PeerAddress, RpcTls, parse_group_config,
     parse_node_config, parse_nodes_json, render_group_config, render_node_config, render_nodes_json,
 };
 use althing_types::genesis::Cryptography;
@@ -25,17 +25,6 @@ fn peer() -> impl Strategy<Value = PeerAddress> {
         "[a-z][a-z0-9]{0,9}(\\.[a-z]{1,5}){0,2}",
     ];
     (host, 1..=u16::MAX).prop_map(|(host, port)| PeerAddress::new(&host, port).unwrap())
-}
-
-fn flow_control() -> impl Strategy<Value = FlowControl> {
-    (
-        prop::option::of(1..=10_000_000_u32),
-        prop::option::of(1..=1_000_000_000_u64),
-    )
-        .prop_map(|(requests, outgoing)| FlowControl {
-            requests_per_second: requests,
-            outgoing_kilobits_per_second: outgoing,
-        })
 }
 
 fn node_config() -> impl Strategy<Value = NodeConfig> {
@@ -64,14 +53,12 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
         node_ids(),
         node_ids(),
         "[1-9a-f][0-9a-f]{0,39}",
-        flow_control(),
     )
         .prop_map(
-            |((ip, nodes, ports), (texts, version, origins), tls, rest, black, white, serial, flow_control)| {
+            |((ip, nodes, ports), (texts, version, origins), tls, rest, black, white, serial)| {
                 let mut config = NodeConfig {
                     supported_version: version,
                     whitelist: white,
-                    flow_control,
                     ..NodeConfig::default()
                 };
                 (config.rpc.listen_ip, config.p2p.listen_ip, config.metrics.listen_ip) = (ip, ip, ip);
@@ -131,11 +118,8 @@ proptest! {
     fn a_rendered_group_config_is_parsed_back_to_the_same_value(
         numbers in (0..=60_000_u64, 1..=10_000_000_u32, 1..=65_536_u32, 32..=65_536_u32, 1000..=3000_u32),
         allowed in any::<bool>(),
-        keys in node_ids(),
-        flow_control in flow_control(),
     ) {
-        let mut config = GroupConfig { flow_control, sdk_allowlist: keys, ..GroupConfig::default() };
-        config.min_block_generation_ms = numbers.0;
+        let mut config = GroupConfig { min_block_generation_ms: numbers.0, ..GroupConfig::default() };
         (config.tx_pool.limit, config.tx_pool.memory_mb) = (numbers.1, numbers.2);
         (config.sync.max_block_memory_mb, config.sync.gossip_interval_ms) = (numbers.3, numbers.4);
         (config.sync.allow_free_node, config.parallel_execution) = (allowed, !allowed);
@@ -213,7 +197,7 @@ const FISCO: &str = "\
     flush=true
 [flow_control]
     ; limit_req=1000
-    outgoing_bandwidth_limit=2.5
+    ; outgoing_bandwidth_limit=2.5
 ";
 
 #[test]
@@ -228,7 +212,6 @@ fn a_fisco_2_config_is_read() {
         ["127.0.0.1:30300", "[::1]:30301", "node-2.agency-b:30302"]
     );
     assert_eq!((config.log.level, config.log.max_file_mb), (LogLevel::Debug, 100));
-    assert_eq!(config.flow_control.outgoing_kilobits_per_second, Some(2500));
 }
 
 #[test]
@@ -342,4 +325,27 @@ fn files_are_read_when_they_have_the_keys_of_release_candidates() {
         "ab".repeat(64)
     );
     althing_types::genesis::parse_genesis("group.1.genesis", &text).unwrap();
+}
+
+#[test]
+fn key_is_refused_when_its_protection_is_not_implemented() {
+    let listed = format!("[sdk_allowlist]\npublic_key.0={}", "ab".repeat(64));
+    let limits = [
+        "[flow_control]\nlimit_req=5",
+        "[flow_control]\noutgoing_bandwidth_limit=2.5",
+    ];
+    let of_group = |text| parse_group_config("group.1.ini", text).unwrap_err();
+    let of_node = |text| parse_node_config("config.ini", text).unwrap_err();
+    for error in [
+        of_group(&listed),
+        of_group(limits[0]),
+        of_group(limits[1]),
+        of_node(limits[0]),
+    ] {
+        assert!(
+            error.to_string().contains("is not implemented. Remove the key"),
+            "{error}"
+        );
+    }
+    parse_group_config("group.1.ini", "[flow_control]\n[sdk_allowlist]\n").unwrap();
 }

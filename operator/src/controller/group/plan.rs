@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Agreed, MemberRole};
+use althing_types::genesis::render_genesis;
 use althing_types::{Address, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
@@ -14,6 +15,7 @@ use crate::controller::{Context, Hold, Outcome, edition};
 use crate::genesis::{self, GenesisDocument, Ingredients};
 use crate::governance::{Entry, entries};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::plan::{FileDigest, FileRef, ObservedFile};
 use crate::status::{Obstacle, Reason};
 
 /// How far ahead of this clock the clock of whoever wrote a genesis may be.
@@ -71,6 +73,18 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         let found = group.genesis.timestamp.0;
         return Err(Hold::field("spec.genesis.timestamp", found, "a moment that has been"));
     }
+    if is_new
+        && let Some(node) = group
+            .members
+            .iter()
+            .find(|node| has_another_genesis(ctx, node, &genesis))
+    {
+        let accepted = format!(
+            "another number: Node {node} has a group {} already, with another genesis",
+            group.id
+        );
+        return Err(Hold::field("spec.groupId", group.id, &accepted));
+    }
     if let Some(pin) = group.pin.filter(|pin| *pin != genesis.hash) {
         let difference = rendered.as_ref().ok().and_then(|manifest| genesis.difference(manifest));
         let difference = difference.map_or_else(
@@ -112,6 +126,21 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         gone,
         unconfirmed,
     })
+}
+
+/// Whether a node has a genesis file of that number with another content, as `generateGroup` leaves one. It may be the only copy.
+fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
+    let Some(endpoint) = ctx.placement.get(node).filter(|_| ctx.observed.keeps_group_files) else {
+        return false;
+    };
+    let at = FileRef {
+        node: node.clone(),
+        path: endpoint
+            .folders
+            .configured(&format!("group.{}.genesis", document.genesis.group_id)),
+    };
+    let wanted = ObservedFile::Text(FileDigest::of(&render_genesis(&document.genesis)));
+    ctx.observed.files.get(&at).is_some_and(|found| *found != wanted)
 }
 
 fn render(group: &ValidatedGroup, known: &Known<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {

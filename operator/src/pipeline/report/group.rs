@@ -121,8 +121,8 @@ impl Report<'_> {
         on_machines.into_iter().find(is_crowded)
     }
 
-    /// The sealers that a group without a quorum waits for. A new sealer that answers is not live before it has met a quorum.
-    fn to_bring_back(&self, scene: &GroupScene) -> String {
+    /// The advice for a group without a quorum. A new sealer that answers is not live before it has met a quorum.
+    fn remedy(&self, scene: &GroupScene) -> String {
         let answers = |sealer: &&Sealer| {
             let report = sealer
                 .node
@@ -133,9 +133,18 @@ impl Report<'_> {
                 .is_some_and(|group| group.halted.is_none())
         };
         let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(answers);
-        match waiting.is_empty() || absent.is_empty() {
-            true => names(down(scene)),
-            false => format!("{} (running, not in sync: {})", names(absent), names(waiting)),
+        match (absent.is_empty(), waiting.is_empty()) {
+            (_, true) => format!("bring back {}", names(absent)),
+            (false, false) => format!(
+                "bring back {} (running, not in sync: {})",
+                names(absent),
+                names(waiting)
+            ),
+            (true, false) => format!(
+                "see to {} (running, not voting): a sealer that has lost its volume abstains until that volume is back \
+                 (docs/operations/lost.md) or the group is recovered (docs/operations/recovery.md)",
+                names(waiting)
+            ),
         }
     }
 
@@ -166,10 +175,10 @@ impl Report<'_> {
             return Obstacle::new(Reason::NotObserved, text);
         }
         let text = format!(
-            "no block can be made: {} sealers must be live and {} are; bring back {}",
+            "no block can be made: {} sealers must be live and {} are; {}",
             scene.quorum(),
             up(scene),
-            self.to_bring_back(scene)
+            self.remedy(scene)
         );
         Obstacle::new(Reason::NoQuorum, text)
     }
