@@ -396,6 +396,17 @@ mod tests {
     }
 
     #[test]
+    fn endpoint_is_a_member_when_the_first_node_was_removed() {
+        let mut nodes = vec![node("free", Some(7), &["a"]), node("a", Some(7), &["a"])];
+        nodes[1].rpc = "http://127.0.0.1:2".into();
+        compare(&mut nodes);
+        assert_eq!(
+            groups(&nodes)[0].endpoint.as_deref(),
+            Some("http://127.0.0.1:2/group/1")
+        );
+    }
+
+    #[test]
     fn sealer_is_not_live_when_its_group_has_halted() {
         let mut nodes = vec![node("a", Some(7), &["a"])];
         nodes[0].groups[0].halted = true;

@@ -26,15 +26,7 @@ use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Pee
 use crate::status::Reason;
 
 /// The sections of `group.N.ini` that a Group's `spec.local.settings` may name.
-const SECTIONS: [&str; 7] = [
-    "consensus",
-    "tx_pool",
-    "sync",
-    "storage",
-    "flow_control",
-    "sdk_allowlist",
-    "tx_execute",
-];
+const SECTIONS: [&str; 5] = ["consensus", "tx_pool", "sync", "storage", "tx_execute"];
 /// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
 const KEY_CHARACTERS_MAX: usize = 64;
 

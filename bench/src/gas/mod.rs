@@ -3,6 +3,7 @@
 
 mod code;
 mod precompiles;
+mod rights;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,7 +18,7 @@ use althing_execution::{
 };
 use althing_ledger::{Ledger, SharedMemory};
 use althing_types::genesis::{PROTOCOL_VERSION, parse_genesis};
-use althing_types::{Account, Genesis, NodeId, Recovered, Transaction};
+use althing_types::{Account, ChangeSet, Genesis, NodeId, Recovered, StateReader, Transaction};
 use anyhow::{Context, ensure};
 use clap::Args;
 use rustix::time::{ClockId, clock_gettime};
@@ -31,6 +32,7 @@ const BUDGET: Duration = Duration::from_millis(750);
 const GIVEN_UP: Duration = Duration::from_secs(10);
 /// Words that the ledger has before.
 const WORDS: u64 = 1_000_000;
+const SENDER: Address = Address::repeat_byte(0xac);
 
 /// What this part takes.
 #[derive(Clone, Debug, Args)]
@@ -55,8 +57,13 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         .into_iter()
         .chain(precompiles::cases()?)
         .chain(precompiles::system_cases(&sealer()?)?)
+        .chain(rights::cases())
         .filter(named)
         .collect();
+    ensure!(
+        !cases.is_empty(),
+        "no operation has that in its name; without --operation all are run"
+    );
     let states = match &settings.state {
         Some(state) => vec![state.as_str()],
         None => vec!["storage", "mpt"],
@@ -119,6 +126,73 @@ fn address(case: usize) -> Address {
     Address::from_word(keccak256(case.to_be_bytes()))
 }
 
+fn context(genesis: &Genesis, number: u64) -> BlockContext {
+    let limits = Limits {
+        transactions: 1000,
+        bytes: 4 << 20,
+        gas: genesis.gas_limit,
+        timeout_ms: 3000,
+        heartbeat_ms: 0,
+    };
+    BlockContext {
+        number,
+        unix_ms: genesis.timestamp_ms + 1000,
+        beneficiary: Address::ZERO,
+        ids: ChainIds::of(genesis),
+        limits,
+    }
+}
+
+fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> anyhow::Result<Recovered> {
+    let unsigned = TxLegacy {
+        gas_limit: genesis.gas_limit,
+        chain_id: Some(genesis.evm_chain_id),
+        nonce,
+        to,
+        input: input.into(),
+        ..TxLegacy::default()
+    };
+    let envelope = TxEnvelope::from(unsigned.into_signed(Signature::test_signature()));
+    let transaction = Transaction::decode(Bytes::from(envelope.encoded_2718()), StandardSuite.hash_fn())?;
+    Ok(Recovered {
+        transaction: Arc::new(transaction),
+        sender: SENDER,
+    })
+}
+
+/// The state of block 0 with rules of rights, so that every call and write is measured with its check.
+fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
+    let mut changes = genesis_changes(genesis, B256::ZERO);
+    let (folder, suite) = (tempfile::tempdir()?, Arc::new(StandardSuite));
+    let scratch = Ledger::open_or_create(
+        folder.path(),
+        genesis,
+        &changes,
+        sealer()?,
+        suite,
+        &SharedMemory::default(),
+    )?;
+    let transactions = (0..)
+        .zip(rights::preparation())
+        .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input));
+    let transactions = transactions.collect::<anyhow::Result<Vec<_>>>()?;
+    // A rule counts from the block after the one that made it.
+    let (state, block) = (scratch.ledger.state_latest(), context(genesis, 0));
+    let made = execute_block(
+        rules,
+        &state,
+        &RandomIds::default(),
+        &block,
+        &transactions,
+        &AtomicBool::new(false),
+    )?
+    .changes;
+    changes.accounts.extend(made.accounts);
+    changes.storage.extend(made.storage);
+    changes.code.extend(made.code);
+    Ok(changes)
+}
+
 impl Scene {
     /// A ledger whose block 0 has the code of every case, and many words in the storage of each that reads them.
     fn new(folder: &std::path::Path, state: &str, cases: &[Case]) -> anyhow::Result<Self> {
@@ -129,7 +203,8 @@ impl Scene {
              [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
         );
         let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
-        let mut changes = genesis_changes(&genesis, B256::ZERO);
+        let rules = Rules::of_version(PROTOCOL_VERSION, Arc::clone(&suite), genesis.evm_hash)?;
+        let mut changes = state_with_rights(&genesis, &rules)?;
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);
             let account = Account {
@@ -146,7 +221,6 @@ impl Scene {
             let words = (1..200_000_u64).map(|word| ((address(number), U256::from(word)), U256::from(word)));
             changes.storage.extend(words);
         }
-        let rules = Rules::of_version(PROTOCOL_VERSION, Arc::clone(&suite), genesis.evm_hash)?;
         let opened = Ledger::open_or_create(folder, &genesis, &changes, sealer, suite, &SharedMemory::default())?;
         Ok(Self {
             ledger: opened.ledger,
@@ -157,33 +231,11 @@ impl Scene {
     /// Executes a block with one transaction that does it until its gas is gone.
     fn fills_a_block(&self, case: usize) -> anyhow::Result<Took> {
         let genesis = self.ledger.genesis();
-        let limits = Limits {
-            transactions: 1000,
-            bytes: 4 << 20,
-            gas: genesis.gas_limit,
-            timeout_ms: 3000,
-            heartbeat_ms: 0,
-        };
-        let block = BlockContext {
-            number: 1,
-            unix_ms: genesis.timestamp_ms + 1000,
-            beneficiary: Address::ZERO,
-            ids: ChainIds::of(genesis),
-            limits,
-        };
-        let unsigned = TxLegacy {
-            gas_limit: genesis.gas_limit,
-            chain_id: Some(genesis.evm_chain_id),
-            to: TxKind::Call(address(case)),
-            ..TxLegacy::default()
-        };
-        let envelope = TxEnvelope::from(unsigned.into_signed(Signature::test_signature()));
-        let transaction = Transaction::decode(Bytes::from(envelope.encoded_2718()), self.ledger.suite().hash_fn())?;
-        let recovered = Recovered {
-            transaction: Arc::new(transaction),
-            sender: Address::repeat_byte(0xac),
-        };
-        let (state, used) = (self.ledger.state_latest(), RandomIds::default());
+        let block = context(genesis, 1);
+        let state = self.ledger.state_latest();
+        let nonce = state.account(&SENDER)?.map_or(0, |account| account.nonce);
+        let recovered = transaction(genesis, nonce, TxKind::Call(address(case)), vec![])?;
+        let used = RandomIds::default();
         let cancel = AtomicBool::new(false);
         let began = processor_time();
         let executed = std::thread::scope(|scope| {
@@ -224,7 +276,7 @@ impl Scene {
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
         self.ledger.prepare(None, PROTOCOL_VERSION, &executed.changes)?;
         // One transaction uses a part of a block.
-        let whole = limits.gas_together() as f64 / executed.gas_used as f64;
+        let whole = block.limits.gas_together() as f64 / executed.gas_used as f64;
         Ok(Took {
             execution: execution.mul_f64(whole),
             root: began.elapsed().mul_f64(whole),

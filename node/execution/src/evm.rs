@@ -152,8 +152,7 @@ pub(crate) fn transact(
     }
     machine.ctx.tx = transaction;
     machine.ctx.error = Ok(());
-    machine.ctx.chain.denied = None;
-    machine.ctx.chain.writes = 0;
+    machine.ctx.chain = Chain::new(machine.ctx.chain.cancel, machine.ctx.chain.hash);
     machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
     let result = Feeless {
         purpose,
@@ -192,7 +191,7 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
             evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
         }
     }
-    Ok(Some(rights::refused(frame, denied, evm.ctx.chain.hash)))
+    Ok(Some(rights::refused(frame, evm.ctx.chain.output_of(denied))))
 }
 
 /// Says where a contract comes to be. The EVM would hash with Keccak-256 whatever genesis says.

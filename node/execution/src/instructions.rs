@@ -75,7 +75,7 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
             if interpreter.input.depth() == 0 {
                 host.chain.denied = Some(denied);
             }
-            let output = denied.output(host.chain.hash);
+            let output = host.chain.output_of(denied);
             let action = InterpreterAction::new_return(InstructionResult::Revert, output, interpreter.gas);
             interpreter.bytecode.set_action(action);
             Err(InstructionResult::Revert)

@@ -4,6 +4,7 @@
 
 use std::sync::atomic::AtomicBool;
 
+use alloy_primitives::map::HashMap;
 use alloy_sol_types::{Revert, SolError};
 use althing_types::{Address, Bytes, HashFn, StateError};
 use revm::context::{Block, Transaction};
@@ -28,22 +29,35 @@ pub(crate) struct Chain<'a> {
     pub(crate) has_write_rules: bool,
     /// Words that the transaction has written.
     pub(crate) writes: u32,
+    /// This cache and the next are bounded by gas: each entry needs a contract that was cold.
+    pub(crate) slots: system::SlotCache,
+    outputs: HashMap<Denied, Bytes>,
 }
 
 impl<'a> Chain<'a> {
-    pub(crate) const fn new(cancel: &'a AtomicBool, hash: HashFn) -> Self {
+    pub(crate) fn new(cancel: &'a AtomicBool, hash: HashFn) -> Self {
         Self {
             cancel,
             hash,
             denied: None,
             has_write_rules: false,
             writes: 0,
+            slots: system::SlotCache::default(),
+            outputs: HashMap::default(),
         }
+    }
+
+    /// The output of a refusal, encoded once: a loop can be refused for little more than 100 gas each time.
+    pub(crate) fn output_of(&mut self, denied: Denied) -> Bytes {
+        self.outputs
+            .entry(denied)
+            .or_insert_with(|| denied.output(self.hash))
+            .clone()
     }
 }
 
 /// A right that is lacking. The sentence says whose, and who can give it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
 pub(crate) enum Denied {
     /// The account is frozen.
     #[error("account {0:#x} is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)")]
@@ -82,7 +96,7 @@ impl Denied {
     }
 
     /// The sentence as Solidity's `Error(string)`, which clients of both kinds read, with the selector that this hash gives.
-    pub(crate) fn output(self, hash: HashFn) -> Bytes {
+    fn output(self, hash: HashFn) -> Bytes {
         let mut output = Revert::from(self.to_string()).abi_encode();
         output.splice(..4, selector(hash, Revert::SIGNATURE));
         output.into()
@@ -124,8 +138,8 @@ pub(crate) fn lacking_to_write(host: &mut Host<'_>, contract: Address) -> Result
 }
 
 /// The end of a call or a creation that never began: its gas goes back, its caller sees a revert.
-pub(crate) fn refused(frame: FrameInit, denied: Denied, hash: HashFn) -> FrameResult {
-    let result = |gas| InterpreterResult::new(InstructionResult::Revert, denied.output(hash), Gas::new(gas));
+pub(crate) fn refused(frame: FrameInit, output: Bytes) -> FrameResult {
+    let result = |gas| InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas));
     match frame.frame_input {
         FrameInput::Call(inputs) => FrameResult::Call(CallOutcome::new(
             result(inputs.gas_limit),

@@ -207,6 +207,15 @@ mod tests {
     }
 
     #[test]
+    fn peer_is_not_live_when_it_abstains() {
+        let mut sync = heard(&[(2, 10, 20_000), (3, 10, 20_000)]);
+        for (peer, status) in &mut sync.peers {
+            status.abstains_through = if *peer == node(2) { 11 } else { 10 };
+        }
+        assert_eq!(live(node(1), true, 10, &consensus(), &sync, 20_000), [node(1), node(3)]);
+    }
+
+    #[test]
     fn a_sealer_that_does_not_know_yet_where_voting_is_safe_is_not_ready() {
         let abstaining = |abstaining_through| ConsensusStatus {
             abstaining_through,

@@ -13,7 +13,7 @@ use super::turns::Origin;
 #[derive(Debug, Default)]
 pub struct Offer {
     waiting: std::vec::IntoIter<(Origin, Recovered)>,
-    /// Microseconds that each client has left. A client without an entry has no limit.
+    /// Microseconds that each client has left.
     left: BTreeMap<Origin, u64>,
 }
 
@@ -30,9 +30,9 @@ impl Offer {
         self.waiting.as_slice().is_empty()
     }
 
-    /// The next transaction of a client that has time left. It may take longer than that: the excess makes the client rest afterwards.
+    /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
-        self.waiting.find(|(origin, _)| self.left.get(origin) != Some(&0))
+        self.waiting.find(|(origin, _)| self.left.get(origin) > Some(&0))
     }
 
     /// Counts the microseconds that a client's transaction took.
@@ -48,6 +48,6 @@ impl Offer {
 impl From<&[Recovered]> for Offer {
     fn from(transactions: &[Recovered]) -> Self {
         let waiting = transactions.iter().map(|recovered| (Origin::OWN, recovered.clone()));
-        Self::new(waiting.collect(), BTreeMap::new())
+        Self::new(waiting.collect(), [(Origin::OWN, u64::MAX)].into())
     }
 }

@@ -250,11 +250,12 @@ pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &Gr
     let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
     let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
-        let is_generated = ctx.observed.keeps_group_files
+        // Files are written after the record, so these are not of this Group.
+        let has_files = ctx.observed.keeps_group_files
             && own_nodes(ctx)
                 .iter()
                 .any(|node| groups_written(ctx, node).contains(&id));
-        return is_generated || same_number.next().is_some() || ended(ctx).contains_key(&id);
+        return has_files || same_number.next().is_some() || ended(ctx).contains_key(&id);
     }
     let consortium = ctx.manifests.groups.get(name).map(|it| it.spec.consortium.as_str());
     same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)

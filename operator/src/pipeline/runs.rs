@@ -7,7 +7,7 @@ use althing_crds::v1alpha1::Group;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::agency::AgencyFacts;
-use crate::controller::group::GroupFacts;
+use crate::controller::group::{GroupFacts, has_another_genesis};
 use crate::controller::node::{self, NodeFacts, NodeForm, OwnSettings, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
@@ -128,6 +128,15 @@ impl Findings {
         let run = processes::groups_run(ctx, node);
         for name in self.groups_of(ctx, node) {
             let obstacle = match self.groups.get(&name) {
+                Some(Ok(known)) if joins_over_another_genesis(ctx, node, known) => {
+                    let text = format!(
+                        "Group {name}: the node has a group {0} already, with another genesis. Let another node join, or stop this one and \
+                         move its conf/group.{0}.genesis and data/group{0} away",
+                        known.group.id
+                    );
+                    left_out.push((Obstacle::new(Reason::GenesisHashDiffers, text), false));
+                    continue;
+                }
                 Some(Ok(known)) => match &known.unconfirmed {
                     None => {
                         groups.push(known);
@@ -224,6 +233,13 @@ impl Findings {
         };
         others.filter_map(peer).collect()
     }
+}
+
+/// The file of a node that has run the group, as a founder or now, was edited and is written again.
+fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &GroupFacts) -> bool {
+    let process = ctx.observed.processes.get(node).map(|found| &found.process);
+    let runs_it = process.is_some_and(|it| it.groups.iter().any(|group| group.id == known.group.id));
+    !runs_it && !known.group.sealers.contains(node) && has_another_genesis(ctx, node, &known.genesis)
 }
 
 /// Whether a group was made a moment ago: what it names is about to come.

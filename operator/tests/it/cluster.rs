@@ -258,7 +258,7 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
         (Truth::False, Reason::NoQuorum)
     );
     assert!(
-        stands_still.message.ends_with("bring back node-0, node-2"),
+        stands_still.message.contains("InSync of node-0, node-2 (running"),
         "{}",
         stands_still.message
     );

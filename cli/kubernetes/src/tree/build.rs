@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn sealer_is_counted_down_once_when_it_abstains() {
+    fn sealer_is_subtracted_once_when_it_abstains() {
         let (seen, mut heard) = whole();
         for node in 0..4 {
             let answer = heard.get_mut(&node_name(node)).unwrap().as_mut().unwrap();

@@ -147,8 +147,7 @@ fn of(reason: Reason) -> Advice {
         Reason::DisruptionBlocked => ("what the rule names", Alone),
         Reason::NotRunning => ("see what its pod lacks", Alone),
         Reason::NotInSync => (
-            "bring back the members that are not connected; a node that is behind catches up. A sealer that abstains votes again after the \
-             others have made two blocks: if they are no quorum, follow docs/operations/lost.md",
+            "bring back the members that are not connected; a node that is behind catches up; for a sealer that abstains, follow its message",
             Alone,
         ),
         Reason::ChainDiffers => (

@@ -11,4 +11,4 @@ export const task = process.argv[2];
 export const overWebSocket = url.startsWith('ws');
 
 /** Most listeners do not tell when they are in place. A check may leave the group idle for longer. */
-export const listenerInPlace = () => sleep(2000 + Number(process.env.IDLE_MS));
+export const listenerInPlace = () => sleep(2000 + Number(process.env.IDLE_MS ?? 0));

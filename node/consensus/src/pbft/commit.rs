@@ -96,7 +96,7 @@ impl Pbft {
             candidate,
             certificate: stored,
         });
-        self.pause_began_ms = self.round.accepted_at_ms.or(Some(self.now.monotonic_ms));
+        self.pause_began_ms = self.round.began_ms.or(Some(self.now.monotonic_ms));
         self.head_certificate = Some(certificate);
         self.enter_height(head, next_sealers);
         true

@@ -98,6 +98,7 @@ impl Pbft {
             return false;
         }
         self.round.build = Build::Running;
+        self.round.began_ms = Some(self.now.monotonic_ms);
         self.out.push(Output::Build {
             slot,
             parent: self.head,
@@ -167,6 +168,7 @@ impl Pbft {
         }
         self.hold(&proposal.candidate, view);
         self.missed.remove(&sender);
+        self.round.began_ms = Some(self.now.monotonic_ms);
         self.accept(view, block);
     }
 
@@ -260,7 +262,6 @@ impl Pbft {
     /// The proposal of this view may be voted for, once it has executed.
     fn accept(&mut self, view: u64, block: B256) {
         self.round.accepted = Some((view, block));
-        self.round.accepted_at_ms = Some(self.now.monotonic_ms);
         self.round.proposal_seen = true;
         self.execute(block);
         if matches!(self.round.candidates.state(&block), Some(State::Invalid(_))) {

@@ -33,8 +33,8 @@ pub(super) struct Round {
     pub(super) slot: Slot,
     /// The proposal of the current view that may be voted for: its view and block.
     pub(super) accepted: Option<(u64, B256)>,
-    /// When a proposal of this height was last accepted, by the monotonic clock.
-    pub(super) accepted_at_ms: Option<u64>,
+    /// When this node began to build the block of this height, or accepted that of another leader, by the monotonic clock.
+    pub(super) began_ms: Option<u64>,
     /// The first proposal of the current view, for evidence.
     pub(super) proposed: Option<(u64, B256, SignedBy)>,
     /// Whether a valid proposal was seen at this height.

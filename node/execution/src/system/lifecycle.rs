@@ -83,7 +83,8 @@ impl Record {
     }
 }
 
-fn place(contract: Address) -> U256 {
+/// The slot of a contract's record.
+pub(super) fn place(contract: Address) -> U256 {
     slot_of(&[contract.as_slice()])
 }
 
@@ -256,12 +257,14 @@ pub(super) fn is_manager<W: Words>(words: &mut W, contract: Address, account: Ad
     Ok(managers(words, contract)?.contains(&account))
 }
 
-/// Whether a contract is frozen.
-pub(super) fn is_frozen<W: Words>(words: &mut W, contract: Address) -> Result<bool, W::Error> {
-    if words.word(LIFE_CYCLE, FROZEN)?.is_zero() {
-        return Ok(false);
-    }
-    Ok(Record::load(words, contract)?.is_frozen)
+/// Whether any contract is frozen.
+pub(super) fn any_frozen<W: Words>(words: &mut W) -> Result<bool, W::Error> {
+    Ok(!words.word(LIFE_CYCLE, FROZEN)?.is_zero())
+}
+
+/// Whether the contract with this [`place`] is frozen.
+pub(super) fn is_frozen_at<W: Words>(words: &mut W, place: U256) -> Result<bool, W::Error> {
+    Ok(Record::of(words.word(LIFE_CYCLE, place)?).is_frozen)
 }
 
 /// A contract was created. Whatever was known of an older one at this address is forgotten.
@@ -282,7 +285,7 @@ fn status(words: &mut Called<'_, '_>, contract: Address) -> Result<&'static str,
     Ok(match words.standing(contract)? {
         Standing::Nobody => "unknown: nothing is at this address",
         Standing::Account | Standing::Ledger => "no contract: an account, or the ledger itself, is at this address",
-        Standing::Contract if is_frozen(words, contract)? => {
+        Standing::Contract if any_frozen(words)? && is_frozen_at(words, place(contract))? => {
             "frozen: its calls are refused until a manager or a seat unfreezes it"
         }
         Standing::Contract => "available",

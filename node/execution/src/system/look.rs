@@ -1,8 +1,9 @@
 //! What transactions are asked before they do something: looks at the lists of the contracts here, without a trace.
 
+use alloy_primitives::map::HashMap;
 use alloy_sol_types::SolCall;
 use althing_governance::abi::{aliveCall, recoverCall};
-use althing_types::{Address, StateError};
+use althing_types::{Address, StateError, U256};
 use revm::context::TxEnv;
 
 use super::permission::DEPLOY;
@@ -26,7 +27,12 @@ pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result
 
 /// Whether a contract is not to be called.
 pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
-    lifecycle::is_frozen(&mut Look(host), contract)
+    if !lifecycle::any_frozen(&mut Look(host))? {
+        return Ok(false);
+    }
+    let known = host.chain.slots.records.entry(contract);
+    let place = *known.or_insert_with(|| lifecycle::place(contract));
+    lifecycle::is_frozen_at(&mut Look(host), place)
 }
 
 /// Whether an account may create contracts.
@@ -46,7 +52,11 @@ pub(crate) fn may_write(
     account: Address,
     height: u64,
 ) -> Result<bool, StateError> {
-    Table::contract(contract).admits(&mut Look(host), account, height)
+    let (table, place) = *host.chain.slots.rows.entry((contract, account)).or_insert_with(|| {
+        let table = Table::contract(contract);
+        (table, table.place(account))
+    });
+    table.admits_at(&mut Look(host), place, height)
 }
 
 /// Makes who signed the first manager of a contract. It is a part of what the creation was paid for.
@@ -61,4 +71,12 @@ pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<
         Err(Failure::State(error)) => Err(error),
         Err(Failure::Halt(result)) => Err(StateError(format!("a creation cannot be recorded: {result:?}"))),
     }
+}
+
+/// The slots of the rights that were checked. Their hashes take longer than a warm call or write pays for, so each is computed once. The
+/// words in them are read anew at every check.
+#[derive(Default)]
+pub(crate) struct SlotCache {
+    records: HashMap<Address, U256>,
+    rows: HashMap<(Address, Address), (Table, U256)>,
 }

@@ -20,7 +20,8 @@ mod store;
 mod words;
 
 pub(crate) use look::{
-    any_write_rules, is_account_frozen, is_contract_frozen, may_deploy, may_write, record_creation, speaks_for_itself,
+    SlotCache, any_write_rules, is_account_frozen, is_contract_frozen, may_deploy, may_write, record_creation,
+    speaks_for_itself,
 };
 
 pub use own::{alive_call, alive_digest};

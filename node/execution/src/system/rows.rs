@@ -57,7 +57,8 @@ impl Table {
         self.head.wrapping_add(U256::from(index)).wrapping_add(U256::from(1))
     }
 
-    fn place(self, account: Address) -> U256 {
+    /// The slot that says where an account's row is.
+    pub(super) fn place(self, account: Address) -> U256 {
         slot_of(&[&self.head.to_be_bytes::<32>(), account.as_slice()])
     }
 
@@ -71,11 +72,16 @@ impl Table {
 
     /// Whether an account may write: it has a row, or nobody has one. A row counts from the block after the one that made it.
     pub(super) fn admits<W: Words>(self, words: &mut W, account: Address, height: u64) -> Result<bool, W::Error> {
+        self.admits_at(words, self.place(account), height)
+    }
+
+    /// The same for the account with this [`Self::place`].
+    pub(super) fn admits_at<W: Words>(self, words: &mut W, place: U256, height: u64) -> Result<bool, W::Error> {
         let head = self.head(words)?;
         if head.rows == 0 || head.since > height {
             return Ok(true);
         }
-        let place = words.word(PERMISSION, self.place(account))?;
+        let place = words.word(PERMISSION, place)?;
         Ok(!place.is_zero() && number_in(place, 1) <= height)
     }
 

@@ -349,3 +349,9 @@ fn key_is_refused_when_its_protection_is_not_implemented() {
     }
     parse_group_config("group.1.ini", "[flow_control]\n[sdk_allowlist]\n").unwrap();
 }
+
+#[test]
+fn file_is_read_when_it_begins_with_a_byte_order_mark() {
+    let config = parse_group_config("group.1.ini", "\u{feff}[tx_pool]\nlimit=7\n").unwrap();
+    assert_eq!(config.tx_pool.limit, 7);
+}

@@ -129,7 +129,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
 }
 
 /// Whether a node has a genesis file of that number with another content, as `generateGroup` leaves one. It may be the only copy.
-fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
+pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
     let Some(endpoint) = ctx.placement.get(node).filter(|_| ctx.observed.keeps_group_files) else {
         return false;
     };

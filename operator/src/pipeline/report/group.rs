@@ -123,16 +123,11 @@ impl Report<'_> {
 
     /// The advice for a group without a quorum. A new sealer that answers is not live before it has met a quorum.
     fn remedy(&self, scene: &GroupScene) -> String {
-        let answers = |sealer: &&Sealer| {
-            let report = sealer
-                .node
-                .as_ref()
-                .and_then(|node| self.ctx.observed.reports.get(node));
-            report
-                .and_then(|report| report.groups.get(&scene.id))
-                .is_some_and(|group| group.halted.is_none())
+        let answer = |sealer: &Sealer| {
+            let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
+            report.groups.get(&scene.id).filter(|group| group.halted.is_none())
         };
-        let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(answers);
+        let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(|sealer| answer(sealer).is_some());
         match (absent.is_empty(), waiting.is_empty()) {
             (_, true) => format!("bring back {}", names(absent)),
             (false, false) => format!(
@@ -141,8 +136,7 @@ impl Report<'_> {
                 names(waiting)
             ),
             (true, false) => format!(
-                "see to {} (running, not voting): a sealer that has lost its volume abstains until that volume is back \
-                 (docs/operations/lost.md) or the group is recovered (docs/operations/recovery.md)",
+                "see the condition InSync of {} (running, not in sync), which names the cause",
                 names(waiting)
             ),
         }

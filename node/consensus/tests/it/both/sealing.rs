@@ -48,10 +48,11 @@ fn leader_asks_for_no_second_block_while_one_is_built() {
     );
 }
 
-/// One sealer that has just committed block 1, `round_ms` after it proposed it.
+/// One sealer that has just committed block 1, `round_ms` after it began to build it.
 fn just_committed(round_ms: u64) -> (House, Vec<Output>) {
     let mut house = House::new(1, 0);
     house.step(POOL);
+    house.now_ms += round_ms;
     let candidate = house.child(1);
     let fresh = Fresh {
         candidate,
@@ -62,7 +63,6 @@ fn just_committed(round_ms: u64) -> (House, Vec<Output>) {
         fresh: Some(fresh),
     });
     let prepared = house.persist(&built);
-    house.now_ms += round_ms;
     let done = house.persist(&prepared);
     assert!(committed(&done).is_some());
     (house, done)
@@ -80,6 +80,20 @@ fn next_block_waits_100_ms_from_the_parents_proposal() {
 #[test]
 fn next_block_does_not_wait_when_the_round_took_the_pause() {
     assert!(builds(&just_committed(100).1));
+}
+
+#[test]
+fn next_leader_counts_the_pause_from_the_proposal_it_accepted() {
+    let mut house = House::new(4, House::new(4, 0).leader(Slot { height: 2, view: 0 }));
+    let (slot, candidate) = (Slot { height: 1, view: 0 }, house.child(1));
+    house.step(POOL);
+    house.up_to_commit(&candidate);
+    house.now_ms += 30;
+    let others = house.others().into_iter();
+    let done: Vec<_> = others
+        .flat_map(|who| house.message(house.vote(who, slot, Phase::Commit, candidate.hash)))
+        .collect();
+    assert_eq!(timer(&done, Timer::Seal), Some(70));
 }
 
 #[test]
