@@ -26,7 +26,7 @@ pub(super) fn examine(patient: &Patient<'_>, group: &ProcessGroup) -> Option<Fin
                     place,
                     "the genesis file was not what block 0 says when the node started",
                     "the file is right again; the node goes on with block 0 and keeps the alarm up until its next start",
-                    "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: give the Group another groupId",
+                    "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
                 )
             });
         }

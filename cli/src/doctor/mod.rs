@@ -7,6 +7,7 @@ mod disk;
 mod genesis;
 mod group;
 mod log;
+mod manifests;
 mod network;
 mod process;
 #[cfg(test)]
@@ -123,6 +124,7 @@ pub(crate) async fn run(common: &Common) -> anyhow::Result<bool> {
     let view = LocalView::new(&directory);
     let facts = facts::gather(&view).await?;
     let mut findings = group::examine(&facts);
+    findings.extend(manifests::examine(&view)?);
     for node in &view.nodes()? {
         let of_it = |found: &&NodeFacts| {
             found.name == node.process.node.as_str() && found.namespace == node.process.namespace.as_str()

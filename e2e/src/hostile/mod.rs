@@ -71,6 +71,8 @@ pub enum Attack {
     SlowTransactions,
     /// Short transactions, by which the nodes estimate this client, and then several of the longest at once.
     SlowBursts,
+    /// A client sends every node transactions that load more code than a block may.
+    LargeContracts,
     /// WebSocket frames without a payload, as many as fit into the attacker's bytes.
     EmptyFrames,
     /// Blocks with a true header and another body, from a [`LyingSealer`].

@@ -61,7 +61,57 @@ async fn generated_group_stays_when_a_new_group_names_its_number() -> anyhow::Re
     assert_eq!(read("conf/group.2.genesis")?, generated);
     let refused = outcome.unwrap_err().to_string();
     assert!(refused.contains("Node node-0 has a group 2 already"), "{refused}");
-    consortium.ready(&consortium.member(0)?, PATIENCE).await
+    consortium.ready(&consortium.member(0)?, PATIENCE).await?;
+    let doctor = said(&consortium, "doctor").await;
+    assert!(doctor.contains("its manifest was refused"), "{doctor}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn group_is_refused_when_its_number_is_changed_or_has_a_ledger() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let manifests = |groups| Manifests {
+        nodes: 2,
+        ..Manifests::uniform(1, groups)
+    };
+    let consortium = Consortium::start(&manifests(1)).await?;
+    std::fs::create_dir_all(consortium.member(1)?.folder.join("data/group2"))?;
+    let wrong = manifests(2).render().replace("groupId: 1", "groupId: 8");
+    std::fs::write(consortium.manifests().join("consortium.yaml"), wrong)?;
+    let refused = consortium.up_with(&["--timeout", "10"]).await.unwrap_err().to_string();
+    for words in ["Node node-1 has a group 2 already", "found 8; accepted: 1"] {
+        assert!(refused.contains(words), "{refused}");
+    }
+    assert!(!consortium.member(0)?.folder.join("conf/group.8.genesis").exists());
+    manifests(1).write(consortium.manifests())?;
+    consortium.up().await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn generated_group_stays_when_its_node_joins_under_its_number() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let manifests = Manifests {
+        nodes: 2,
+        ..Manifests::uniform(1, 1)
+    };
+    let consortium = Consortium::start(&manifests).await?;
+    let node = consortium.member(1)?;
+    let read = |file| std::fs::read_to_string(node.folder.join(file));
+    let genesis = json!({"timestamp": "1767225600000", "sealers": [read("conf/node.nodeid")?.trim()]});
+    node.admin(1)?
+        .call::<Value>("generateGroup", json!([1, genesis]))
+        .await?;
+    let generated = read("conf/group.1.genesis")?;
+
+    let joined = manifests.render() + "  agreed: {members: [{node: node-1, role: Observer, change: 1}]}\n";
+    std::fs::write(consortium.manifests().join("consortium.yaml"), joined)?;
+    let said = consortium
+        .up_with(&["--timeout", "10"])
+        .await
+        .unwrap_or_else(|error| error.to_string());
+    assert_eq!(read("conf/group.1.genesis")?, generated);
+    assert!(said.contains("has a group 1 already"), "{said}");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -57,7 +57,7 @@ pub enum Reason {
     /// The pool holds an executable transaction: this node builds a block when it leads. To be said again (`on: true`)
     /// whenever new transactions come, because a [`Input::Built`] without a candidate is not asked again before.
     Pool,
-    /// The pool can fill a block by count: the pause after the parent's proposal is not waited for.
+    /// The pool can fill a block by count, and the last block was half full at least: the pause after the parent's proposal is not waited for.
     Full,
     /// The group's heartbeat is due: the leader builds a block even without transactions, and the round timer runs.
     Heartbeat,

@@ -20,6 +20,8 @@ use crate::{BlockContext, InvalidReason, Limit, Rules};
 pub struct Executed {
     /// One receipt per transaction, in order.
     pub receipts: Vec<Receipt>,
+    /// For each transaction, the bytes of contracts that it was the first of the block to load.
+    pub code_bytes: Vec<u64>,
     /// The net changes against the parent's state.
     pub changes: ChangeSet,
     /// Gas used by all transactions.
@@ -70,6 +72,7 @@ struct Execution<'a> {
     random_ids: HashSet<RandomId>,
     machine: Machine<'a>,
     receipts: Vec<Receipt>,
+    code_bytes: Vec<u64>,
     gas_used: u64,
     logs_bloom: Bloom,
     bloom_hashes: BloomHashes,
@@ -99,6 +102,7 @@ impl<'a> Execution<'a> {
             random_ids: HashSet::new(),
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
             receipts: Vec::new(),
+            code_bytes: Vec::new(),
             gas_used: 0,
             logs_bloom: Bloom::ZERO,
             bloom_hashes: BloomHashes::default(),
@@ -122,6 +126,7 @@ impl<'a> Execution<'a> {
         };
         let gas_left = self.gas_left();
         self.machine.precompiles.leads = self.receipts.is_empty();
+        let loaded = self.machine.ctx.journaled_state.database.code_bytes;
         match transact(&mut self.machine, transaction, purpose, gas_left) {
             Ok(result) => {
                 self.random_ids.extend(random_id);
@@ -129,6 +134,8 @@ impl<'a> Execution<'a> {
                 self.gas_used = receipt.cumulative_gas_used;
                 self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
                 self.receipts.push(receipt);
+                self.code_bytes
+                    .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
                 Ok(Ok(()))
             }
             Err(TransactError::Invalid(error)) => {
@@ -165,6 +172,7 @@ impl<'a> Execution<'a> {
         let state = self.machine.ctx.journaled_state.finalize();
         Executed {
             receipts: self.receipts,
+            code_bytes: self.code_bytes,
             changes: self.machine.ctx.journaled_state.database.changes(state),
             gas_used: self.gas_used,
             logs_bloom: self.logs_bloom,
@@ -265,7 +273,8 @@ impl<'a> BlockBuilder<'a> {
         }
     }
 
-    /// Offers a transaction. After an error the builder is of no use.
+    /// Offers a transaction. After an error the builder is of no use. A full one is to be finished: the code that the last transaction loaded
+    /// stays loaded here, and not at the voters.
     pub fn try_push(&mut self, recovered: &Recovered) -> Result<PushOutcome, ExecutionError> {
         let limits = self.execution.block.limits;
         let size = size(recovered);

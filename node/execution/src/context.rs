@@ -3,6 +3,8 @@
 use althing_governance::SystemConfig;
 use althing_types::{Address, Genesis, GroupId, HashFn, NodeId};
 
+use crate::prices::CODE_BYTES_MAX;
+
 /// What a block may hold (LEDGER.md 2): as genesis says, and what was voted on since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
@@ -50,6 +52,11 @@ impl Limits {
     /// voters. It is more than Ethereum gives a transaction (2^24, EIP-7825).
     pub fn gas_of_one(&self) -> u64 {
         self.gas_of_round(1, 20)
+    }
+
+    /// The gas that is the same part of a block as so many bytes of loaded code.
+    pub fn gas_of_code(&self, bytes: u64) -> u64 {
+        bytes.saturating_mul(self.gas_together()) / CODE_BYTES_MAX
     }
 
     fn gas_of_round(&self, part: u64, of: u64) -> u64 {

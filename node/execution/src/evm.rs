@@ -11,7 +11,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use althing_types::{StateError, U256};
+use althing_types::{Bytes, StateError, U256};
 use revm::context::result::{
     ExecutionResult, FromStringError, HaltReason, InvalidHeader, InvalidTransaction, ResultGas,
 };
@@ -25,11 +25,11 @@ use revm::handler::instructions::EthInstructions;
 use revm::handler::{EthFrame, EvmTr, FrameResult, Handler, ItemOrResult, post_execution, pre_execution};
 use revm::interpreter::interpreter::EthInterpreter;
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
-use revm::interpreter::{CreateInputs, CreateScheme, InitialAndFloorGas};
+use revm::interpreter::{CreateInputs, CreateScheme, InitialAndFloorGas, InstructionResult};
 
 use crate::evm_hash::{code_hash, created, created2};
 use crate::instructions::instructions;
-use crate::prices::CODE_BYTES_MAX;
+use crate::prices::{CODE_BYTES_MAX, CODE_BYTES_OF_ONE};
 use crate::receipt::status;
 use crate::rights::{Chain, Denied};
 use crate::state::{ReadError, StateCache};
@@ -72,7 +72,7 @@ pub(crate) enum TransactError {
         /// The gas it used.
         used: u64,
     },
-    /// It loaded more code than the block has room for.
+    /// It loaded more code than the block has room for, or than a call may.
     BlockCode {
         /// The bytes that the block asked for with it.
         bytes: u64,
@@ -151,18 +151,26 @@ pub(crate) fn transact(
         return Err(TransactError::Cancelled);
     }
     machine.ctx.tx = transaction;
-    machine.ctx.error = Ok(());
-    machine.ctx.chain = Chain::new(machine.ctx.chain.cancel, machine.ctx.chain.hash);
-    machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
-    let result = Feeless {
-        purpose,
-        gas_left,
-        machine: std::marker::PhantomData,
-    }
-    .run(machine);
-    let result = result.map_err(|error| match machine.ctx.journaled_state.database.code_bytes {
-        bytes if bytes > CODE_BYTES_MAX => TransactError::BlockCode { bytes },
-        _ => error,
+    let state = &mut machine.ctx.journaled_state.database;
+    let code_bytes_max = CODE_BYTES_MAX.min(state.code_bytes + CODE_BYTES_OF_ONE);
+    state.code_bytes_max = code_bytes_max;
+    let run = |machine: &mut Machine<'_>, is_out_of_gas| {
+        machine.ctx.error = Ok(());
+        machine.ctx.chain = Chain::new(machine.ctx.chain.cancel, machine.ctx.chain.hash);
+        machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
+        Feeless {
+            purpose,
+            gas_left,
+            is_out_of_gas,
+            machine: std::marker::PhantomData,
+        }
+        .run(machine)
+    };
+    let result = run(machine, false).or_else(|error| match machine.ctx.journaled_state.database.code_bytes {
+        bytes if bytes <= code_bytes_max => Err(error),
+        bytes if bytes > CODE_BYTES_MAX || purpose == Purpose::Call => Err(TransactError::BlockCode { bytes }),
+        // The error has undone it. It fails with a receipt, so that every pool forgets it and charges its client.
+        _ => run(machine, true),
     })?;
     let denied = machine.ctx.chain.denied;
     Ok(Ended {
@@ -185,13 +193,22 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
     };
     if is_first {
         evm.ctx.chain.denied = Some(denied);
-        if evm.ctx.tx.kind.is_create() {
-            // A creation counts its sender's nonce when it begins, which this one does not.
-            let caller = evm.ctx.tx.caller;
-            evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
-        }
+        count_creation(evm)?;
     }
-    Ok(Some(rights::refused(frame, evm.ctx.chain.output_of(denied))))
+    Ok(Some(rights::refused(
+        frame,
+        InstructionResult::Revert,
+        evm.ctx.chain.output_of(denied),
+    )))
+}
+
+/// Counts the sender's nonce for a creation that never begins; the EVM would count it at the beginning.
+fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
+    if evm.ctx.tx.kind.is_create() {
+        let caller = evm.ctx.tx.caller;
+        evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
+    }
+    Ok(())
 }
 
 /// Says where a contract comes to be. The EVM would hash with Keccak-256 whatever genesis says.
@@ -228,6 +245,8 @@ fn record(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactErr
 struct Feeless<'a> {
     purpose: Purpose,
     gas_left: u64,
+    /// Whether the transaction fails before its first instruction.
+    is_out_of_gas: bool,
     machine: std::marker::PhantomData<Machine<'a>>,
 }
 
@@ -250,6 +269,10 @@ impl<'a> Handler for Feeless<'a> {
     }
 
     fn run_exec_loop(&mut self, evm: &mut Self::Evm, first: FrameInit) -> Result<FrameResult, TransactError> {
+        if self.is_out_of_gas {
+            count_creation(evm)?;
+            return Ok(rights::refused(first, InstructionResult::OutOfGas, Bytes::new()));
+        }
         if let Some(result) = begin(evm, first)? {
             return Ok(result);
         }

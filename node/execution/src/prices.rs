@@ -28,8 +28,10 @@ const INIT_CODE_WORD_GAS: u64 = 48;
 pub(crate) const OUTPUT_BYTE_GAS: u64 = 8;
 /// Words that a transaction may write, into its storage or for its own time. Each is remembered until it ends.
 pub(crate) const WRITES_MAX: u32 = 1 << 18;
-/// Bytes of distinct contracts that a block or a call may load. Gas does not bound them: 256 KiB are loaded for 2,600.
+/// Bytes of distinct contracts that a block may load. Gas does not bound them: 256 KiB are loaded for 2,600.
 pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
+/// The part of them that one transaction or call may load: less than a fifth, as with gas, so that none takes a block from the others.
+pub(crate) const CODE_BYTES_OF_ONE: u64 = 6 << 20;
 
 /// Ethereum's table of prices with this ledger's entries.
 pub(crate) fn table(spec: SpecId) -> GasParams {

@@ -137,9 +137,9 @@ pub(crate) fn lacking_to_write(host: &mut Host<'_>, contract: Address) -> Result
     Ok((!may).then_some(Denied::Write { account, contract }))
 }
 
-/// The end of a call or a creation that never began: its gas goes back, its caller sees a revert.
-pub(crate) fn refused(frame: FrameInit, output: Bytes) -> FrameResult {
-    let result = |gas| InterpreterResult::new(InstructionResult::Revert, output, Gas::new(gas));
+/// The end of a call or a creation that never began. After a revert its gas goes back.
+pub(crate) fn refused(frame: FrameInit, end: InstructionResult, output: Bytes) -> FrameResult {
+    let result = |gas| InterpreterResult::new(end, output, Gas::new(gas));
     match frame.frame_input {
         FrameInput::Call(inputs) => FrameResult::Call(CallOutcome::new(
             result(inputs.gas_limit),

@@ -36,8 +36,9 @@ pub(crate) struct StateCache<'a> {
     code: HashMap<B256, Bytecode>,
     /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
     block_hashes: HashMap<u64, B256>,
-    /// Bytes of all code that was asked for; above the limit no more is loaded.
+    /// Bytes of all code that was asked for; above `code_bytes_max` no more is loaded.
     pub(crate) code_bytes: u64,
+    pub(crate) code_bytes_max: u64,
 }
 
 impl<'a> StateCache<'a> {
@@ -50,6 +51,7 @@ impl<'a> StateCache<'a> {
             code: HashMap::default(),
             block_hashes: HashMap::default(),
             code_bytes: 0,
+            code_bytes_max: CODE_BYTES_MAX,
         }
     }
 
@@ -147,7 +149,7 @@ impl Database for StateCache<'_> {
         }
         let bytes = self.reader.code(&code_hash)?;
         self.code_bytes += bytes.len() as u64;
-        if self.code_bytes > CODE_BYTES_MAX {
+        if self.code_bytes > self.code_bytes_max {
             // The only way to stop the EVM from here; `transact` tells it from a fault of the disk by `code_bytes`.
             return Err(ReadError(StateError("too much code was loaded".to_owned())));
         }

@@ -108,7 +108,7 @@ pub struct StageTimes {
 pub struct Leftovers {
     /// Transactions that can never be included: the pool drops them.
     pub unusable: Vec<B256>,
-    /// The transaction for which there was no more time, or no more room for code.
+    /// The transaction for which there was no more time.
     pub interrupted: Option<Interrupted>,
 }
 
@@ -123,8 +123,6 @@ pub struct Interrupted {
     pub micros: u64,
     /// Whether it had all the time of the block.
     pub was_alone: bool,
-    /// Whether it loaded too much code, which does not depend on the machine as time does.
-    pub by_code: bool,
 }
 
 /// Makes and checks the blocks of one group.
@@ -435,13 +433,12 @@ fn fill(
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
                 if is_next(state, &recovered.sender, transaction)? => {}
             PushOutcome::Skipped(_) => leftovers.unusable.push(hash),
-            PushOutcome::Full(limit @ (Limit::Time | Limit::Code)) => {
+            PushOutcome::Full(Limit::Time) => {
                 leftovers.interrupted = Some(Interrupted {
                     hash,
                     sender: recovered.sender,
                     micros,
                     was_alone: builder.transactions().is_empty(),
-                    by_code: limit == Limit::Code,
                 });
                 break;
             }

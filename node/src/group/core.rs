@@ -86,6 +86,8 @@ pub(super) struct Core {
     peers: BTreeMap<NodeId, bool>,
     named: Vec<B256>,
     full: bool,
+    /// Transactions of the last block that was written.
+    last_block_len: usize,
     /// The last height that was decided; the executor may still be writing it.
     pub(super) decided: u64,
     /// Through which height to abstain, once what was decided is written.
@@ -123,6 +125,7 @@ impl Core {
             peers: BTreeMap::new(),
             named: Vec::new(),
             full: false,
+            last_block_len: 0,
             decided: 0,
             abstain_next: None,
             voted_through,
@@ -272,7 +275,8 @@ impl Core {
                 self.look_at_recovery()?;
                 self.pool_changed()
             }
-            CoreEvent::Written { height } => {
+            CoreEvent::Written { height, transactions } => {
+                self.last_block_len = transactions;
                 self.vote_log.reset_below(height + 1).map_err(|e| e.to_string())?;
                 self.tell_timeout()?;
                 if let Some(through) = self.abstain_next.take() {
@@ -358,7 +362,9 @@ impl Core {
                 on: true,
             })?;
         }
-        let full = size.executable >= self.parts.in_force.config().transactions as usize;
+        // Five transactions can use all gas of a block in no time. A pool full of those must not make blocks without pause.
+        let limit = self.parts.in_force.config().transactions as usize;
+        let full = size.executable >= limit && self.last_block_len >= limit / 2;
         if full != self.full {
             self.full = full;
             self.step(Input::Work {

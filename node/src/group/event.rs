@@ -30,7 +30,7 @@ pub(crate) enum CoreEvent {
         signed: Option<u64>,
     },
     /// A block is durable in the ledger.
-    Written { height: u64 },
+    Written { height: u64, transactions: usize },
     /// Sync knows through which height to abstain.
     AbstainThrough(u64),
     /// The node's folder says something else about a recovery.

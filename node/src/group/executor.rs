@@ -129,7 +129,7 @@ impl Executor {
                     slot,
                     parent,
                     may_be_empty,
-                } => self.build(slot, parent, may_be_empty, true),
+                } => self.build(slot, parent, may_be_empty),
                 Job::Execute { parent, candidate } => self.execute(parent, &candidate),
                 Job::Discard(hash) => {
                     self.candidates.remove(&hash);
@@ -163,8 +163,7 @@ impl Executor {
         self.tell(CoreEvent::Halted);
     }
 
-    /// Builds a second time when one transaction took the whole first attempt: its client has been charged, and others come first now.
-    fn build(&mut self, slot: Slot, parent: Head, may_be_empty: bool, is_first: bool) {
+    fn build(&mut self, slot: Slot, parent: Head, may_be_empty: bool) {
         let head = self.head();
         if head.hash != parent.hash {
             debug!(
@@ -186,26 +185,19 @@ impl Executor {
             .build(&parts.ledger, &head, first, offered, &parts.own, wall_ms);
         match built {
             Ok((sealed, leftovers, times)) => {
-                let is_wasted = leftovers
-                    .interrupted
-                    .as_ref()
-                    .is_some_and(|it| it.was_alone && it.by_code);
                 parts.pool.with(|pool| {
                     if let Some(interrupted) = leftovers.interrupted {
                         // Its client waits longer for the next.
                         let cost = Cost::new(interrupted.micros, 0, 0, &parts.assembler.in_force().limits());
                         pool.charge(std::iter::once((interrupted.sender, cost)));
                         let hash = interrupted.hash;
-                        if interrupted.was_alone && pool.was_too_long(hash, interrupted.by_code) {
-                            warn!(%hash, "a transaction takes more time or loads more code than a block may, and is dropped");
+                        if interrupted.was_alone && pool.was_too_long(hash) {
+                            warn!(%hash, "a transaction takes more time than a block may, and is dropped");
                         }
                     }
                     leftovers.unusable.iter().for_each(|hash| pool.remove(hash));
                 });
                 self.record(times);
-                if is_wasted && is_first {
-                    return self.build(slot, parent, may_be_empty, false);
-                }
                 let fresh = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
                 self.tell(CoreEvent::Built { slot, fresh });
             }
@@ -407,7 +399,7 @@ impl Executor {
         // Nobody listening is no error.
         let _ = parts.events.send(GroupEvent::Committed { height, hash });
         let _ = parts.sync.send(SyncEvent::Committed);
-        self.tell(CoreEvent::Written { height });
+        self.tell(CoreEvent::Written { height, transactions });
         true
     }
 

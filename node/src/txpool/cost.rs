@@ -17,7 +17,7 @@ pub struct Cost {
 
 impl Cost {
     /// Of a transaction that took so many microseconds, gas and bytes. Any limit ends a block, so the largest part counts: `INVALID` uses
-    /// all its gas in no time. Loaded code counts by its time only.
+    /// all its gas in no time.
     pub fn new(time: u64, gas: u64, bytes: usize, limits: &Limits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),
@@ -31,7 +31,7 @@ impl Cost {
     }
 }
 
-/// The cost of each transaction of a block whose execution took `seconds`, with its sender. That time is divided by gas.
+/// The cost of each transaction of a block whose execution took `seconds`, with its sender. That time is divided by gas, and loaded code counts as gas.
 pub fn costs_of(
     block: &Block,
     senders: &[Address],
@@ -39,15 +39,13 @@ pub fn costs_of(
     seconds: f64,
     limits: &Limits,
 ) -> Vec<(Address, Cost)> {
-    let micros_of_gas = seconds * 1e6 / executed.gas_used.max(1) as f64;
-    let costs = block
-        .transactions
-        .iter()
-        .zip(&executed.receipts)
-        .map(|(transaction, receipt)| {
-            let time = (receipt.gas_used as f64 * micros_of_gas) as u64;
-            Cost::new(time, receipt.gas_used, transaction.raw().len(), limits)
-        });
+    let used = executed.receipts.iter().zip(&executed.code_bytes);
+    let gas = used.map(|(receipt, code)| receipt.gas_used.max(limits.gas_of_code(*code)));
+    let micros_of_gas = seconds * 1e6 / gas.clone().sum::<u64>().max(1) as f64;
+    let costs = block.transactions.iter().zip(gas).map(|(transaction, gas)| {
+        let time = (gas as f64 * micros_of_gas) as u64;
+        Cost::new(time, gas, transaction.raw().len(), limits)
+    });
     senders.iter().copied().zip(costs).collect()
 }
 

@@ -447,14 +447,10 @@ impl Pool {
         }
     }
 
-    /// A transaction had a block to itself and did not end. Whether it was dropped for that: unless it `is_certain`, it may have been the machine.
-    pub fn was_too_long(&mut self, hash: B256, is_certain: bool) -> bool {
+    /// A transaction had a block to itself and did not end. Whether it was dropped for that: the first times it may have been the machine.
+    pub fn was_too_long(&mut self, hash: B256) -> bool {
         let tries = self.too_long.get_or_insert_mut(hash, u8::default);
-        *tries = if is_certain {
-            TRIES
-        } else {
-            tries.saturating_add(1).min(TRIES)
-        };
+        *tries = tries.saturating_add(1).min(TRIES);
         let is_over = *tries == TRIES;
         if is_over {
             self.remove(&hash);

@@ -468,7 +468,7 @@ fn what_has_a_block_to_itself_three_times_and_does_not_end_is_taken_no_more() {
     let slow = transaction(1, 0, 0);
     let hash = slow.transaction.hash();
     pool.insert(slow.clone(), Origin::OWN, 0, 0).unwrap();
-    assert_eq!([(); 3].map(|()| pool.was_too_long(hash, false)), [false, false, true]);
+    assert_eq!([(); 3].map(|()| pool.was_too_long(hash)), [false, false, true]);
     assert!(!pool.contains(&hash));
     assert_eq!(pool.insert(slow, Origin::OWN, 0, 0), Err(PoolError::TooLong));
 }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::GroupId;
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
@@ -23,6 +24,8 @@ pub struct Observed {
     pub ended: BTreeSet<GroupName>,
     /// Whether a node keeps the files of a group that its plan no longer names, and runs it on: true of folders, false of ConfigMaps.
     pub keeps_group_files: bool,
+    /// Ledgers whose genesis file is gone. Only the local edge can see them.
+    pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The files of all node folders.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// Nodes whose data folder (volume) exists.

@@ -48,7 +48,7 @@ fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
         ("generateGroup", _) => Some(format!(
             "no manifest declares group {group}, and it has no committee. It runs as long as group.{group}.genesis is among the files of {node}. \
              A manifest of kind Group, with another groupId, makes a group on every node instead, with a \
-             committee; to be rid of this one: stopGroup, removeGroup, and take group.{group}.genesis and group.{group}.ini away"
+             committee; to be rid of this one: stopGroup, removeGroup, and take group.{group}.genesis, group.{group}.ini and data/group{group} away"
         )),
         ("stopGroup", Some(name)) => Some(format!(
             "Group {name} still declares group {group} and counts {node} as down for it until startGroup; to take {node} out for \

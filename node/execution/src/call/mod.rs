@@ -19,7 +19,7 @@ use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 
 use crate::evm::{Ended, Purpose, TransactError, machine, transact};
-use crate::prices::CODE_BYTES_MAX;
+use crate::prices::CODE_BYTES_OF_ONE;
 use crate::receipt::halt_status;
 use crate::state::{Ancestors, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
@@ -123,8 +123,8 @@ pub enum CallError {
         "gas required exceeds allowance ({0}): no transaction of this group may use more; divide the work, or vote for a longer consensus_timeout"
     )]
     TransactionCap(u64),
-    /// It loads more code than a block may.
-    #[error("the call loads more than {CODE_BYTES_MAX} bytes of contracts; divide it")]
+    /// It loads more code than a transaction may.
+    #[error("the call loads more than {CODE_BYTES_OF_ONE} bytes of contracts; divide it")]
     TooMuchCode,
     /// The state could not be read.
     #[error(transparent)]

@@ -21,6 +21,8 @@ use crate::types::{BlockSelector, LogQuery, RangeQuery};
 
 /// The time without a poll after which any filter makes room.
 const ABANDONED: Duration = Duration::from_secs(7 * 24 * 3600);
+/// A client with no more than one of so many shares of the places keeps its idle filters in a flood, whose own are never idle.
+const SAFE_SHARES: usize = 64;
 
 /// The number of a filter: random, so that nobody can poll or remove another client's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -142,8 +144,8 @@ impl FilterStore {
             true => is_own(it),
             false => {
                 is_locked_out
-                    || it.asker == session.asker
-                    || held(&it.asker) > held(&session.asker) + weight
+                    || (held(&it.asker) > self.limit / SAFE_SHARES
+                        && (it.asker == session.asker || held(&it.asker) > held(&session.asker) + weight))
                     || now.duration_since(it.asked) >= ABANDONED
             }
         });

@@ -1,12 +1,14 @@
 //! Bounds on the work, the memory and the disk that one transaction or call can take of a running node.
 
+use std::time::{Duration, Instant};
+
 use alloy_primitives::{TxKind, hex};
 use serde_json::{Value, json};
 
 use super::account::Account;
 use super::folder::Folder;
 use super::running::Running;
-use super::voted::number;
+use super::voted::{number, receipt, set_value, start};
 
 /// The gas that FISCO's clients ask for.
 const GAS: u64 = 300_000_000;
@@ -64,4 +66,18 @@ fn estimate_names_the_setting_when_it_ends_at_the_gas_cap() {
         "{message}"
     );
     assert!(message.contains("consensus_timeout"), "{message}");
+}
+
+#[test]
+fn blocks_keep_their_pause_when_few_transactions_fill_each() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[consensus]\nmin_block_generation_time=200\n");
+    let running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    set_value(&mut account, "tx_count_limit", "12");
+    let began = Instant::now();
+    // INVALID uses all gas, so these need twelve blocks. A slow machine only takes longer.
+    let sent = [(); 60].map(|()| account.send_to(TxKind::Create, vec![0xfe], GAS).unwrap());
+    receipt(&running, &sent[59]);
+    assert!(began.elapsed() > Duration::from_secs(2), "{:?}", began.elapsed());
 }

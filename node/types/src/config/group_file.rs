@@ -103,7 +103,7 @@ fn read_sync(mut section: SectionReader) -> Result<SyncConfig, IniError> {
 
 /// FISCO's files have this section and the next without keys. A key asks for a protection that the node lacks, so it must not pass silently.
 pub(super) fn refuse_flow_control(mut section: SectionReader) -> Result<(), IniError> {
-    let accepted = "no value: this limit is not implemented. Remove the key; docs/limits.md has the limits in force";
+    let accepted = "none: this limit is not implemented. Remove the key; docs/limits.md has the limits in force";
     for key in ["limit_req", "outgoing_bandwidth_limit"] {
         section.optional(&[key], accepted, |_| None::<()>)?;
     }
@@ -111,8 +111,7 @@ pub(super) fn refuse_flow_control(mut section: SectionReader) -> Result<(), IniE
 }
 
 fn refuse_sdk_allowlist(mut section: SectionReader) -> Result<(), IniError> {
-    let accepted =
-        "no value: this list is not implemented. Remove the key; docs/security.md says how to restrict clients";
+    let accepted = "none: this list is not implemented. Remove the key; docs/security.md says how to restrict clients";
     section.list("public_key", accepted, |_| None::<()>)?;
     section.finish()
 }

@@ -74,6 +74,7 @@ pub fn observe(seen: &Seen<'_>) -> Observed {
         unconfirmed: pods.unconfirmed(),
         ended: ended(seen.shelf),
         keeps_group_files: false,
+        orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(seen),
         troubles: pods.troubles(),
         statuses: statuses(seen.manifests),

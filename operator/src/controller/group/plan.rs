@@ -73,18 +73,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         let found = group.genesis.timestamp.0;
         return Err(Hold::field("spec.genesis.timestamp", found, "a moment that has been"));
     }
-    if is_new
-        && let Some(node) = group
-            .members
-            .iter()
-            .find(|node| has_another_genesis(ctx, node, &genesis))
-    {
-        let accepted = format!(
-            "another number: Node {node} has a group {} already, with another genesis",
-            group.id
-        );
-        return Err(Hold::field("spec.groupId", group.id, &accepted));
-    }
+    check_number(ctx, &group, &genesis, is_new)?;
     if let Some(pin) = group.pin.filter(|pin| *pin != genesis.hash) {
         let difference = rendered.as_ref().ok().and_then(|manifest| genesis.difference(manifest));
         let difference = difference.map_or_else(
@@ -126,6 +115,31 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         gone,
         unconfirmed,
     })
+}
+
+/// Refuses a number that is not the recorded one, or under which a node of the consortium has another group: nodes report by number, so
+/// that its ledger would be taken for this Group's.
+fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDocument, is_new: bool) -> Outcome<()> {
+    let (id, recorded) = (group.id, document.genesis.group_id);
+    if id != recorded {
+        let accepted = format!("{recorded}, which its genesis has; another number needs a Group with another name");
+        return Err(Hold::field("spec.groupId", id, &accepted));
+    }
+    if !is_new {
+        return Ok(());
+    }
+    for (node, object) in &ctx.manifests.nodes {
+        let agency = ctx.manifests.agencies.get(object.spec.agency.as_str());
+        let is_of_consortium = agency.is_some_and(|it| it.spec.consortium == group.consortium.as_str());
+        let has_orphan = || ctx.observed.orphaned_ledgers.contains(&(node.clone(), id));
+        if is_of_consortium && (has_another_genesis(ctx, node, document) || has_orphan()) {
+            let accepted = format!(
+                "another number: Node {node} has a group {id} already (conf/group.{id}.genesis or data/group{id})"
+            );
+            return Err(Hold::field("spec.groupId", id, &accepted));
+        }
+    }
+    Ok(())
 }
 
 /// Whether a node has a genesis file of that number with another content, as `generateGroup` leaves one. It may be the only copy.

@@ -5,6 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use althing_types::GroupId;
 use zeroize::Zeroizing;
 
 use super::layout::Layout;
@@ -25,6 +26,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     Ok(Observed {
         identities: identities(layout, namespace)?,
         keeps_group_files: true,
+        orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
         // The numbers of groups whose manifests are gone stay used.
         ended: genesis.keys().cloned().collect(),
         genesis,
@@ -108,6 +110,26 @@ fn nodes(layout: &Layout, namespace: &Namespace) -> Result<Vec<NodeName>, LocalE
 fn data(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<NodeName>, LocalError> {
     let has_data = |node: &NodeName| layout.data(namespace, node).is_dir();
     Ok(nodes(layout, namespace)?.into_iter().filter(has_data).collect())
+}
+
+fn orphaned_ledgers(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<(NodeName, GroupId)>, LocalError> {
+    let mut found = BTreeSet::new();
+    for node in data(layout, namespace)? {
+        let number = |name: String| GroupId::try_from(name.strip_prefix("group")?.parse::<u32>().ok()?).ok();
+        for id in durable::entries(&layout.data(namespace, &node))?
+            .into_iter()
+            .filter_map(number)
+        {
+            if !layout
+                .node(namespace, &node)
+                .join(format!("conf/group.{id}.genesis"))
+                .exists()
+            {
+                found.insert((node.clone(), id));
+            }
+        }
+    }
+    Ok(found)
 }
 
 /// The folders below a node's whose files a plan may name.

@@ -62,27 +62,48 @@ fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
     }
 }
 
-#[test]
-fn block_is_over_its_limit_when_it_loads_too_much_code() {
-    let codes: Vec<Vec<u8>> = (0..128).map(|number| vec![number; 256 << 10]).collect();
+/// Executes a transaction for each count. It writes a word and loads so many contracts of 256 KiB that no other one loads.
+fn load(counts: &[usize], by_creation: bool) -> Result<althing_execution::Executed, ExecutionError> {
+    let codes: Vec<Vec<u8>> = (0..140).map(|number| vec![number; 256 << 10]).collect();
     let mut contracts: Vec<(Address, &[u8])> = (10..).map(place).zip(codes.iter().map(Vec::as_slice)).collect();
     // PUSH20 each address, EXTCODESIZE, POP.
-    let sizes = contracts
+    let mut sizes = contracts
         .iter()
         .map(|(address, _)| [&[0x73], address.as_slice(), &[0x3b, 0x50]].concat());
-    let sizes: Vec<Vec<u8>> = sizes.collect();
-    let (most, all) = (sizes[1..].concat(), sizes.concat());
-    contracts.extend([(place(1), most.as_slice()), (place(2), all.as_slice())]);
-    let state = state_with(&contracts);
-    let load = |by| {
-        execute(
-            &state,
-            &[Tx::call(sender(1), 0, place(by), vec![]).gas(1_000_000).make()],
-        )
+    let loader = |count: &usize| {
+        hex!("60015f55")
+            .into_iter()
+            .chain(sizes.by_ref().take(*count).flatten())
+            .collect()
     };
-    assert_eq!(load(1).unwrap().receipts[0].status, status::OK);
+    let loaders: Vec<Vec<u8>> = counts.iter().map(loader).collect();
+    contracts.extend((1..).map(place).zip(loaders.iter().map(Vec::as_slice)));
+    let transactions = (0..)
+        .zip(&contracts[codes.len()..])
+        .map(|(nonce, (address, code))| match by_creation {
+            true => Tx::create(sender(1), nonce, code.to_vec()),
+            false => Tx::call(sender(1), nonce, *address, vec![]),
+        });
+    let transactions: Vec<_> = transactions.map(|it| it.gas(1_000_000).make()).collect();
+    execute(&state_with(&contracts), &transactions)
+}
+
+#[test]
+fn transaction_is_out_of_gas_when_it_loads_too_much_code() {
+    for by_creation in [false, true] {
+        let executed = load(&[25, 23], by_creation).unwrap();
+        let (failed, next) = (&executed.receipts[0], &executed.receipts[1]);
+        assert_eq!((failed.status, failed.gas_used), (status::OUT_OF_GAS, 1_000_000));
+        assert_eq!((next.status, executed.changes.storage.len()), (status::OK, 1));
+        assert_eq!(executed.code_bytes[1] >> 18, 23);
+    }
+}
+
+#[test]
+fn block_is_over_its_limit_when_it_loads_too_much_code() {
+    load(&[23, 23, 23, 23, 23, 12], false).unwrap();
     assert!(matches!(
-        load(2),
+        load(&[23, 23, 23, 23, 23, 13], false),
         Err(ExecutionError::OverLimit { limit: Limit::Code, .. })
     ));
 }

@@ -186,3 +186,30 @@ async fn idle_filter_stays_when_another_connection_is_full() {
         json!([])
     );
 }
+
+#[tokio::test]
+async fn idle_filters_stay_when_their_client_holds_few_in_a_flood() {
+    let server = start(Limits {
+        filters: 512,
+        filters_per_connection: 512,
+        filter_idle: Duration::ZERO,
+        ..Limits::default()
+    })
+    .await;
+    let install = async |address: u8, count| {
+        let client = reqwest::Client::builder().local_address(std::net::IpAddr::from([127, 0, 0, address]));
+        let batch = vec![json!({"jsonrpc": "2.0", "id": 1, "method": "eth_newBlockFilter"}); count];
+        let sent = client.build().unwrap().post(server.url("/")).json(&batch).send().await;
+        sent.unwrap().json::<Vec<Value>>().await.unwrap()
+    };
+    let listeners = install(2, 8).await;
+    for address in 3..80 {
+        install(address, 6).await;
+    }
+    for listener in listeners {
+        assert_eq!(
+            server.result("eth_getFilterChanges", json!([listener["result"]])).await,
+            json!([])
+        );
+    }
+}

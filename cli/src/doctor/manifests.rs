@@ -1,0 +1,25 @@
+//! Manifests that the last `althing up` refused. Their nodes may never have started, so no node can report them.
+
+use althing_operator::edge::local::LocalView;
+use althing_operator::status::{ConditionType, Reason};
+
+use super::Finding;
+
+pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
+    let mut findings = vec![];
+    for namespace in view.namespaces()? {
+        for status in view.statuses(&namespace)? {
+            let stalled = status.condition(ConditionType::Stalled);
+            if let Some(refusal) = stalled.filter(|it| it.reason == Reason::InvalidSpec) {
+                let advice = "correct the field, then althing up";
+                findings.push(Finding::problem(
+                    &status.object,
+                    "its manifest was refused",
+                    &refusal.message,
+                    advice,
+                ));
+            }
+        }
+    }
+    Ok(findings)
+}
