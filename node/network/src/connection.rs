@@ -16,7 +16,7 @@ use crate::api::Lane;
 use crate::budget::Budget;
 use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
 use crate::hello::decode_groups;
-use crate::long_frames::LONG_BYTES;
+use crate::outsiders::LONG_BYTES;
 use crate::queue::OutQueue;
 use crate::refusal::{Refusal, RefusalReason};
 use crate::routes::Delivery;
@@ -167,24 +167,28 @@ impl Connection {
 
     async fn read<S: Stream>(&self, shared: &Shared, mut from_peer: ReadHalf<S>, mut buffer: BytesMut) -> End {
         let limits = &shared.config.limits;
-        let mut budget = Budget::new(limits.bytes_per_second, limits.frames_per_second, shared.now());
-        let mut place = None;
+        let new_budget = || Budget::new(limits.bytes_per_second, limits.frames_per_second, shared.now());
+        let share = shared.outsiders.share_of(self.peer().identity.issuer, new_budget());
+        let (mut own_budget, mut place) = (new_budget(), None);
         loop {
-            let taken = match self.take_frames(shared, &mut buffer) {
-                Ok(taken) => taken,
-                Err(refusal) => return End::Offence(refusal),
+            let is_member = shared.table.is_member(&self.node_id);
+            let taken = match is_member {
+                true => self.take_within(&mut own_budget, shared, &mut buffer).await,
+                false => {
+                    self.take_within(&mut *share.budget.lock().await, shared, &mut buffer)
+                        .await
+                }
             };
-            if let Some(pause) = budget.charge(taken.bytes, taken.frames + taken.surcharge, shared.now()) {
-                shared.metrics.throttled.inc();
-                tokio::time::sleep(pause).await;
+            if let Err(refusal) = taken {
+                return End::Offence(refusal);
             }
             if buffer.len() < LONG_BYTES {
                 if place.take().is_some() {
                     // The rest would keep the allocation of the long frame.
                     buffer = BytesMut::from(&buffer[..]);
                 }
-            } else if place.is_none() && !shared.table.is_member(&self.node_id) {
-                place = shared.long_frames.enter(self.peer.load_full().identity.issuer).await;
+            } else if place.is_none() && !is_member {
+                place = share.long_frames.acquire().await.ok();
             }
             buffer.reserve(READ_BYTES);
             match from_peer.read_buf(&mut buffer).await {
@@ -193,6 +197,16 @@ impl Connection {
                 Err(error) => return End::Lost(error.to_string()),
             }
         }
+    }
+
+    /// Takes the whole frames of the buffer, and pauses when they went over the budget.
+    async fn take_within(&self, budget: &mut Budget, shared: &Shared, buffer: &mut BytesMut) -> Result<(), Refusal> {
+        let taken = self.take_frames(shared, buffer)?;
+        if let Some(pause) = budget.charge(taken.bytes, taken.frames + taken.surcharge, shared.now()) {
+            shared.metrics.throttled.inc();
+            tokio::time::sleep(pause).await;
+        }
+        Ok(())
     }
 
     fn take_frames(&self, shared: &Shared, buffer: &mut BytesMut) -> Result<Taken, Refusal> {

@@ -18,8 +18,8 @@ use crate::config::Config;
 use crate::connection::{Connection, Origin};
 use crate::frame::control;
 use crate::hello::{Hello, encode_groups};
-use crate::long_frames::LongFrames;
 use crate::metrics::Metrics;
+use crate::outsiders::Outsiders;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
 use crate::settings::PeerAddress;
@@ -46,7 +46,7 @@ pub(crate) struct Shared {
     pub(crate) groups: ArcSwap<Vec<ServedGroup>>,
     pub(crate) table: PeerTable,
     pub(crate) routes: Routes,
-    pub(crate) long_frames: LongFrames,
+    pub(crate) outsiders: Outsiders,
     pub(crate) metrics: Metrics,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
@@ -70,7 +70,7 @@ impl Shared {
             groups: ArcSwap::default(),
             table: PeerTable::new(own, config.limits.peers, metrics.clone()),
             routes: Routes::new(config.limits.inbound_bytes),
-            long_frames: LongFrames::default(),
+            outsiders: Outsiders::default(),
             credentials: ArcSwap::from_pointee(credentials),
             config,
             metrics,

@@ -45,7 +45,7 @@ impl Outlet {
     }
 
     pub(crate) fn consensus_to(&self, peer: &NodeId, message: Bytes) {
-        self.to(peer, Lane::Consensus, module::CONSENSUS, message);
+        self.to_member(peer, Lane::Consensus, module::CONSENSUS, message);
     }
 
     /// What wakes the thread of a module, for members only.
@@ -55,6 +55,11 @@ impl Outlet {
             metrics: metrics.clone(),
             wake,
         }
+    }
+
+    /// The connected peers that announce this group, members or not.
+    pub(crate) fn peers(&self) -> Vec<NodeId> {
+        self.network.peers_of(self.group)
     }
 
     /// Keeps places for the members as they are now.
@@ -84,7 +89,7 @@ impl Outlet {
     }
 
     pub(crate) fn transactions_to(&self, peer: &NodeId, message: Bytes) {
-        self.to(peer, Lane::Bulk, module::TRANSACTIONS, message);
+        self.to_member(peer, Lane::Bulk, module::TRANSACTIONS, message);
     }
 
     /// Cuts a peer off that sent what no honest node sends.
@@ -95,6 +100,13 @@ impl Outlet {
     fn to_members(&self, lane: Lane, module: u16, message: Bytes) {
         let is_meant = |peer: &NodeId| self.audience.hears(peer);
         let _ = self.network.broadcast(self.group, lane, module, &message.0, is_meant);
+    }
+
+    /// The consensus sends its proposal again to every peer that connects, and any node of the consortium can connect.
+    fn to_member(&self, peer: &NodeId, lane: Lane, module: u16, message: Bytes) {
+        if self.audience.hears(peer) {
+            self.to(peer, lane, module, message);
+        }
     }
 
     fn to(&self, peer: &NodeId, lane: Lane, module: u16, message: Bytes) {

@@ -61,6 +61,13 @@ impl SyncPeers {
         self.pending.take_if(|pending| pending.peer == *peer);
     }
 
+    /// Forgets the announcements of all other peers.
+    pub fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
+        self.statuses.retain(|peer, _| stays(peer));
+        self.offsets.retain(|peer, _| stays(peer));
+        self.seen_fresh.retain(stays);
+    }
+
     /// What each connected peer announced last.
     pub fn statuses(&self) -> &BTreeMap<NodeId, Status> {
         &self.statuses

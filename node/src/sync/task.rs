@@ -151,6 +151,7 @@ impl SyncTask {
             if Instant::now() >= tick {
                 tick = Instant::now() + TICK;
                 self.parts.outlet.keep_places();
+                self.forget_absent();
                 self.announce();
                 self.settle_abstention();
                 self.look_at_clocks();
@@ -169,6 +170,14 @@ impl SyncTask {
             self.catch_up();
             self.publish();
         }
+    }
+
+    /// A peer can send a status without announcing the group, and then no event tells that it has left.
+    fn forget_absent(&mut self) {
+        let (connected, sealers) = (self.parts.outlet.peers(), self.sealers());
+        let stays = |peer: &NodeId| connected.contains(peer) || sealers.contains(peer);
+        self.heard_ms.retain(|peer, _| stays(peer));
+        self.peers.retain(stays);
     }
 
     /// Lets the pool drop old transactions, and tells it whether a quorum could have included them.

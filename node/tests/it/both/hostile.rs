@@ -9,7 +9,9 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, Bytes, TxKind, hex};
 use alloy_rlp::RlpEncodable;
-use althing_network::{Config, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings};
+use althing_network::{
+    Config, Inbox, Lane, Lists, Network, NetworkHandle, PeerAddress, PemText, ServedGroup, Settings,
+};
 use althing_types::{B256, GroupId, NodeId};
 use prometheus_client::registry::Registry;
 use serde_json::json;
@@ -49,6 +51,7 @@ struct Outsider {
     runtime: tokio::runtime::Runtime,
     network: NetworkHandle,
     victim: NodeId,
+    consensus: Inbox,
 }
 
 impl Outsider {
@@ -70,6 +73,7 @@ impl Outsider {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let network = runtime.block_on(Network::start(config, settings, &mut Registry::default()));
         let network = network.unwrap();
+        let consensus = network.register(GroupId::try_from(1).unwrap(), CONSENSUS, || ());
         let genesis = running.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"].clone();
         network.set_groups(vec![ServedGroup {
             group: GroupId::try_from(1).unwrap(),
@@ -80,6 +84,7 @@ impl Outsider {
             runtime,
             network,
             victim,
+            consensus,
         };
         let began = Instant::now();
         while outsider.network.peers_of(GroupId::try_from(1).unwrap()).is_empty() {
@@ -178,6 +183,41 @@ fn transaction_is_not_taken_when_an_outsider_gossips_it() {
 #[test]
 fn consensus_message_is_refused_when_an_outsider_sends_it() {
     after_frame(CONSENSUS, |_| vec![1; 1000], until_one_is_refused);
+}
+
+#[test]
+fn outsider_gets_no_vote_when_it_connects_during_a_round() {
+    let (folders, [running, other]) = super::voted::two_sealers();
+    // Without a quorum the round stays open, and its messages are sent to each peer that connects.
+    drop(other);
+    Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
+    running.until("it has asked for the next view", |running| {
+        running.ask("getPbftView", json!([1]))["result"] != "0x0"
+    });
+    let outsider = Outsider::beside(&folders[0], &running);
+    // Silence leaves no trace to wait for.
+    let began = Instant::now();
+    running.until("a second has passed", |_| {
+        assert!(outsider.consensus.is_empty());
+        began.elapsed() > Duration::from_secs(1)
+    });
+}
+
+#[test]
+fn status_is_forgotten_when_its_peer_announces_no_group() {
+    let folder = Folder::new();
+    let running = super::voted::start(&folder);
+    let outsider = Outsider::beside(&folder, &running);
+    let is_listed = |running: &Running| running.ask("getSyncStatus", json!([1]))["result"]["peers"] != json!([]);
+    let tells = |running: &Running| {
+        outsider.say(SYNC, false_status(running));
+        is_listed(running)
+    };
+    running.until("it is listed", tells);
+    outsider.network.set_groups(vec![]);
+    running.until("it has left the group", |running| !is_listed(running));
+    running.until("it is listed again", tells);
+    running.until("it is forgotten", |running| !is_listed(running));
 }
 
 fn until_one_is_refused(running: &Running) {

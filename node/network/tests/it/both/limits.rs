@@ -244,3 +244,26 @@ async fn no_more_handshakes_at_once_than_configured_are_let_in() {
     let peer = start(&b, &root, &[&node]).await;
     peer.is_connected_to(&a.node_id).await;
 }
+
+#[tokio::test]
+async fn outsiders_share_one_budget_when_they_are_of_one_agency() {
+    let root = chain("trade");
+    let agency = root.agency("agency-a");
+    let mut slow = config();
+    slow.limits.frames_per_second = 100;
+    let hub = start_with(slow, settings(&agency.node("node-0"), &root, &[])).await;
+    let mut many = vec![];
+    for number in 1..=4 {
+        let node = start(&agency.node(&format!("node-{number}")), &root, &[&hub]).await;
+        node.is_connected_to(&hub.node_id()).await;
+        many.push(node);
+    }
+    // Each stays within the two seconds' worth that it may send at once.
+    for node in many.iter().cycle().take(4 * 150) {
+        assert!(
+            node.send(&hub.node_id(), Lane::Bulk, group(1), 7, Bytes::from_static(b"x"))
+                .is_queued()
+        );
+    }
+    until("they are paused", || hub.metric("althing_network_throttled_total") > 0).await;
+}

@@ -1,0 +1,62 @@
+//! The shares of peers that are members of no group here. An agency certifies any number of nodes, so they have one share together.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use crate::budget::Budget;
+
+/// Bytes of an unfinished frame from which on it is long.
+pub(crate) const LONG_BYTES: usize = 128 << 10;
+/// Long frames of one share that may be arriving at once.
+const LONG_FRAMES: usize = 2;
+
+/// The fingerprint of the certificate that issued a node's. Names would not do: an agency writes them itself.
+type Issuer = Option<[u8; 32]>;
+
+/// The share of one agency.
+#[derive(Debug)]
+pub(crate) struct Share {
+    /// Places for long frames, each of which stays in memory until it is whole.
+    pub(crate) long_frames: Semaphore,
+    /// Locked during a pause, so that the agency's connections pause together.
+    pub(crate) budget: tokio::sync::Mutex<Budget>,
+}
+
+/// Shares are never removed, or a new connection would have a new budget. Only the registrar can add issuers.
+#[derive(Debug, Default)]
+pub(crate) struct Outsiders(Mutex<HashMap<Issuer, Arc<Share>>>);
+
+impl Outsiders {
+    /// The share of an agency; a new one begins with `budget`.
+    pub(crate) fn share_of(&self, agency: Issuer, budget: Budget) -> Arc<Share> {
+        let new = || {
+            Arc::new(Share {
+                long_frames: Semaphore::new(LONG_FRAMES),
+                budget: budget.into(),
+            })
+        };
+        Arc::clone(self.0.lock().entry(agency).or_insert_with(new))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn an_agency_waits_alone_when_it_holds_its_places() {
+        let outsiders = Outsiders::default();
+        let share = |agency| outsiders.share_of(Some([agency; 32]), Budget::new(1, 1, Duration::ZERO));
+        let first = share(1);
+        let _held = first.long_frames.try_acquire_many(2).unwrap();
+        assert_eq!(
+            [1, 2].map(|agency| share(agency).long_frames.available_permits()),
+            [0, LONG_FRAMES]
+        );
+    }
+}
