@@ -235,7 +235,7 @@ impl Findings {
     }
 }
 
-/// The file of a node that has run the group, as a founder or now, was edited and is written again.
+/// Whether a joining node has another group under this number. At a founder, or a node that runs the group, such a file is an edit to undo.
 fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &GroupFacts) -> bool {
     let process = ctx.observed.processes.get(node).map(|found| &found.process);
     let runs_it = process.is_some_and(|it| it.groups.iter().any(|group| group.id == known.group.id));
