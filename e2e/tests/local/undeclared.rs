@@ -97,10 +97,8 @@ async fn generated_group_stays_when_its_node_joins_under_its_number() -> anyhow:
     let consortium = Consortium::start(&manifests).await?;
     let node = consortium.member(1)?;
     let read = |file| std::fs::read_to_string(node.folder.join(file));
-    let genesis = json!({"timestamp": "1767225600000", "sealers": [read("conf/node.nodeid")?.trim()]});
-    node.admin(1)?
-        .call::<Value>("generateGroup", json!([1, genesis]))
-        .await?;
+    let generate = ["console", "generateGroup", "node-1", "1", "1767225600000", "node-1"];
+    run(consortium.althing()?.args(generate), PATIENCE).await?;
     let generated = read("conf/group.1.genesis")?;
 
     let joined = manifests.render() + "  agreed: {members: [{node: node-1, role: Observer, change: 1}]}\n";

@@ -127,7 +127,13 @@ impl<'a> Execution<'a> {
         let gas_left = self.gas_left();
         self.machine.precompiles.leads = self.receipts.is_empty();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
-        match transact(&mut self.machine, transaction, purpose, gas_left) {
+        let ended = transact(&mut self.machine, transaction, purpose, gas_left);
+        if ended.is_err() {
+            // The voters never run it, so its code must not be free for the next transaction.
+            let journal = &mut self.machine.ctx.journaled_state;
+            journal.database.unload_code(loaded, &mut journal.inner.state);
+        }
+        match ended {
             Ok(result) => {
                 self.random_ids.extend(random_id);
                 let receipt = receipt(transaction_type, result, self.gas_used, &mut self.bloom_hashes);
@@ -273,8 +279,7 @@ impl<'a> BlockBuilder<'a> {
         }
     }
 
-    /// Offers a transaction. After an error the builder is of no use. A full one is to be finished: the code that the last transaction loaded
-    /// stays loaded here, and not at the voters.
+    /// Offers a transaction. After an error the builder is of no use.
     pub fn try_push(&mut self, recovered: &Recovered) -> Result<PushOutcome, ExecutionError> {
         let limits = self.execution.block.limits;
         let size = size(recovered);

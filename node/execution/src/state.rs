@@ -33,7 +33,8 @@ pub(crate) struct StateCache<'a> {
     ancestors: Ancestors,
     accounts: AddressMap<Option<Account>>,
     slots: HashMap<(Address, U256), U256>,
-    code: HashMap<B256, Bytecode>,
+    /// Each with `code_bytes` after it was loaded.
+    code: HashMap<B256, (Bytecode, u64)>,
     /// `BLOCKHASH` costs 20 gas, less than a read of the ledger. It reaches 256 blocks.
     block_hashes: HashMap<u64, B256>,
     /// Bytes of all code that was asked for; above `code_bytes_max` no more is loaded.
@@ -112,6 +113,22 @@ impl<'a> StateCache<'a> {
 }
 
 impl StateCache<'_> {
+    /// Forgets the code that was loaded after the first `bytes`, here and in the journal's accounts.
+    pub(crate) fn unload_code(&mut self, bytes: u64, journal: &mut EvmState) {
+        if self.code_bytes == bytes {
+            return;
+        }
+        self.code_bytes = bytes;
+        self.code.retain(|_, (_, loaded)| *loaded <= bytes);
+        for (address, account) in journal {
+            // Code that this block created was never loaded.
+            let old = self.accounts.get(address).copied().flatten();
+            if old.is_some_and(|old| old.code_hash != EMPTY_CODE_HASH && !self.code.contains_key(&old.code_hash)) {
+                account.info.code = None;
+            }
+        }
+    }
+
     /// A word as the parent's state has it, read once.
     pub(crate) fn look(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
         if let Some(word) = self.slots.get(&(address, slot)) {
@@ -144,7 +161,7 @@ impl Database for StateCache<'_> {
     }
 
     fn code_by_hash(&mut self, code_hash: B256) -> Result<Bytecode, ReadError> {
-        if let Some(known) = self.code.get(&code_hash) {
+        if let Some((known, _)) = self.code.get(&code_hash) {
             return Ok(known.clone());
         }
         let bytes = self.reader.code(&code_hash)?;
@@ -154,7 +171,7 @@ impl Database for StateCache<'_> {
             return Err(ReadError(StateError("too much code was loaded".to_owned())));
         }
         let code = Bytecode::new_legacy(bytes);
-        self.code.insert(code_hash, code.clone());
+        self.code.insert(code_hash, (code.clone(), self.code_bytes));
         Ok(code)
     }
 

@@ -128,15 +128,7 @@ impl Findings {
         let run = processes::groups_run(ctx, node);
         for name in self.groups_of(ctx, node) {
             let obstacle = match self.groups.get(&name) {
-                Some(Ok(known)) if joins_over_another_genesis(ctx, node, known) => {
-                    let text = format!(
-                        "Group {name}: the node has a group {0} already, with another genesis. Let another node join, or stop this one and \
-                         move its conf/group.{0}.genesis and data/group{0} away",
-                        known.group.id
-                    );
-                    left_out.push((Obstacle::new(Reason::GenesisHashDiffers, text), false));
-                    continue;
-                }
+                Some(Ok(known)) if joins_over_another_genesis(ctx, node, known) => continue,
                 Some(Ok(known)) => match &known.unconfirmed {
                     None => {
                         groups.push(known);
@@ -171,6 +163,19 @@ impl Findings {
         let notes = left_out.iter();
         let notes = notes.map(|(obstacle, _)| format!("it runs without {}", obstacle.message));
         Ok((groups, notes.collect()))
+    }
+
+    /// Why a node does not join one of its groups. It runs the others.
+    pub(crate) fn refused_join(&self, ctx: &Context<'_>, node: &NodeName) -> Option<Obstacle> {
+        let names = self.groups_of(ctx, node).into_iter();
+        let mut groups = names.filter_map(|name| self.groups.get(&name)?.as_ref().ok());
+        let group = &groups.find(|known| joins_over_another_genesis(ctx, node, known))?.group;
+        let (name, id) = (&group.name, group.id);
+        let text = format!(
+            "Group {name}: the node has a group {id} already, with another genesis. Let another node join, or stop this one and \
+             move its conf/group.{id}.genesis and data/group{id} away"
+        );
+        Some(Obstacle::new(Reason::GenesisHashDiffers, text))
     }
 
     /// The node with lists that keep no sealer of its groups out: a list that does would cost a group its quorum, and nobody voted on it.

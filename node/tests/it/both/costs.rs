@@ -77,7 +77,9 @@ fn blocks_keep_their_pause_when_few_transactions_fill_each() {
     set_value(&mut account, "tx_count_limit", "12");
     let began = Instant::now();
     // INVALID uses all gas, so these need twelve blocks. A slow machine only takes longer.
-    let sent = [(); 60].map(|()| account.send_to(TxKind::Create, vec![0xfe], GAS).unwrap());
-    receipt(&running, &sent[59]);
+    for _ in 0..60 {
+        account.send_to(TxKind::Create, vec![0xfe], GAS).unwrap();
+    }
+    receipt(&running, &account.send_to(TxKind::Create, vec![0], GAS).unwrap());
     assert!(began.elapsed() > Duration::from_secs(2), "{:?}", began.elapsed());
 }

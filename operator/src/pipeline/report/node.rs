@@ -100,6 +100,9 @@ impl Report<'_> {
         if let Some(Err(hold)) = self.runs.get(name) {
             return hold.clone().progress();
         }
+        if let Some(refusal) = self.findings.refused_join(self.ctx, name) {
+            return Progress::Stalled(refusal);
+        }
         let obstruction = self.ctx.observed.obstructed.get(name);
         if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
             return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
