@@ -40,25 +40,33 @@ pub(super) fn attacks(attack: Attack, members: &[Member]) -> anyhow::Result<Vec<
         let open = |_| tokio::spawn(holds(member.clone(), count, is_web_socket, Arc::clone(&words)));
         (0..count).map(open).collect::<Vec<_>>()
     };
+    let name = format!("{attack:?}");
     match attack {
         Attack::NonceGaps => Ok(vec![tokio::spawn(fills_the_pool(rpc))]),
-        Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &SM3))]),
+        Attack::SlowTransactions => Ok(vec![tokio::spawn(sends(rpc, &SM3, name))]),
+        Attack::SlowEverywhere => {
+            let attack = |member: &Member| {
+                let rpc = member.rpc(1)?.from(ADDRESS)?;
+                Ok(tokio::spawn(sends(rpc, &SM3, member.name.clone())))
+            };
+            members.iter().map(attack).collect()
+        }
         Attack::SlowBursts => Ok(vec![tokio::spawn(sends_bursts(rpc))]),
         Attack::LargeContracts => Ok(vec![tokio::spawn(loads_large_contracts(members.to_vec()))]),
-        Attack::Events => Ok(vec![tokio::spawn(sends(rpc, &LOGS))]),
+        Attack::Events => Ok(vec![tokio::spawn(sends(rpc, &LOGS, name))]),
         Attack::SlowCalls => {
             let call = json!({"data": hex::encode_prefixed(HASHES)});
             Ok(repeats(&rpc, 8, "eth_call", &json!([call, "latest"])))
         }
         Attack::LogSearches => {
             let mut tasks = repeats(&rpc, 8, "eth_getLogs", &json!([{"fromBlock": "0x0"}]));
-            tasks.push(tokio::spawn(sends(rpc, &LOGS)));
+            tasks.push(tokio::spawn(sends(rpc, &LOGS, name)));
             Ok(tasks)
         }
         Attack::LargeReceipts => Ok(vec![tokio::spawn(asks_for_a_large_receipt(member.clone(), rpc))]),
         Attack::UnreadSubscriptions => {
             let mut tasks = raw(30, true, subscribes());
-            tasks.push(tokio::spawn(sends(rpc.clone(), &LOGS)));
+            tasks.push(tokio::spawn(sends(rpc.clone(), &LOGS, name)));
             tasks.push(tokio::spawn(sends_large_transactions(rpc)));
             Ok(tasks)
         }
@@ -86,11 +94,11 @@ fn repeats(rpc: &Rpc, clients: u32, method: &'static str, params: &Value) -> Vec
         .collect()
 }
 
-/// Sends transactions of ever new accounts that run `code`.
-async fn sends(rpc: Rpc, code: &'static [u8]) -> anyhow::Result<()> {
+/// Sends transactions of ever new accounts that run `code`. `name` keeps these accounts apart from those of other attacks, whose nonces are used.
+async fn sends(rpc: Rpc, code: &'static [u8], name: String) -> anyhow::Result<()> {
     let chain_id = rpc.quantity("eth_chainId", json!([])).await?;
     for number in 0_u64.. {
-        let account = Account::of(&format!("attacker {number}"), chain_id)?;
+        let account = Account::of(&format!("attacker {name} {number}"), chain_id)?;
         let (raw, _) = account.sign(0, TxKind::Create, code.to_vec().into(), GAS);
         let _ = rpc.send_raw(&raw).await;
         tokio::time::sleep(Duration::from_millis(50)).await;

@@ -69,6 +69,8 @@ pub enum Attack {
     UnreadSubscriptions,
     /// Transactions that compute for as long as they may.
     SlowTransactions,
+    /// The same, sent to every node.
+    SlowEverywhere,
     /// Short transactions, by which the nodes estimate this client, and then several of the longest at once.
     SlowBursts,
     /// A client sends every node transactions that load more code than a block may.

@@ -529,3 +529,14 @@ fn block_leaves_out_a_client_when_its_allowance_is_used() {
     assert_eq!(included, expected);
     assert!(leftovers.unusable.is_empty(), "the rest waits for a later block");
 }
+
+#[test]
+fn slow_clients_wait_when_one_has_used_their_allowance() {
+    let clients = [1, 2, 3].map(Origin::client);
+    let waiting = clients.into_iter().zip((0..3).map(|id| call(id, b""))).collect();
+    let allowances = clients.map(|client| (client, u64::MAX));
+    let mut offer = Offer::new(waiting, allowances.into()).with_slow([clients[0], clients[1]].into());
+    assert_eq!(offer.take().unwrap().0, clients[0]);
+    offer.charge(clients[0], 100_000);
+    assert_eq!(offer.take().unwrap().0, clients[2]);
+}

@@ -3,11 +3,11 @@
 //! The order of turns rests on what a client's transactions took before, which the client controls. The limit within a block therefore rests on
 //! what they take now.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::Recovered;
 
-use super::turns::Origin;
+use super::turns::{BURST, Origin, SLOW};
 
 /// Transactions in the order of their turns.
 #[derive(Debug, Default)]
@@ -15,6 +15,10 @@ pub struct Offer {
     waiting: std::vec::IntoIter<(Origin, Recovered)>,
     /// Microseconds that each client has left.
     left: BTreeMap<Origin, u64>,
+    /// Clients whose last transaction was slow. They also share one allowance: a program that sends to every node is a client of each.
+    slow: BTreeSet<Origin>,
+    /// Microseconds that slow transactions have taken.
+    slow_micros: u64,
 }
 
 impl Offer {
@@ -22,7 +26,12 @@ impl Offer {
         Self {
             waiting: waiting.into_iter(),
             left,
+            ..Self::default()
         }
+    }
+
+    pub(crate) fn with_slow(self, slow: BTreeSet<Origin>) -> Self {
+        Self { slow, ..self }
     }
 
     /// Whether no transaction is left.
@@ -32,13 +41,19 @@ impl Offer {
 
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
-        self.waiting.find(|(origin, _)| self.left.get(origin) > Some(&0))
+        self.waiting.find(|(origin, _)| {
+            self.left.get(origin) > Some(&0) && (self.slow_micros < BURST || !self.slow.contains(origin))
+        })
     }
 
     /// Counts the microseconds that a client's transaction took.
     pub(crate) fn charge(&mut self, origin: Origin, micros: u64) {
         if let Some(left) = self.left.get_mut(&origin) {
             *left = left.saturating_sub(micros);
+        }
+        if micros >= SLOW {
+            self.slow.insert(origin);
+            self.slow_micros = self.slow_micros.saturating_add(micros);
         }
     }
 }

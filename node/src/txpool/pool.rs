@@ -360,7 +360,7 @@ impl Pool {
             .in_turns(self.turns.limit_of_node(limit))
             .take(limit)
             .filter_map(with_client);
-        Offer::new(waiting.collect(), self.turns.allowances())
+        Offer::new(waiting.collect(), self.turns.allowances()).with_slow(self.turns.slow_clients())
     }
 
     /// Transactions that wait for an earlier nonce.

@@ -8,7 +8,7 @@
 //! While others work, a client has a quarter of the time. What it took more makes it rest.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use althing_types::{Address, NodeId};
 
@@ -23,7 +23,9 @@ const USUAL: u64 = BLOCK / 1000;
 /// Of so many parts of the time a client has one, while others work.
 const PARTS: u64 = 4;
 /// What a client may take at once, microseconds.
-const BURST: u64 = 100_000;
+pub(super) const BURST: u64 = 100_000;
+/// Microseconds from which on a transaction is slow. A token transfer takes about ten.
+pub(super) const SLOW: u64 = 5_000;
 /// The longest rest, milliseconds: half of the usual round. Each node measures for itself, and the others' round runs while a leader waits.
 const REST_MS_MAX: u64 = 1_500;
 /// Clients of one peer that are told apart: the peer chooses their numbers.
@@ -117,6 +119,7 @@ struct Line {
     taken_ms: Option<u64>,
     /// What it took beyond its part.
     over: u64,
+    was_slow: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -194,6 +197,7 @@ impl Turns {
         let over = line.over_at(now_ms).saturating_add(if has_others { time } else { 0 });
         line.over = over.min(BURST + REST_MS_MAX * 1000 / PARTS);
         line.taken_ms = Some(now_ms);
+        line.was_slow = time >= SLOW;
         line.taken = line.taken.max(least).saturating_add(room);
         line.usual = room.max((line.usual.saturating_mul(7).saturating_add(room)) / 8);
         let most = self.most_taken.entry(origin.peer).or_default();
@@ -247,6 +251,12 @@ impl Turns {
         self.present()
             .map(|(origin, line)| (*origin, allowance(line)))
             .collect()
+    }
+
+    /// The clients whose last transaction was slow.
+    pub(super) fn slow_clients(&self) -> BTreeSet<Origin> {
+        let slow = self.present().filter(|(_, line)| line.was_slow);
+        slow.map(|(origin, _)| *origin).collect()
     }
 
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.
