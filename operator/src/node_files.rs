@@ -27,6 +27,8 @@ use crate::status::Reason;
 
 /// The sections of `group.N.ini` that a Group's `spec.local.settings` may name.
 const SECTIONS: [&str; 5] = ["consensus", "tx_pool", "sync", "storage", "tx_execute"];
+/// Sections of FISCO's whose keys the node's reader refuses, with the reason.
+const UNSUPPORTED_SECTIONS: [&str; 2] = ["flow_control", "sdk_allowlist"];
 /// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
 const KEY_CHARACTERS_MAX: usize = 64;
 
@@ -292,7 +294,8 @@ fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
         let wrong = || Hold::field(&field, "no key of group.N.ini", &accepted);
         let (section, key) = name.split_once('.').ok_or_else(wrong)?;
-        let section = SECTIONS.into_iter().find(|known| *known == section).ok_or_else(wrong)?;
+        let mut known = SECTIONS.into_iter().chain(UNSUPPORTED_SECTIONS);
+        let section = known.find(|known| *known == section).ok_or_else(wrong)?;
         let is_key = key.len() <= KEY_CHARACTERS_MAX
             && key.starts_with(|c: char| c.is_ascii_alphabetic())
             && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
@@ -364,5 +367,11 @@ mod tests {
             let error = check_settings(&settings(&[(key, value)])).unwrap_err();
             assert!(matches!(error, Hold::Wrong(_)), "{key:?} = {value:?}");
         }
+    }
+
+    #[test]
+    fn refusal_says_so_when_a_limit_is_not_implemented() {
+        let refused = check_settings(&[("flow_control.limit_req".to_owned(), "10".to_owned())].into());
+        assert!(format!("{refused:?}").contains("not implemented"), "{refused:?}");
     }
 }

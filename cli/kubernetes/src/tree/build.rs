@@ -166,6 +166,8 @@ impl<'a> Builder<'a> {
         let lag = highest.zip(height).map(|(highest, own)| highest.saturating_sub(own));
         Membership {
             role: match found {
+                // A group that cannot start reports no role.
+                Some(found) if found.is_halted => self.recorded_role(&group, node),
                 Some(found) if found.is_sealer => Some("sealer"),
                 Some(found) if found.is_outside => Some("free"),
                 Some(_) => Some("observer"),
@@ -217,15 +219,17 @@ impl<'a> Builder<'a> {
     fn group(&self, name: &str, object: &Group) -> GroupBranch {
         let status = object.status.as_ref();
         let id = object.spec.group_id;
+        // Nodes report by number, and a Group that was refused may have the number of another.
+        let has_ledger = status.is_some_and(|status| status.genesis_hash.is_some());
         GroupBranch {
             name: name.to_owned(),
             group_id: id,
             state: state_of!(object),
             sealers: status.map_or(0, |status| status.sealers.len()),
-            sealers_live: self.sealers_live(id),
+            sealers_live: self.sealers_live(id).filter(|_| has_ledger),
             faults_tolerable: status.and_then(|status| status.faults_tolerable),
             at_risk: at_risk(object),
-            height: self.highest(id),
+            height: self.highest(id).filter(|_| has_ledger),
             genesis_hash: status.and_then(|status| status.genesis_hash.clone()),
         }
     }
@@ -340,5 +344,31 @@ mod tests {
             condition("Stalled", "True", "KeyMissing", "the key is missing"),
         );
         assert!(!tree(&seen, &heard).is_well());
+    }
+
+    #[test]
+    fn group_shows_no_ledger_when_it_has_no_genesis() {
+        let (mut seen, heard) = whole();
+        seen.manifests.groups.values_mut().for_each(|group| group.status = None);
+        let group = &tree(&seen, &heard).consortiums[0].groups[0];
+        assert_eq!((group.height, group.sealers_live), (None, None));
+    }
+
+    #[test]
+    fn sealer_keeps_its_role_when_its_group_cannot_start() {
+        let (seen, mut heard) = whole();
+        let halted = GroupHeard {
+            is_halted: true,
+            ..GroupHeard::default()
+        };
+        heard
+            .get_mut(&node_name(0))
+            .unwrap()
+            .as_mut()
+            .unwrap()
+            .groups
+            .insert(1, halted);
+        let node = &tree(&seen, &heard).consortiums[0].agencies[0].nodes[0];
+        assert_eq!(node.groups[0].role, Some("sealer"));
     }
 }

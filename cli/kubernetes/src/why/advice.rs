@@ -120,7 +120,7 @@ fn of(reason: Reason) -> Advice {
         Reason::ReferenceMissing => ("apply the object that is named, or correct the name", Alone),
         Reason::DependencyNotReady => ("make the object that is named ready: ask why of it", Alone),
         Reason::InvalidSpec => (
-            "correct the field that is named and apply the manifest again",
+            "correct the field that is named and apply the manifest again; a new object whose field is immutable is deleted first",
             AfterPerson,
         ),
         Reason::KeyMissing | Reason::KeyUnreadable | Reason::KeyMismatch => {
