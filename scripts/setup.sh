@@ -41,7 +41,7 @@ as_root() {
 # downloaders a virtual environment, cases a clock that can be moved; containers, their network and images.
 packages_of_build=(build-essential clang libclang-dev pkg-config python3-venv)
 packages_of_clients=(faketime)
-packages_of_cluster=(containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime)
+packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime)
 
 # debian_packages PACKAGE… installs those that are missing.
 debian_packages() {

@@ -14,6 +14,8 @@ image:
 
 # What nodes run unless their manifest names an image.
 nodeImage:
+  # Further images that nodes may run; a * at the end matches any rest. Empty: all of nodeImage's repository.
+  allowed: []
   # image.registry unless given.
   registry: ""
   repository: althing/node

@@ -10,7 +10,7 @@
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 all is well, 1 something is wrong,
 //! 2 the command line is, or a line of the console.
 //!
-//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`vote::Place`] and
+//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`vote::Place`], [`recover::Place`] and
 //! [`console::Place`], and hands [`bundle`] the manifests of a namespace.
 
 mod binary;
@@ -27,7 +27,7 @@ pub mod output;
 pub mod paint;
 mod program;
 mod progress;
-mod recover;
+pub mod recover;
 mod rpc;
 mod state;
 mod status;

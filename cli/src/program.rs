@@ -51,7 +51,7 @@ enum Command {
     /// Vote for a change as an agency of this machine
     Vote(vote::Vote),
     /// Make, sign or check the document by which a group goes on that lost its quorum for ever
-    Recover(recover::Recover),
+    Recover(recover::local::Options),
     /// Ask the nodes, vote and administer groups by the commands of FISCO's console
     #[command(after_help = console::ABOUT)]
     Console(console::Here),
@@ -76,7 +76,7 @@ async fn run(cli: &Cli) -> anyhow::Result<Ended> {
         Command::Approvals(look) => vote::approvals(&cli.common, look).await,
         Command::Vote(wanted) => vote::vote(&cli.common, wanted).await,
         Command::Bundle(command) => bundle::run(&cli.common, command),
-        Command::Recover(options) => recover::run(&cli.common, options).await,
+        Command::Recover(options) => recover::local::run(&cli.common, options).await,
     };
     is_well.map(Ended::from)
 }

@@ -302,6 +302,95 @@ spec:
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
+              template:
+                description: >-
+                  Metadata and placement of the objects made for it and its nodes, over the
+                  Consortium's. A change restarts nodes in turn. Without meaning on one machine.
+                nullable: true
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations of the same objects, of 1,024 bytes each at most.
+                    maxProperties: 32
+                    type: object
+                  imagePullSecrets:
+                    description: Secrets with credentials for the registry of the image.
+                    items:
+                      description: A reference to a Secret of this namespace.
+                      properties:
+                        name:
+                          description: The name of the Secret.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    nullable: true
+                    type: array
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels of every object that is made, pods included.
+                    maxProperties: 32
+                    type: object
+                  nodeSelector:
+                    additionalProperties:
+                      type: string
+                    description: Labels that the machine of a pod must have.
+                    maxProperties: 32
+                    type: object
+                  priorityClassName:
+                    description: The PriorityClass of pods.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  tolerations:
+                    description: Taints of machines that pods tolerate.
+                    items:
+                      description: A toleration as a pod has it, with bounds.
+                      properties:
+                        effect:
+                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given."
+                          maxLength: 16
+                          nullable: true
+                          pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
+                          type: string
+                        key:
+                          description: The key of the taint; every key unless given, which needs the operator `Exists`.
+                          maxLength: 317
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        operator:
+                          description: "`Equal` unless given, or `Exists`, which takes no value."
+                          maxLength: 6
+                          nullable: true
+                          pattern: ^(Equal|Exists)$
+                          type: string
+                        tolerationSeconds:
+                          description: "With `NoExecute`: seconds until the pod is evicted; never unless given."
+                          format: int64
+                          maximum: 31536000.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        value:
+                          description: The value of the taint.
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      type: object
+                    maxItems: 16
+                    nullable: true
+                    type: array
+                type: object
             required:
             - consortium
             type: object
@@ -312,6 +401,8 @@ spec:
               rule: has(self.external) == has(oldSelf.external)
             - message: "spec.external excludes spec.certificate and spec.approval: they belong to an own agency"
               rule: "!has(self.external) || (!has(self.certificate) && !has(self.approval))"
+            - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
+              rule: "!has(self.external) || !has(self.template)"
           status:
             description: What is known of an agency.
             nullable: true

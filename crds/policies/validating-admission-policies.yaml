@@ -6,7 +6,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConditions:
-  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager'])"
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
     name: not-kubernetes-itself
   matchConstraints:
     matchPolicy: Equivalent
@@ -54,7 +54,7 @@ metadata:
 spec:
   failurePolicy: Fail
   matchConditions:
-  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager'])"
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
     name: not-kubernetes-itself
   matchConstraints:
     matchPolicy: Equivalent
@@ -352,5 +352,143 @@ metadata:
   name: kept-namespaces.althing.dev
 spec:
   policyName: kept-namespaces.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: governed-consortiums.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - consortiums
+      scope: Namespaced
+  validations:
+  - expression: "(oldObject == null ? !has(object.spec.registrar) : object.spec.?registrar == oldObject.spec.?registrar) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.registrar decides about trust or votes. A change needs the right to patch
+      ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(oldObject == null ? !has(object.spec.trust) : object.spec.?trust == oldObject.spec.?trust) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.trust decides about trust or votes. A change needs the right to patch
+      ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(oldObject == null ? !has(object.spec.revocations) : object.spec.?revocations == oldObject.spec.?revocations) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.revocations decides about trust or votes. A change needs the right to
+      patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: governed-consortiums.althing.dev
+spec:
+  policyName: governed-consortiums.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: governed-agencies.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - agencies
+      scope: Namespaced
+  validations:
+  - expression: "(oldObject == null ? !has(object.spec.approval) : object.spec.?approval == oldObject.spec.?approval) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.approval decides about trust or votes. A change needs the right to patch
+      ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(oldObject == null ? !has(object.spec.certificate) : object.spec.?certificate == oldObject.spec.?certificate) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.certificate decides about trust or votes. A change needs the right to
+      patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(oldObject == null ? !has(object.spec.external) : object.spec.?external == oldObject.spec.?external) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.external decides about trust or votes. A change needs the right to patch
+      ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(oldObject == null ? !has(object.spec.consortium) : object.spec.?consortium == oldObject.spec.?consortium) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+    message: >-
+      spec.consortium decides about trust or votes. A change needs the right to patch
+      ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: governed-agencies.althing.dev
+spec:
+  policyName: governed-agencies.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: pod-templates.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - consortiums
+      - agencies
+      - ledgernodes
+      scope: Namespaced
+  validations:
+  - expression: "(oldObject == null ? !has(object.spec.template) : object.spec.?template == oldObject.spec.?template) || authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()"
+    message: >-
+      spec.template goes into pods that hold keys. A change needs the right to create
+      pods in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: pod-templates.althing.dev
+spec:
+  policyName: pod-templates.althing.dev
   validationActions:
   - Deny

@@ -150,7 +150,7 @@ const NAMESPACES: Kept = Kept {
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES]
         .iter()
-        .map(|kept| (policy(kept), binding(kept)))
+        .map(|kept| (policy(kept), binding(kept.full_name())))
         .collect()
 }
 
@@ -168,15 +168,17 @@ fn selector(kept: &Kept) -> LabelSelector {
     }
 }
 
-fn metadata(kept: &Kept) -> ObjectMeta {
+pub(crate) fn metadata(name: String) -> ObjectMeta {
     ObjectMeta {
-        name: Some(kept.full_name()),
+        name: Some(name),
         ..ObjectMeta::default()
     }
 }
 
 fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
-    let users: Vec<_> = KUBERNETES.iter().map(|user| format!("'{user}'")).collect();
+    // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
+    let exempt = if kept.api_group == GROUP { 1 } else { KUBERNETES.len() };
+    let users: Vec<_> = KUBERNETES.iter().take(exempt).map(|user| format!("'{user}'")).collect();
     let one = |text: &str| Some(vec![text.to_owned()]);
     let rule = NamedRuleWithOperations {
         api_groups: one(kept.api_group),
@@ -228,17 +230,18 @@ fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
         ..ValidatingAdmissionPolicySpec::default()
     };
     ValidatingAdmissionPolicy {
-        metadata: metadata(kept),
+        metadata: metadata(kept.full_name()),
         spec: Some(spec),
         status: None,
     }
 }
 
-fn binding(kept: &Kept) -> ValidatingAdmissionPolicyBinding {
+/// The binding that puts the policy of this name in force.
+pub(crate) fn binding(name: String) -> ValidatingAdmissionPolicyBinding {
     ValidatingAdmissionPolicyBinding {
-        metadata: metadata(kept),
+        metadata: metadata(name.clone()),
         spec: ValidatingAdmissionPolicyBindingSpec {
-            policy_name: kept.full_name(),
+            policy_name: name,
             validation_actions: vec!["Deny".to_owned()],
             ..ValidatingAdmissionPolicyBindingSpec::default()
         },

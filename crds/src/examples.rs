@@ -28,6 +28,7 @@ pub fn consortium() -> Consortium {
         registrar: Some(registrar),
         trust: None,
         revocations: None,
+        template: None,
     };
     Consortium::new("trade", spec)
 }
@@ -38,6 +39,7 @@ pub fn agency() -> Agency {
         consortium: "trade".into(),
         certificate: None,
         external: None,
+        template: None,
         approval: Some(Approval::Manifest),
     };
     Agency::new("agency-a", spec)
@@ -58,6 +60,7 @@ pub fn external_agency() -> Agency {
         consortium: "trade".into(),
         certificate: None,
         external: Some(external),
+        template: None,
         approval: None,
     };
     Agency::new("agency-b", spec)

@@ -18,6 +18,7 @@ pub use {kube_core as core, kube_derive::KubeSchema};
 
 pub mod admission;
 pub mod examples;
+mod field_rights;
 pub mod generated;
 pub mod v1alpha1;
 
@@ -42,6 +43,8 @@ pub const KEEP_LABEL: &str = "althing.dev/keep";
 
 /// The annotation that lets something live, or something that cannot be made again, be deleted.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
+/// On a Consortium: its keys exist, so that an empty namespace waits for their restore instead of making new ones.
+pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";
 
 /// The definitions of all four kinds, in the order a reader meets them.
 pub fn definitions() -> Vec<CustomResourceDefinition> {

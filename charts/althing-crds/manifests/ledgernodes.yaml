@@ -75,8 +75,8 @@ spec:
                 properties:
                   port:
                     description: >-
-                      The port; rpc 8545, channel 20200, metrics 9545 unless given (on one machine
-                      plus the node's place).
+                      The port; channel 20200, metrics 9545 unless given (on one machine plus the
+                      node's place).
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -173,8 +173,8 @@ spec:
                 properties:
                   port:
                     description: >-
-                      The port; rpc 8545, channel 20200, metrics 9545 unless given (on one machine
-                      plus the node's place).
+                      The port; channel 20200, metrics 9545 unless given (on one machine plus the
+                      node's place).
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -212,6 +212,12 @@ spec:
                     maxItems: 256
                     type: array
                     x-kubernetes-list-type: set
+                  listen:
+                    description: "On one machine: the IP address at which it accepts peers, such as 0.0.0.0; 127.0.0.1 unless given. A pod listens on all of its addresses."
+                    maxLength: 45
+                    minLength: 2
+                    nullable: true
+                    type: string
                   port:
                     description: The port; 30300 unless given (on one machine 30300 plus the node's place).
                     format: int32
@@ -348,10 +354,28 @@ spec:
                 description: JSON-RPC over HTTP and WebSocket.
                 nullable: true
                 properties:
-                  port:
+                  clientNamespaces:
+                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port. Without meaning on one machine."
+                    items:
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    maxItems: 64
+                    type: array
+                  dnsNames:
                     description: >-
-                      The port; rpc 8545, channel 20200, metrics 9545 unless given (on one machine
-                      plus the node's place).
+                      Further names in its certificate, such as that of a load balancer. Without
+                      meaning on one machine.
+                    items:
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      type: string
+                    maxItems: 16
+                    type: array
+                  port:
+                    description: The port; 8545 unless given (on one machine plus the node's place).
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -384,6 +408,95 @@ spec:
                     nullable: true
                     type: string
                 type: object
+              template:
+                description: >-
+                  Metadata and placement of the objects made for it, over the Agency's. A change
+                  restarts nodes in turn. Without meaning on one machine.
+                nullable: true
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Annotations of the same objects, of 1,024 bytes each at most.
+                    maxProperties: 32
+                    type: object
+                  imagePullSecrets:
+                    description: Secrets with credentials for the registry of the image.
+                    items:
+                      description: A reference to a Secret of this namespace.
+                      properties:
+                        name:
+                          description: The name of the Secret.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    nullable: true
+                    type: array
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Labels of every object that is made, pods included.
+                    maxProperties: 32
+                    type: object
+                  nodeSelector:
+                    additionalProperties:
+                      type: string
+                    description: Labels that the machine of a pod must have.
+                    maxProperties: 32
+                    type: object
+                  priorityClassName:
+                    description: The PriorityClass of pods.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
+                  tolerations:
+                    description: Taints of machines that pods tolerate.
+                    items:
+                      description: A toleration as a pod has it, with bounds.
+                      properties:
+                        effect:
+                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given."
+                          maxLength: 16
+                          nullable: true
+                          pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
+                          type: string
+                        key:
+                          description: The key of the taint; every key unless given, which needs the operator `Exists`.
+                          maxLength: 317
+                          minLength: 1
+                          nullable: true
+                          type: string
+                        operator:
+                          description: "`Equal` unless given, or `Exists`, which takes no value."
+                          maxLength: 6
+                          nullable: true
+                          pattern: ^(Equal|Exists)$
+                          type: string
+                        tolerationSeconds:
+                          description: "With `NoExecute`: seconds until the pod is evicted; never unless given."
+                          format: int64
+                          maximum: 31536000.0
+                          minimum: 0.0
+                          nullable: true
+                          type: integer
+                        value:
+                          description: The value of the taint.
+                          maxLength: 63
+                          minLength: 1
+                          nullable: true
+                          type: string
+                      type: object
+                    maxItems: 16
+                    nullable: true
+                    type: array
+                type: object
             required:
             - agency
             type: object
@@ -394,6 +507,8 @@ spec:
               rule: has(self.external) == has(oldSelf.external)
             - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they belong to an own node"
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))"
+            - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
+              rule: "!has(self.external) || !has(self.template)"
             - message: >-
                 spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and
                 metrics.port (9545) must differ

@@ -76,6 +76,10 @@ spec:
               value: {{ include "althing.watchesAll" . | default "false" | quote }}
             - name: ALTHING_NODE_IMAGE
               value: {{ include "althing.nodeImage" . }}
+            {{- with .Values.nodeImage.allowed }}
+            - name: ALTHING_ALLOWED_IMAGES
+              value: {{ join "," . | quote }}
+            {{- end }}
             - name: ALTHING_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain }}
             - name: ALTHING_LEADER_ELECTION

@@ -35,6 +35,6 @@ metadata:
     {{- include "althing.labels" . | nindent 4 }}
 rules:
   - apiGroups: [althing.dev]
-    resources: [ledgergroups]
-    verbs: [create, delete, deletecollection, patch, update]
+    resources: [agencies, consortiums, ledgergroups, ledgernodes]
+    verbs: [create, delete, deletecollection, get, list, patch, update, watch]
 {{- end }}

@@ -18,7 +18,8 @@ tests:
     set: {watch.allNamespaces: true}
     documentIndex: 2
     asserts:
-      - equal: {path: "rules[0].resources", value: [ledgergroups]}
+      - equal: {path: "rules[0].resources", value: [agencies, consortiums, ledgergroups, ledgernodes]}
+      - contains: {path: "rules[0].verbs", content: get}
       - notExists: {path: "metadata.labels['rbac.authorization.k8s.io/aggregate-to-edit']"}
       - notExists: {path: "metadata.labels['rbac.authorization.k8s.io/aggregate-to-admin']"}
       - notExists: {path: "metadata.labels['rbac.authorization.k8s.io/aggregate-to-view']"}

@@ -60,6 +60,8 @@ pub(crate) struct GroupHeard {
     pub is_in_sync: bool,
     /// Whether the group has halted on this node.
     pub is_halted: bool,
+    /// Whether it does not vote because it may have lost earlier votes.
+    pub abstains: bool,
     /// The sealers of the next block.
     pub sealers: Option<u64>,
     /// The sealers it sees connected and in sync, itself included when it is.
@@ -177,6 +179,7 @@ fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
             // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
             "althing_group_ready" => group.is_in_sync = holds,
             "althing_group_halted" => group.is_halted = holds,
+            "althing_abstaining" => group.abstains = holds,
             "althing_sealers" => group.sealers = number,
             "althing_sealers_live" => group.sealers_live = number,
             "althing_group_peers" => group.peers = number,

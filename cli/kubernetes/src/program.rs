@@ -4,13 +4,14 @@ use std::process::ExitCode;
 
 use althing_cli::console::Choice;
 use althing_cli::output::Format;
+use althing_cli::recover::Recover;
 use althing_cli::vote::Decision;
 use althing_cli::{Ended, run_to_exit_code};
 use clap::{Parser, Subcommand};
 
 use crate::target::Target;
 use crate::why::Asked;
-use crate::{bundle, console, tree, vote, why};
+use crate::{backup, bundle, console, recover, tree, vote, why};
 
 /// Consortium ledgers on a Kubernetes cluster.
 #[derive(Debug, Parser)]
@@ -48,6 +49,12 @@ enum Command {
     /// Public facts as manifests, for other agencies
     #[command(subcommand)]
     Bundle(bundle::Command),
+    /// Make or sign the document by which a group goes on that has lost its quorum for good
+    Recover(Recover),
+    /// Write the keys, certificates and records of a namespace to an encrypted file
+    Backup(backup::Backup),
+    /// Put the objects of a backup into a namespace; nothing is overwritten
+    Restore(backup::Restore),
 }
 
 /// Runs the program with the arguments of the process.
@@ -64,6 +71,9 @@ async fn run(cli: &Cli) -> anyhow::Result<Ended> {
         Command::Why(asked) => why::run(target, asked, output).await,
         Command::Approvals => vote::approvals(target, output).await,
         Command::Vote(decision) => vote::vote(target, decision).await,
+        Command::Recover(options) => recover::run(target, options, output).await,
+        Command::Backup(options) => backup::backup(target, options, output).await,
+        Command::Restore(options) => backup::restore(target, options, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };
     is_well.map(Ended::from)

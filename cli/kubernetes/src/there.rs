@@ -18,7 +18,7 @@ use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
 
-use crate::heard::tunnel;
+use crate::heard::{self, Heard, tunnel};
 use crate::known::known;
 use crate::seen::{self, Seen, sentence};
 use crate::target::{Scope, Target};
@@ -68,6 +68,11 @@ impl There {
     /// Its manifests.
     pub(crate) const fn manifests(&self) -> &NamespaceManifests {
         &self.seen.manifests
+    }
+
+    /// Asks its nodes for their metrics.
+    pub(crate) async fn metrics(&self) -> Heard {
+        heard::ask(&self.client, &self.seen).await
     }
 
     /// The nodes that run.

@@ -104,6 +104,6 @@ impl Place for There {
     }
 }
 
-fn group_id(group: &Group) -> Option<GroupId> {
+pub(crate) fn group_id(group: &Group) -> Option<GroupId> {
     GroupId::try_from(u32::try_from(group.spec.group_id).ok()?).ok()
 }

@@ -1,5 +1,6 @@
 //! What a bundle holds, and whether it holds together. No cluster is asked.
 
+use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedWishes};
 use althing_operator::controller::Hold;
 use althing_operator::controller::attestation::{Before, FIELD, Statement, check, check_genesis, check_wishes};
@@ -8,6 +9,7 @@ use althing_operator::name::Namespace;
 use althing_operator::pki::inspect::{first, verify_issued_by};
 use althing_operator::pki::request;
 use althing_operator::plan::PublicKey;
+use althing_types::NodeId;
 use anyhow::Context;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -97,6 +99,17 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         ),
         (_, attestation) => fact.attestation(attestation.as_ref(), &statement, key),
     }
+    if let Some(found) = external.certificate.as_deref().and_then(|pem| first(pem).ok()) {
+        fact.say(
+            "subject",
+            &format!("{:?} of {:?}", found.common_name, found.organization),
+        );
+        fact.say(
+            "phrase",
+            &phrase(name, found.public_key, external.governance_account.as_deref()),
+        );
+        fact.say("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone.");
+    }
     for signed in &external.genesis {
         fact.say("genesis", &format!("{} {}", signed.group, signed.hash));
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {
@@ -119,6 +132,21 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         fact.held(hold);
     }
     fact
+}
+
+/// Thirty digits, about 100 bits, over the facts that stay when a certificate is renewed. Digits can be read out in any language.
+fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
+    let key = key.map(|key| key.to_string()).unwrap_or_default();
+    let digest = keccak256(format!(
+        "althing/phrase/v1 {agency} {key} {}",
+        account.unwrap_or_default().to_lowercase()
+    ));
+    let number = |bytes: &[u8]| bytes.iter().fold(0_u64, |all, byte| all << 8 | u64::from(*byte));
+    let groups = digest
+        .chunks(5)
+        .take(6)
+        .map(|bytes| format!("{:05}", number(bytes) % 100_000));
+    groups.collect::<Vec<_>>().join(" ")
 }
 
 fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timestamp) -> Fact {
@@ -307,5 +335,13 @@ mod tests {
     fn what_is_no_public_fact_is_a_problem() {
         let own = "apiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {name: a}\nspec: {consortium: trade}\n";
         assert!(found(own)[0].problems[0].contains("would become an own agency"));
+    }
+
+    #[test]
+    fn phrase_differs_when_name_key_or_account_does() {
+        let of = |name, key, account| phrase(name, Some(NodeId::new([key; 64])), Some(account));
+        let genuine = of("a", 1, "0xab");
+        assert_eq!((genuine.len(), &genuine), (35, &of("a", 1, "0xAB")));
+        assert!(![of("b", 1, "0xab"), of("a", 2, "0xab"), of("a", 1, "0xac")].contains(&genuine));
     }
 }

@@ -44,9 +44,9 @@ pub(crate) async fn vote(common: &Common, vote: &Vote) -> anyhow::Result<bool> {
 }
 
 /// A namespace of this machine.
-struct Here {
-    local: LocalView,
-    namespace: Namespace,
+pub(crate) struct Here {
+    pub local: LocalView,
+    pub namespace: Namespace,
 }
 
 impl Here {

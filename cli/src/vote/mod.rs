@@ -15,7 +15,7 @@ use althing_types::{Address, Genesis, NodeId};
 use anyhow::Context;
 use clap::Args;
 
-pub(crate) use local::{Look, Vote, approvals, known, vote};
+pub(crate) use local::{Here, Look, Vote, approvals, known, vote};
 
 use crate::output::{self, Format};
 use scene::Scene;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::common::Attestation;
 use super::group::AgreedMember;
+use super::template::Template;
 
 /// An accepted value is fixed; one that was never accepted can be corrected.
 const ACCOUNT_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
@@ -47,6 +48,7 @@ const ACCOUNT_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.ext
         .message("spec.external: an own agency cannot become somebody else's, nor the other way round"),
     validation = Rule::new("!has(self.external) || (!has(self.certificate) && !has(self.approval))")
         .message("spec.external excludes spec.certificate and spec.approval: they belong to an own agency"),
+    validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct AgencySpec {
@@ -63,6 +65,9 @@ pub struct AgencySpec {
     /// What the agency votes for without being asked; `Manifest` unless given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
+    /// Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn. Without meaning on one machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<Template>,
 }
 
 /// What an agency votes for without being asked.

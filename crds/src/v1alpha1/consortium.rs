@@ -5,6 +5,8 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::template::Template;
+
 /// One chain identity: chain id, cryptography, and the chain certificate everybody trusts.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
@@ -59,6 +61,9 @@ pub struct ConsortiumSpec {
     /// The registrar's signed, growing list of what is no longer trusted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn. Without meaning on one machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<Template>,
 }
 
 /// The cryptographic edition.

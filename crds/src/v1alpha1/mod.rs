@@ -10,6 +10,7 @@ mod consortium;
 mod group;
 mod moment;
 mod node;
+mod template;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
@@ -26,6 +27,7 @@ pub use group::{
 };
 pub use moment::moment;
 pub use node::{
-    ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeSpec, NodeStatus, NodeStorage, ServiceType,
-    StorageEngine,
+    ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, NodeStorage,
+    ServiceType, StorageEngine,
 };
+pub use template::{PullSecret, Template, Toleration};

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::common::{Attestation, DeletionPolicy};
+use super::template::Template;
 
 /// The four ports of a node, as they are in a cluster.
 macro_rules! ports {
@@ -58,6 +59,7 @@ const IDENTITY_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.ex
         .message("spec.external: an own node cannot become somebody else's, nor the other way round"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))")
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they belong to an own node"),
+    validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -72,6 +74,9 @@ pub struct NodeSpec {
     /// What the container asks for. Without meaning on one machine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
+    /// Metadata and placement of the objects made for it, over the Agency's. A change restarts nodes in turn. Without meaning on one machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<Template>,
     /// Where the ledger's data lies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
@@ -80,7 +85,7 @@ pub struct NodeSpec {
     pub p2p: Option<NodeP2p>,
     /// JSON-RPC over HTTP and WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rpc: Option<NodeListener>,
+    pub rpc: Option<NodeRpc>,
     /// FISCO's channel protocol.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<NodeListener>,
@@ -105,6 +110,7 @@ impl NodeSpec {
             agency: agency.into(),
             image: None,
             resources: None,
+            template: None,
             storage: None,
             p2p: None,
             rpc: None,
@@ -152,6 +158,10 @@ pub struct NodeP2p {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
+    /// On one machine: the IP address at which it accepts peers, such as 0.0.0.0; 127.0.0.1 unless given. A pod listens on all of its addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 2, max = 45))]
+    pub listen: Option<String>,
     /// The type of the Service other agencies reach it through.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceType>,
@@ -185,11 +195,38 @@ pub enum ServiceType {
     LoadBalancer,
 }
 
+/// JSON-RPC.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct NodeRpc {
+    /// The port; 8545 unless given (on one machine plus the node's place).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 65535))]
+    pub port: Option<i32>,
+    /// Further names in its certificate, such as that of a load balancer. Without meaning on one machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 16),
+        inner(
+            length(min = 1, max = 253),
+            regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+        )
+    )]
+    pub dns_names: Vec<String>,
+    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port. Without meaning on one machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 64),
+        inner(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+    )]
+    pub client_namespaces: Vec<String>,
+}
+
 /// A port clients connect to.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeListener {
-    /// The port; rpc 8545, channel 20200, metrics 9545 unless given (on one machine plus the node's place).
+    /// The port; channel 20200, metrics 9545 unless given (on one machine plus the node's place).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,

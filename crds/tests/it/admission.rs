@@ -162,15 +162,18 @@ fn somebody_elses_node_is_only_public_facts() {
 }
 
 #[test]
-fn the_namespace_controller_and_the_garbage_collector_are_exempt() {
+fn only_the_namespace_controller_deletes_a_live_manifest() {
     for (plural, object) in [("ledgernodes", live_node()), ("ledgergroups", live_group())] {
-        for account in ["namespace-controller", "generic-garbage-collector"] {
-            let user = format!("system:serviceaccount:kube-system:{account}");
-            assert!(
-                delete(plural, &object, &user, &namespace()).is_none(),
-                "{plural} {user}"
-            );
-        }
+        let by = |account| {
+            delete(
+                plural,
+                &object,
+                &format!("system:serviceaccount:kube-system:{account}"),
+                &namespace(),
+            )
+        };
+        assert!(by("namespace-controller").is_none(), "{plural}");
+        assert!(!by("generic-garbage-collector").unwrap().passed, "{plural}");
         let user = "system:serviceaccount:trade:namespace-controller";
         assert!(
             !delete(plural, &object, user, &namespace()).unwrap().passed,

@@ -338,3 +338,39 @@ tests:
             exp_annotations:
               summary: "The operator keeps failing on Node: Conflict"
               description: "Its log names the objects. It tries again ever more slowly and goes on by itself once the cause is gone."
+
+  - name: a node without a pod, one that was voted out, and a namespace that is too large
+    interval: 1m
+    input_series:
+      - series: althing_node_running{namespace="trade", node="node-0"}
+        values: 0x20
+      - series: althing_node_running{namespace="trade", node="node-1"}
+        values: 1x20
+      - series: althing_member{namespace="trade", node="node-0", group="1"}
+        values: 1x5 0x15
+      - series: althing_member{namespace="trade", node="joining", group="1"}
+        values: 0x20
+      - series: althing_namespace_over_budget{namespace="trade"}
+        values: 1x20
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: AlthingNodeNotRunning
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: node-0, severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 has no pod that runs"
+              description: "`kubectl althing why -n trade node/node-0` names the cause."
+      - eval_time: 10m
+        alertname: AlthingNodeVotedOut
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: node-0, group: "1", severity: warning}
+            exp_annotations:
+              summary: "Node trade/node-0 is no longer a member of group 1"
+              description: "The committee has voted it out, and it refuses the clients of that group. If that was not agreed, ask the other agencies: only their votes bring it back (docs/operations/changes.md)."
+      - eval_time: 10m
+        alertname: AlthingNamespaceOverBudget
+        exp_alerts:
+          - exp_labels: {namespace: trade, severity: warning}
+            exp_annotations:
+              summary: "Namespace trade is too large to be reconciled"
+              description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object."

@@ -78,7 +78,13 @@ pub fn neighbours_are_left_alone(change: &Change, before: &Look, under: &Look) -
     let mut broken = vec![];
     for (node, pod) in &before.pods {
         // The settings of a group count when its nodes start.
-        let is_asked = touched.contains(&format!("Node/{node}")) || settings(before, node) != settings(under, node);
+        let inherits = change
+            .0
+            .iter()
+            .any(|edit| edit.kind != "Node" && edit.path.starts_with("template"))
+            && process(before, node) != process(under, node);
+        let is_asked =
+            inherits || touched.contains(&format!("Node/{node}")) || settings(before, node) != settings(under, node);
         if !is_asked && under.pods.get(node) != Some(pod) {
             broken.push(format!(
                 "the pod of {node} was replaced or restarted for a change of others"

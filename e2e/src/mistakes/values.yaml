@@ -50,7 +50,7 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers]
   Agency: [approval]
   Group: [local.pauseUntil]
-  Node: [deletionPolicy, storage.engine]
+  Node: [deletionPolicy, p2p.listen, storage.engine]
 
 values:
   Consortium:
@@ -67,6 +67,16 @@ values:
     revocations.sequence: {usual: 2, large: 9007199254740991}
     revocations.serials: {wrong: [0badc0de]}
     revocations.signature: {wrong: *signature}
+    template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.imagePullSecrets[].name": {usual: registry}
+    template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
+    template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
+    template.priorityClassName: {usual: system-cluster-critical}
+    "template.tolerations[].effect": {usual: NoSchedule}
+    "template.tolerations[].key": {usual: ledgers, wrong: no key}
+    "template.tolerations[].operator": {usual: Exists}
+    "template.tolerations[].tolerationSeconds": {wrong: 60}
+    "template.tolerations[].value": {wrong: no value}
     trust.certificates: {wrong: ["-----BEGIN CERTIFICATE-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE-----\n"], others: ["$agency/agency-a/status/certificate"]}
     trust.issuing: {wrong: *fingerprint}
     "trust.waivers[].agency": {wrong: nobody, others: agency-a}
@@ -97,6 +107,16 @@ values:
     "external.wishes[].members[].role": {usual: Sealer}
     "external.wishes[].seat.change": {usual: 1, large: 99}
     "external.wishes[].seat.weight": {usual: 1, large: 1000000}
+    template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.imagePullSecrets[].name": {usual: registry}
+    template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
+    template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
+    template.priorityClassName: {usual: system-cluster-critical}
+    "template.tolerations[].effect": {usual: NoSchedule}
+    "template.tolerations[].key": {usual: ledgers, wrong: no key}
+    "template.tolerations[].operator": {usual: Exists}
+    "template.tolerations[].tolerationSeconds": {wrong: 60}
+    "template.tolerations[].value": {wrong: no value}
 
   Group:
     "agreed.committee[].agency": {wrong: nobody, others: agency-b}
@@ -148,13 +168,26 @@ values:
     p2p.allow: {wrong: [*stranger], others: ["$ledgernode/node-1/status/nodeId"]}
     # Not the stranger above: its revocation lasts, and denying it as well changes nothing.
     p2p.deny: {wrong: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd], others: ["$ledgernode/node-1/status/nodeId"]}
+    p2p.listen: {usual: 0.0.0.0, wrong: everywhere}
     p2p.port: {usual: 30301, small: 1, large: 65535, others: 9545}
     p2p.service: {usual: NodePort, wrong: LoadBalancer}
     "resources.claims[].name": {wrong: device}
     "resources.claims[].request": {wrong: request}
     resources.limits: {usual: {memory: 900Mi}, small: {memory: 1Mi}, large: {memory: 900Ti}, wrong: {moons: "1"}}
     resources.requests: {usual: {cpu: 15m, memory: 32Mi}, small: {cpu: "0", memory: "0"}, large: {cpu: "1000"}, wrong: {memory: "-1"}, others: {cpu: "0.0155"}}
+    rpc.clientNamespaces: {usual: [shop]}
+    rpc.dnsNames: {usual: [ledger.bank.example]}
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     storage.engine: {usual: RocksDB}
     storage.size: {usual: 2Gi, small: "1", large: 999999Ti}
     storage.storageClassName: {wrong: none}
+    template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
+    "template.imagePullSecrets[].name": {usual: registry}
+    template.labels: {usual: {bank.example/cost-centre: "4711"}, wrong: {owner: a@bank.example}, others: {althing.dev/node: node-1}}
+    template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
+    template.priorityClassName: {usual: system-cluster-critical}
+    "template.tolerations[].effect": {usual: NoSchedule}
+    "template.tolerations[].key": {usual: ledgers, wrong: no key}
+    "template.tolerations[].operator": {usual: Exists}
+    "template.tolerations[].tolerationSeconds": {wrong: 60}
+    "template.tolerations[].value": {wrong: no value}

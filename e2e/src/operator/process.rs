@@ -69,6 +69,8 @@ impl Operator {
             .env("ALTHING_LISTEN", listen.to_string())
             .env("ALTHING_LEADER_ELECTION", options.replica.is_some().to_string())
             .env("ALTHING_LOG", "info,althing_kubernetes=debug")
+            // Cases about wrong images need the kubelet to see them.
+            .env("ALTHING_ALLOWED_IMAGES", "*")
             .env("POD_NAMESPACE", case.namespace())
             .env("POD_NAME", replica)
             .envs(options.environment)

@@ -14,6 +14,7 @@ mod hostile;
 mod identity;
 mod isolation;
 mod lifecycle;
+mod listen;
 mod lists;
 mod load;
 mod membership;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_crds::v1alpha1::Template;
 use althing_operator::name::{ConsortiumName, Namespace};
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
@@ -154,12 +155,28 @@ pub struct Family<'a> {
     pub owner: Owner,
     /// The consortium that the owner's manifest names, whether it is there yet or not.
     pub consortium: Option<ConsortiumName>,
+    /// The owner's `spec.template`, with all that it inherits.
+    pub template: Template,
 }
 
 impl Family<'_> {
+    /// The labels and the annotations that come from the template.
+    pub fn inherited(&self) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
+        let (labels, mut annotations) = (self.template.labels.clone(), self.template.annotations.clone());
+        if !(labels.is_empty() && annotations.is_empty()) {
+            let keys =
+                json!({"labels": Vec::from_iter(labels.keys()), "annotations": Vec::from_iter(annotations.keys())});
+            annotations.insert(names::annotation::INHERITED.to_owned(), keys.to_string());
+        }
+        (labels, annotations)
+    }
+
     /// `metadata` of a child of this owner.
     pub fn metadata(&self, name: &str, fate: Fate, annotations: &BTreeMap<String, String>) -> Value {
-        let mut labels = names::labels(&self.owner.object, self.consortium.as_ref());
+        let (mut labels, mut inherited) = self.inherited();
+        labels.extend(names::labels(&self.owner.object, self.consortium.as_ref()));
+        inherited.extend(annotations.clone());
+        let annotations = inherited;
         if matches!(fate, Fate::Kept | Fate::KeptUntilOwnerGoes) {
             labels.insert(names::label::KEEP.to_owned(), "true".to_owned());
         }

@@ -29,6 +29,13 @@ pub struct RunArguments {
     /// The image of nodes whose manifest names none, and that have not run with another before.
     #[arg(long, env = "ALTHING_NODE_IMAGE", default_value = concat!("localhost/althing/node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
+    /// Further images that nodes may run, separated by commas; a `*` at the end matches any rest. Without any: all tags and digests in the
+    /// repository of the node image.
+    #[arg(long, env = "ALTHING_ALLOWED_IMAGES", value_delimiter = ',')]
+    pub allowed_images: Vec<String>,
+    /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
+    #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
+    pub namespace_mib: u16,
     /// The DNS domain of the cluster.
     #[arg(long, env = "ALTHING_CLUSTER_DOMAIN", default_value = "cluster.local")]
     pub cluster_domain: String,
@@ -47,7 +54,7 @@ pub struct RunArguments {
     /// The name of this replica.
     #[arg(long, env = "POD_NAME", default_value = "althing-operator")]
     pub pod_name: String,
-    /// Namespaces that are reconciled at the same time; each holds its objects in memory meanwhile.
+    /// Namespaces that are reconciled at the same time, beside one whose last look was quick; each holds its objects in memory meanwhile.
     #[arg(long, env = "ALTHING_CONCURRENCY", default_value_t = 4)]
     pub concurrency: usize,
     /// Seconds after which a watch is begun anew. One whose connection is dead without a word is noticed after as long.
@@ -71,6 +78,21 @@ pub enum LogFormat {
 }
 
 impl RunArguments {
+    /// The patterns of the images that nodes may run; never empty.
+    pub fn images(&self) -> Vec<String> {
+        let listed = self.allowed_images.iter().map(|pattern| pattern.trim().to_owned());
+        let mut patterns: Vec<String> = listed.filter(|pattern| !pattern.is_empty()).collect();
+        if patterns.is_empty() {
+            let name = self.node_image.split('@').next().unwrap_or_default();
+            // A colon before the last slash is that of a registry's port.
+            let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+            let repository = tagged.map_or(name, |(repository, _)| repository);
+            patterns = vec![format!("{repository}:*"), format!("{repository}@*")];
+        }
+        patterns.push(self.node_image.clone());
+        patterns
+    }
+
     /// The namespaces without empty entries: an empty environment variable is no namespace.
     pub fn namespaces(&self) -> Vec<String> {
         let mut list: Vec<String> = self
@@ -98,5 +120,13 @@ mod tests {
         };
         assert!(parse("").is_empty());
         assert_eq!(parse("b, a,,a"), ["a", "b"]);
+    }
+
+    #[test]
+    fn node_image_s_repository_is_allowed_when_nothing_is_listed() {
+        for image in ["mirror:5000/node", "mirror:5000/node:1", "mirror:5000/node:1@sha256:ab"] {
+            let Command::Run(arguments) = Cli::parse_from(["althing-operator", "run", "--node-image", image]).command;
+            assert_eq!(arguments.images(), ["mirror:5000/node:*", "mirror:5000/node@*", image]);
+        }
     }
 }

@@ -58,6 +58,18 @@ impl Events {
         }
     }
 
+    /// Tells that the object's namespace is not reconciled.
+    pub async fn over_budget(&self, namespace: &str, uid: &str, object: &ObjectRef, why: &str) {
+        let event = Event {
+            type_: EventType::Warning,
+            reason: "OverBudget".to_owned(),
+            note: Some(shortened(why)),
+            action: "Reconcile".to_owned(),
+            secondary: None,
+        };
+        self.publish(&event, &reference(namespace, uid, object), object).await;
+    }
+
     /// Tells that a node is being restarted.
     pub async fn restarting(&self, namespace: &str, uid: &str, object: &ObjectRef, why: String) {
         let event = Event {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 use std::sync::PoisonError;
 
-use althing_operator::plan::{Disruption, NamespacePlan, Verdict};
+use althing_operator::plan::{Disruption, NamespacePlan, Observed, Process, ProcessState, Verdict};
 use althing_operator::status::{ConditionType, ObjectRef, Truth};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
@@ -37,6 +37,17 @@ struct GroupLabels {
     group: String,
 }
 
+#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
+struct NamespaceLabels {
+    namespace: String,
+}
+
+#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
+struct NodeLabels {
+    namespace: String,
+    node: String,
+}
+
 /// A node that waits for its turn.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct BlockedLabels {
@@ -60,6 +71,8 @@ pub struct Metrics {
     quorum: Family<GroupLabels, Gauge>,
     tolerable: Family<GroupLabels, Gauge>,
     blocked: Family<BlockedLabels, Gauge>,
+    running: Family<NodeLabels, Gauge>,
+    over_budget: Family<NamespaceLabels, Gauge>,
     errors: Family<ErrorLabels, Counter>,
     writes: Counter,
     seconds: Histogram,
@@ -74,6 +87,7 @@ struct Shown {
     conditions: Vec<ConditionLabels>,
     quorum: Vec<GroupLabels>,
     blocked: Vec<BlockedLabels>,
+    running: Vec<NodeLabels>,
 }
 
 impl Metrics {
@@ -86,6 +100,8 @@ impl Metrics {
             quorum: Family::default(),
             tolerable: Family::default(),
             blocked: Family::default(),
+            running: Family::default(),
+            over_budget: Family::default(),
             errors: Family::default(),
             writes: Counter::default(),
             seconds: Histogram::new(exponential_buckets(0.001, 2.0, 16)),
@@ -132,6 +148,16 @@ impl Metrics {
             "Duration of one look at a namespace",
             metrics.seconds.clone(),
         );
+        registry.register(
+            "node_running",
+            "1 while the container of an own node runs",
+            metrics.running.clone(),
+        );
+        registry.register(
+            "namespace_over_budget",
+            "1 while a namespace is too large",
+            metrics.over_budget.clone(),
+        );
         registry.register("leader", "1 while this replica leads", metrics.leader.clone());
         metrics
     }
@@ -144,6 +170,17 @@ impl Metrics {
     /// A look at a namespace has ended.
     pub fn reconciled(&self, seconds: f64) {
         self.seconds.observe(seconds);
+    }
+
+    /// Returns whether that is a change.
+    pub fn set_over_budget(&self, namespace: &str, is_over: bool) -> bool {
+        let labels = NamespaceLabels {
+            namespace: namespace.to_owned(),
+        };
+        match is_over {
+            true => self.over_budget.get_or_create(&labels).set(1) == 0,
+            false => self.over_budget.remove(&labels),
+        }
     }
 
     /// A write succeeded.
@@ -161,7 +198,7 @@ impl Metrics {
     }
 
     /// Shows what a plan says of a namespace, and nothing else of it.
-    pub fn show(&self, plan: &NamespacePlan) {
+    pub fn show(&self, plan: &NamespacePlan, observed: &Observed) {
         let namespace = plan.namespace.as_str();
         let mut now = Shown::default();
         for status in &plan.statuses {
@@ -207,6 +244,18 @@ impl Metrics {
                 now.blocked.push(labels);
             }
         }
+        for Process { node, .. } in &plan.desired.processes {
+            let labels = NodeLabels {
+                namespace: namespace.to_owned(),
+                node: node.to_string(),
+            };
+            let runs = observed
+                .processes
+                .get(node)
+                .is_some_and(|found| found.state != ProcessState::Stopped);
+            self.running.get_or_create(&labels).set(i64::from(runs));
+            now.running.push(labels);
+        }
         self.replace(namespace, Some(now));
     }
 
@@ -231,6 +280,9 @@ impl Metrics {
         }
         for old in before.blocked.iter().filter(|old| !kept.blocked.contains(old)) {
             self.blocked.remove(old);
+        }
+        for old in before.running.iter().filter(|old| !kept.running.contains(old)) {
+            self.running.remove(old);
         }
         shown.insert(namespace.to_owned(), kept);
     }

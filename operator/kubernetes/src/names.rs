@@ -57,6 +57,8 @@ pub mod annotation {
     /// On a node's ConfigMap and StatefulSet: the image that the node ran well last. It stays when the operator's default moves on, and when an image is taken
     /// out of the manifest.
     pub const IMAGE: &str = "althing.dev/image";
+    /// On children: the keys of the labels and annotations from `spec.template`, as JSON, so that they can be told from those of others.
+    pub const INHERITED: &str = "althing.dev/inherited";
     /// On the record of a group's genesis: the group has ended in this namespace.
     pub const ENDED: &str = "althing.dev/ended";
     /// On the ConfigMap of a node: the spec that was accepted last.

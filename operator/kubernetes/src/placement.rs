@@ -1,9 +1,13 @@
 //! Where nodes stand in a cluster: every node alike, behind names of its own.
 
-use althing_crds::v1alpha1::Node;
+use alloy_primitives::keccak256;
+use althing_crds::v1alpha1::{Node, Template};
+use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
+use althing_operator::status::ObjectRef;
+use serde_json::json;
 
 use crate::lower::{LiveFacts, default_resources};
 use crate::names;
@@ -16,6 +20,8 @@ const EVERY_ADDRESS: &str = "0.0.0.0";
 pub struct Settings {
     /// The image of nodes whose manifest names none, when they are made.
     pub node_image: String,
+    /// The images that nodes may run; all when empty.
+    pub allowed_images: Vec<String>,
     /// The DNS domain of the cluster, such as `cluster.local`.
     pub cluster_domain: String,
     /// The namespace in which the operator runs.
@@ -29,7 +35,9 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     let resources = resources.map(|resources| resources.to_string());
     let placed = own.map(|(name, node)| {
         let image = live.images.get(name).unwrap_or(&settings.node_image);
+        let template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
         let container = Container {
+            template: (template != Template::default()).then(|| keccak256(json!(template).to_string())),
             image: Some(image.clone()),
             resources: resources.clone(),
         };
@@ -55,16 +63,18 @@ fn endpoint(
             format!("{service}.{namespace}.svc.{domain}"),
         ]
     };
+    let more_names = node.spec.rpc.iter().flat_map(|rpc| rpc.dns_names.clone());
     Endpoint {
         p2p_listen: EVERY_ADDRESS.to_owned(),
         client_listen: EVERY_ADDRESS.to_owned(),
         advertise: format!("{}.{namespace}.svc.{domain}", names::p2p_service(name)),
         ports: ports(node),
         folders: Folders::in_container(),
-        dns_names: services.iter().flat_map(forms).collect(),
+        dns_names: services.iter().flat_map(forms).chain(more_names).collect(),
         rpc_security: RpcSecurity::Tls,
         log: LogTarget::Console,
         container: Some(container),
+        allowed_images: settings.allowed_images.clone(),
     }
 }
 
@@ -84,7 +94,7 @@ pub(crate) fn ports(node: &Node) -> Ports {
 
 #[cfg(test)]
 mod tests {
-    use althing_crds::v1alpha1::{ExternalNode, NodeListener, NodeSpec};
+    use althing_crds::v1alpha1::{ExternalNode, NodeRpc, NodeSpec};
 
     use super::*;
 
@@ -104,7 +114,10 @@ mod tests {
     fn every_own_node_has_the_same_ports_and_a_name_of_its_own() {
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let mut spec = NodeSpec::of("a");
-        spec.rpc = Some(NodeListener { port: Some(9000) });
+        spec.rpc = Some(NodeRpc {
+            port: Some(9000),
+            ..NodeRpc::default()
+        });
         manifests.nodes.insert(name("node-0"), Node::new("node-0", spec));
         manifests
             .nodes

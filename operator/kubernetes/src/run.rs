@@ -22,7 +22,7 @@ use crate::leader::Leadership;
 use crate::metrics::Metrics;
 use crate::placement::Settings;
 use crate::secrets::Secrets;
-use crate::world::{self, Extent, StorePutBack, World};
+use crate::world::{self, Budget, Extent, StorePutBack, World};
 
 /// How long what is under way may take to finish after SIGTERM.
 const GRACE: Duration = Duration::from_secs(20);
@@ -89,8 +89,8 @@ async fn work(
         },
     };
     metrics.leads(true);
-    let world = Arc::new(World::default());
-    let queue = Arc::new(Queue::default());
+    let world = Arc::new(World::with_budget(Budget(usize::from(arguments.namespace_mib) << 20)));
+    let queue = Arc::new(Queue::with_slow_max(arguments.concurrency));
     let context = Arc::new(Context {
         world: Arc::clone(&world),
         queue: Arc::clone(&queue),
@@ -102,6 +102,7 @@ async fn work(
         metrics,
         settings: Settings {
             node_image: arguments.node_image.clone(),
+            allowed_images: arguments.images(),
             cluster_domain: arguments.cluster_domain.clone(),
             operator_namespace: arguments.pod_namespace.clone(),
         },

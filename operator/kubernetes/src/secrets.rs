@@ -7,9 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::{Identity, KeyState};
-use althing_operator::status::ObjectRef;
+use althing_operator::pki::{PrivateKey, inspect};
+use althing_operator::plan::{Identity, KeyState, PublicKey};
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 
@@ -19,6 +18,8 @@ use crate::world::{Entry, Item, Kind, SecretFacts, Shelf};
 
 /// Reads on their way at the same time.
 const SIDE_BY_SIDE: usize = 16;
+/// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
+const PUBLIC_BYTES_MAX: usize = 16 << 20;
 
 /// The names of the files a key may be in: the operator's own, and that of a pair bought from a certificate authority.
 const KEY_FILES: [&str; 2] = [names::KEY_FILE, "tls.key"];
@@ -32,6 +33,35 @@ pub struct KeyPlace {
     pub secret: String,
     /// Whether a person brought it (`spec.registrar.secretName`): then it is read, and never labelled or made.
     pub is_brought: bool,
+    /// The public half in its object's status: a nodeID, an account or a certificate.
+    recorded: Option<String>,
+}
+
+impl KeyPlace {
+    /// Whether the object has used this key before. Only the operator writes statuses.
+    fn has_recorded(&self, key: &PublicKey) -> bool {
+        self.recorded.as_deref().is_some_and(|text| {
+            key.node_id().is_some_and(|id| text.parse().ok() == Some(id))
+                || key.account().is_some_and(|account| text.parse().ok() == Some(account))
+                || inspect::first(text).is_ok_and(|certificate| certificate.key() == Some(*key))
+        })
+    }
+}
+
+/// A Consortium's status does not count: it may show a certificate that its manifest merely trusts.
+fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<String> {
+    match identity {
+        Identity::Node(name) => manifests.nodes.get(name)?.status.as_ref()?.node_id.clone(),
+        Identity::AgencyCa(name) => manifests.agencies.get(name)?.status.as_ref()?.certificate.clone(),
+        Identity::Governance(name) => manifests
+            .agencies
+            .get(name)?
+            .status
+            .as_ref()?
+            .governance_account
+            .clone(),
+        _ => None,
+    }
 }
 
 /// Every identity whose key belongs to the namespace, and where its key is.
@@ -40,6 +70,7 @@ pub fn key_places(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyPlace
         let place = KeyPlace {
             secret: names::key_secret(&identity),
             is_brought: false,
+            recorded: recorded(manifests, &identity),
         };
         (identity, place)
     };
@@ -49,6 +80,7 @@ pub fn key_places(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyPlace
         let brought = brought.map(|secret| KeyPlace {
             secret: secret.clone(),
             is_brought: true,
+            recorded: None,
         });
         let keys = consortium::known_chain_keys(name, registrar).into_iter().map(own);
         keys.map(move |(identity, made)| (identity, brought.clone().unwrap_or(made)))
@@ -81,8 +113,6 @@ pub struct Contents {
     pub public: BTreeMap<String, Arc<PublicFiles>>,
     /// The certificate beside a key that a person brought.
     pub bought: BTreeMap<Identity, String>,
-    /// Identities whose Secret is not there.
-    pub missing: Vec<Identity>,
 }
 
 /// Remembers what was read.
@@ -146,7 +176,7 @@ impl Secrets {
     /// The keys in these places and the files of every public Secret of the namespace.
     ///
     /// A key that the watch does not show is asked for by name: the watch may lag behind, and a Secret that a person restored
-    /// may lack the labels it selects by. One that is found so is given its labels.
+    /// may lack the labels it selects by. One that is found so is given its labels, if the object may use it (ADR 0041).
     pub async fn read(
         &self,
         writer: &Writer,
@@ -163,12 +193,9 @@ impl Secrets {
         });
         let mut keys = stream::iter(keys.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
         while let Some((identity, found)) = keys.next().await {
-            match found? {
-                None => contents.missing.push(identity),
-                Some(found) => {
-                    contents.bought.extend(found.bought.map(|pem| (identity.clone(), pem)));
-                    contents.keys.insert(identity, found.state);
-                }
+            if let Some(found) = found? {
+                contents.bought.extend(found.bought.map(|pem| (identity.clone(), pem)));
+                contents.keys.insert(identity, found.state);
             }
         }
         drop(keys);
@@ -179,8 +206,19 @@ impl Secrets {
         let public =
             public.map(|entry| async move { (entry.name.clone(), self.public(writer, namespace, entry).await) });
         let mut public = stream::iter(public.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
+        let mut bytes = 0;
         while let Some((name, files)) = public.next().await {
             if let Some(files) = files? {
+                bytes += files.iter().map(|(name, text)| name.len() + text.len()).sum::<usize>();
+                if bytes > PUBLIC_BYTES_MAX {
+                    return Err(WriteError::Refused {
+                        what: format!("read Secret {name}"),
+                        why: format!(
+                            "Secrets with the label {} hold more than 16 MiB; remove it from those of others",
+                            label::OWNER
+                        ),
+                    });
+                }
                 contents.public.insert(name, files);
             }
         }
@@ -203,15 +241,15 @@ impl Secrets {
             return Ok(None);
         };
         let entry = Entry::of(&secret.metadata, Item::Secret(SecretFacts::of(&secret.metadata)));
+        let state = key_state(identity, place, &secret);
+        let is_usable = matches!(state, KeyState::Present(_));
+        let bought = (place.is_brought && is_usable).then(|| texts(&secret).remove(BOUGHT_CERTIFICATE_FILE));
         let found = FoundKey {
-            state: key_state(identity, place, &secret),
-            bought: place
-                .is_brought
-                .then(|| texts(&secret).remove(BOUGHT_CERTIFICATE_FILE))
-                .flatten(),
+            state,
+            bought: bought.flatten(),
         };
         let is_adopted = place.is_brought || watched.is_some() || is_labelled(&secret, identity);
-        if matches!(found.state, KeyState::Present(_)) && !is_adopted {
+        if is_usable && !is_adopted {
             crate::apply::adopt_key(writer, namespace, identity, &entry).await?;
         }
         self.remember(namespace, &entry, Content::Key(identity.clone(), found.clone()));
@@ -260,23 +298,29 @@ fn is_labelled(secret: &Secret, identity: &Identity) -> bool {
     wanted.iter().all(|(key, value)| found.get(key) == Some(value))
 }
 
-/// Who a Secret says it belongs to, when that is another object than `wanted`.
-fn other_owner(secret: &Secret, wanted: &ObjectRef) -> Option<String> {
+/// The object that a Secret's labels name.
+fn owner(secret: &Secret) -> Option<String> {
     let labels = secret.metadata.labels.as_ref()?;
-    let found = format!("{}/{}", labels.get(label::KIND)?, labels.get(label::OWNER)?);
-    (found != wanted.to_string()).then_some(found)
+    Some(format!("{}/{}", labels.get(label::KIND)?, labels.get(label::OWNER)?))
 }
 
+/// The writer of a manifest chooses the Secret's name, and may have no right to Secrets. So the Secret has to name the object in return.
 fn key_state(identity: &Identity, place: &KeyPlace, secret: &Secret) -> KeyState {
-    if let Some(other) = other_owner(secret, &names::owner_of(identity)) {
-        let name = &place.secret;
-        return KeyState::Unreadable(format!(
+    let (wanted, name) = (names::owner_of(identity), &place.secret);
+    match (owner(secret), private_key(identity, secret).map(|key| key.public())) {
+        (Some(other), _) if other != wanted.to_string() => KeyState::Unreadable(format!(
             "Secret {name} is {other}'s; one of the two objects needs another name"
-        ));
-    }
-    match private_key(identity, secret) {
-        Ok(key) => KeyState::Present(key.public()),
-        Err(why) => KeyState::Unreadable(why),
+        )),
+        (Some(_), key) => key.map_or_else(KeyState::Unreadable, KeyState::Present),
+        (None, Ok(key)) if place.has_recorded(&key) => KeyState::Present(key),
+        (None, _) => KeyState::Unreadable(format!(
+            "Secret {name} is not labelled for {wanted}; if it is meant for it, run kubectl -n {} label secret {name} {}={} {}={}",
+            secret.metadata.namespace.as_deref().unwrap_or_default(),
+            label::KIND,
+            wanted.kind(),
+            label::OWNER,
+            wanted.name()
+        )),
     }
 }
 
@@ -306,6 +350,7 @@ mod tests {
             uid: "1".to_owned(),
             resource_version: "1".to_owned(),
             taken_in: Moment::default(),
+            bytes: 0,
             item: Item::Secret(SecretFacts::default()),
         };
         let found = FoundKey {

@@ -1,5 +1,6 @@
 //! Keys are made once (DESIGN.md 5.1), on the curve that they have in the consortium's edition.
 
+use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 
@@ -48,6 +49,22 @@ pub fn account(
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
 }
 
+/// Whether manifests from Git have reached an empty namespace before its backup. A restore writes the keys of authorities last.
+fn awaits_restore(ctx: &Context<'_>) -> bool {
+    let mut annotations = ctx
+        .manifests
+        .consortiums
+        .values()
+        .filter_map(|it| it.metadata.annotations.as_ref());
+    let mut present = ctx
+        .observed
+        .identities
+        .iter()
+        .filter(|(_, found)| found.key.public().is_some());
+    annotations.any(|all| all.get(HAS_BACKUP_ANNOTATION).is_some_and(|value| value != "false"))
+        && !present.any(|(identity, _)| matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_)))
+}
+
 fn ensure<R: PartialEq>(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -80,7 +97,7 @@ fn ensure<R: PartialEq>(
                 (Some(found), _, _) => Some(found.as_str()),
                 (None, Some(_), _) => Some("its public half is recorded"),
                 (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
-                (None, None, _) => None,
+                (None, None, _) => awaits_restore(ctx).then_some("the Consortium is annotated althing.dev/has-backup"),
             };
             if let Some(found) = found {
                 let text = format!(

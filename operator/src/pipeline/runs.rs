@@ -16,7 +16,7 @@ use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::findings::Findings;
 use crate::pipeline::membership;
 use crate::pipeline::processes;
-use crate::pipeline::signing::dialled_at;
+use crate::pipeline::signing::inside_address;
 use crate::plan::{NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
@@ -227,7 +227,7 @@ impl Findings {
         let peer = |other: &ValidatedNode| {
             let address = match &other.form {
                 NodeForm::External { address, .. } => address.as_ref()?.to_string(),
-                NodeForm::Own(settings) => dialled_at(ctx, &other.name, settings)?,
+                NodeForm::Own(_) => inside_address(ctx, &other.name)?,
                 NodeForm::Unreadable(_) => return None,
             };
             Some(Peer {

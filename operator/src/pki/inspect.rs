@@ -232,6 +232,12 @@ fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
             accepted: CERTIFICATE_FILE_BYTES_MAX,
         });
     }
+    // Texts of certificates are copied to statuses, bundles and nodes. A key need not be a well-formed block to be lost that way.
+    if text.contains("PRIVATE KEY") {
+        return Err(InspectError::Malformed(
+            "found a PRIVATE KEY block; certificates are published, so remove the key from this text".to_owned(),
+        ));
+    }
     let blocks: Vec<Pem> = Pem::iter_from_buffer(text.as_bytes())
         .collect::<Result<_, _>>()
         .map_err(|e| InspectError::Malformed(e.to_string()))?;

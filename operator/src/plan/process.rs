@@ -82,16 +82,20 @@ pub struct Container {
     /// `spec.resources` as JSON, its keys in order; none for the usual ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<String>,
+    /// Digest of the labels, annotations and placement that manifests give its pod; none without any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub template: Option<B256>,
 }
 
 impl Container {
     /// What a node runs in whose manifest asks for this. Usual resources are left out: they may be written down without a restart, and
     /// another version may have others.
     pub fn over(self, usual: &Self) -> Self {
-        let Self { image, resources } = self;
+        let Self { image, resources, .. } = self;
         Self {
             image: image.or_else(|| usual.image.clone()),
             resources: resources.filter(|resources| usual.resources.as_ref() != Some(resources)),
+            template: usual.template,
         }
     }
 }
@@ -117,6 +121,9 @@ pub struct Endpoint {
     pub log: LogTarget,
     /// What it runs in where its manifest says nothing; none where nodes run as plain processes.
     pub container: Option<Container>,
+    /// The images that it may run, each in full or as a prefix before `*`; all when empty.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_images: Vec<String>,
 }
 
 impl Endpoint {
@@ -133,6 +140,7 @@ impl Endpoint {
             rpc_security: RpcSecurity::Plain,
             log: LogTarget::Folder,
             container: None,
+            allowed_images: Vec::new(),
         }
     }
 }

@@ -292,3 +292,34 @@ fn who_keeps_the_ledger_keeps_it_whatever_else_is_wrong_with_the_manifest() {
     let limits = serde_json::to_value(&spec.resources).unwrap();
     assert_eq!(limits["limits"]["memory"], "1Gi", "the rest is what was accepted");
 }
+
+#[test]
+fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
+    let (all, mut edge) = running_in_cluster();
+    let planted = status(&edge.plan(&all, "trade", now()), "Group/group-1")
+        .facts
+        .genesis_hash;
+    edge.observed.processes.clear();
+    edge.observed.statuses.clear();
+    edge.observed.accepted.clear();
+    for pin in [None, planted] {
+        let other = changed(&all, "trade", |namespace| {
+            let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;
+            genesis.sealers.pop();
+            genesis.hash = pin.map(|hash| hash.to_string());
+        });
+        let plan = edge.plan(&other, "trade", now());
+        assert_eq!(status(&plan, "Group/group-1").facts.genesis_hash, pin);
+    }
+}
+
+#[test]
+fn siblings_keep_the_inside_address_when_one_is_advertised() {
+    let (all, mut edge) = running_in_cluster();
+    let before = edge.plan(&all, "trade", now()).desired.network;
+    let advertised = changed(&all, "trade", |namespace| {
+        let p2p = &mut namespace.nodes.get_mut("node-0").unwrap().spec.p2p;
+        p2p.get_or_insert_default().advertise = Some("balancer.example:30300".to_owned());
+    });
+    assert_eq!(edge.plan(&advertised, "trade", now()).desired.network, before);
+}

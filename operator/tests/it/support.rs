@@ -58,7 +58,9 @@ fn in_cluster(node: &NodeName) -> Endpoint {
         container: Some(Container {
             image: Some("node:1".to_owned()),
             resources: Some(USUAL_RESOURCES.to_owned()),
+            template: None,
         }),
+        allowed_images: vec![],
     }
 }
 

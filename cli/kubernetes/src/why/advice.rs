@@ -123,7 +123,11 @@ fn of(reason: Reason) -> Advice {
             "correct the field that is named and apply the manifest again; a new object whose field is immutable is deleted first",
             AfterPerson,
         ),
-        Reason::KeyMissing | Reason::KeyUnreadable | Reason::KeyMismatch => {
+        Reason::KeyUnreadable => (
+            "correct the Secret as the message says, or put it back from a backup",
+            AfterPerson,
+        ),
+        Reason::KeyMissing | Reason::KeyMismatch => {
             ("put the Secret with the first key back from a backup", AfterPerson)
         }
         Reason::CertificateInvalid => ("correct the certificate that is named", AfterPerson),

@@ -43,5 +43,5 @@ metadata:
     app.kubernetes.io/part-of: althing
 rules:
   - apiGroups: [althing.dev]
-    resources: [ledgergroups]
-    verbs: [create, delete, deletecollection, patch, update]
+    resources: [agencies, consortiums, ledgergroups, ledgernodes]
+    verbs: [create, delete, deletecollection, get, list, patch, update, watch]

@@ -6,6 +6,7 @@ mod authority;
 mod canary;
 mod certificates;
 mod clock;
+mod companies;
 mod consortium;
 mod deletion;
 mod documents;
@@ -22,6 +23,7 @@ mod misoperations;
 mod mistakes;
 mod neighbours;
 mod outages;
+mod platform;
 mod points;
 mod refusals;
 mod registry;
@@ -31,6 +33,7 @@ mod rotation;
 mod scene;
 mod seed_000;
 mod sovereign;
+mod tenants;
 mod turns;
 mod votes;
 mod waiting;
@@ -124,6 +127,12 @@ pub(crate) fn all() -> Vec<Named> {
         case!(neighbours::group_goes_on_when_an_allow_list_omits_a_sealer),
         case!(neighbours::node_is_repaired_when_a_new_group_names_a_missing_sealer),
         case!(neighbours::node_stays_ready_when_a_new_node_wants_its_service_s_name),
+        case!(companies::group_recovers_when_a_company_never_returns),
+        case!(companies::identities_return_when_a_backup_is_restored),
+        case!(platform::node_runs_when_policies_demand_labels),
+        case!(tenants::foreign_objects_are_refused_until_they_consent),
+        case!(tenants::guarded_fields_need_a_second_right),
+        case!(tenants::neighbour_is_served_when_a_budget_is_exceeded),
         case!(hostile::an_administrator_of_one_namespace_gets_nothing_of_another),
         case!(kubectl::status_why_and_bundle_say_what_a_person_needs),
         case!(groups::group_is_served_when_another_has_no_quorum),

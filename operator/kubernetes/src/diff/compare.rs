@@ -6,6 +6,7 @@ use serde_json::{Map, Value, json};
 use super::LiveChild;
 use super::shape::{self, Extras};
 use crate::child::{Child, ChildKind};
+use crate::names::annotation::INHERITED;
 
 /// The paths of the fields that differ, sorted; empty when nothing need be written.
 pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
@@ -17,6 +18,10 @@ pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
     if is_wrongly_owned(child, live) {
         found.differs.push("metadata.ownerReferences".to_owned());
     }
+    let stale = stale_metadata(&child.body, live).into_iter();
+    found
+        .differs
+        .extend(stale.map(|(map, key)| format!("metadata.{map}.{key}")));
     found.differs.sort();
     found.differs.dedup();
     found.differs
@@ -30,15 +35,43 @@ pub(super) fn removal(child: &Child, live: &LiveChild) -> Option<Value> {
         let kept: Vec<&Value> = kept.collect();
         insert(&mut patch, "metadata", json!({ "ownerReferences": kept }));
     }
+    for (map, key) in stale_metadata(&child.body, live.body()) {
+        patch.get_or_insert_default()["metadata"][map][key] = Value::Null;
+    }
     let mut patch = patch?;
-    if let Some(fields) = patch.as_object_mut() {
-        let metadata = fields.entry("metadata").or_insert_with(|| json!({}));
-        if let Some(metadata) = metadata.as_object_mut() {
-            metadata.insert("uid".to_owned(), json!(live.uid()));
-            metadata.insert("resourceVersion".to_owned(), json!(live.resource_version()));
+    patch["metadata"]["uid"] = json!(live.uid());
+    patch["metadata"]["resourceVersion"] = json!(live.resource_version());
+    Some(patch)
+}
+
+/// The merge patch that gives an object which is no child these labels and annotations; none when it has them.
+pub fn metadata_patch(wanted: &Value, live: &Value) -> Option<Value> {
+    let mut patch: Option<Value> = None;
+    for map in ["labels", "annotations"] {
+        let entries = wanted["metadata"][map].as_object().into_iter().flatten();
+        for (key, value) in entries.filter(|(key, value)| live["metadata"][map][key] != **value) {
+            patch.get_or_insert_default()["metadata"][map][key] = value.clone();
         }
     }
-    Some(patch)
+    for (map, key) in stale_metadata(wanted, live) {
+        patch.get_or_insert_default()["metadata"][map][key] = Value::Null;
+    }
+    patch
+}
+
+/// Labels and annotations that came from a `spec.template` which no longer has them.
+fn stale_metadata(wanted: &Value, live: &Value) -> Vec<(&'static str, String)> {
+    let Some(note) = live["metadata"]["annotations"][INHERITED].as_str() else {
+        return vec![];
+    };
+    let note: Value = serde_json::from_str(note).unwrap_or_default();
+    let noted = ["labels", "annotations"].into_iter().flat_map(|map| {
+        let keys = note[map].as_array().into_iter().flatten();
+        keys.filter_map(move |key| Some((map, key.as_str()?)))
+    });
+    let all = noted.chain([("annotations", INHERITED)]);
+    let stale = all.filter(|(map, key)| wanted["metadata"][map][key].is_null());
+    stale.map(|(map, key)| (map, key.to_owned())).collect()
 }
 
 /// Whether the child outlives its owner and its owner is referenced all the same, so that it would be collected.

@@ -30,6 +30,7 @@ use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
 
+pub use compare::metadata_patch;
 pub use live::{LiveChild, LiveChildren};
 
 use crate::child::{Child, ChildKind, Owner};

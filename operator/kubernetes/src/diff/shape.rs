@@ -11,8 +11,11 @@ pub(super) fn list_keys(kind: ChildKind, path: &str) -> Option<&'static [&'stati
         (_, "ownerReferences") => Some(&["uid"]),
         (ChildKind::Service, "ports") => Some(&["port", "protocol"]),
         (ChildKind::StatefulSet, "ports") => Some(&["containerPort", "protocol"]),
-        (ChildKind::StatefulSet, "containers" | "initContainers" | "volumes" | "env") => Some(&["name"]),
+        (ChildKind::StatefulSet, "containers" | "initContainers" | "volumes" | "env" | "imagePullSecrets") => {
+            Some(&["name"])
+        }
         (ChildKind::StatefulSet, "volumeMounts") => Some(&["mountPath"]),
+        (ChildKind::StatefulSet, "tolerations") => Some(&["key", "operator", "value", "effect", "tolerationSeconds"]),
         _ => None,
     }
 }
@@ -30,6 +33,7 @@ pub(super) enum Extras {
 const POD: &[&str] = &[
     "dnsPolicy",
     "imagePullSecrets",
+    "nodeSelector",
     "preemptionPolicy",
     "priorityClassName",
     "restartPolicy",
@@ -37,6 +41,7 @@ const POD: &[&str] = &[
     "schedulerName",
     "serviceAccount",
     "tolerations",
+    "topologySpreadConstraints",
 ];
 const SERVICE: &[&str] = &[
     "allocateLoadBalancerNodePorts",
@@ -67,7 +72,11 @@ pub(super) fn extras(kind: ChildKind, path: &str) -> Extras {
         ChildKind::StatefulSet if path == "spec.selector.matchLabels" || path == "spec.updateStrategy" => {
             Extras::Drift(&[])
         }
-        ChildKind::StatefulSet if path.starts_with(TEMPLATE) => Extras::Drift(of_template(path)),
+        ChildKind::StatefulSet if path.starts_with(TEMPLATE) => match path.strip_prefix(TEMPLATE) {
+            // Policy engines add to these at every write.
+            Some(".nodeSelector" | ".tolerations[]" | ".imagePullSecrets[]" | ".affinity") => Extras::Tolerated,
+            _ => Extras::Drift(of_template(path)),
+        },
         _ => Extras::Tolerated,
     }
 }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use althing_operator::name::NodeName;
+use althing_operator::status::ObjectRef;
+use tracing::warn;
 
 use super::admission::DryRuns;
 use super::{Backoff, Queue};
@@ -15,7 +17,7 @@ use crate::leader::Leadership;
 use crate::metrics::Metrics;
 use crate::placement::Settings;
 use crate::secrets::Secrets;
-use crate::world::World;
+use crate::world::{Kind, Shelf, World};
 
 /// What every look at a namespace holds.
 #[derive(Debug)]
@@ -76,6 +78,21 @@ impl Backoffs {
 }
 
 impl Context {
+    /// Whether objects of a namespace were dropped. The first time it is logged, and told in an event of its Consortium.
+    pub(super) async fn is_over_budget(&self, namespace: &str, shelf: &Shelf) -> bool {
+        let refusal = self.world.budget.refusal(shelf);
+        let is_news = self.metrics.set_over_budget(namespace, refusal.is_some());
+        if let Some(text) = refusal.as_ref().filter(|_| is_news) {
+            warn!(%namespace, "{text}");
+            if let Some(entry) = shelf.values().find(|entry| entry.kind() == Kind::Consortium)
+                && let Some(object) = ObjectRef::new("Consortium", &entry.name)
+            {
+                self.events.over_budget(namespace, &entry.uid, &object, text).await;
+            }
+        }
+        refusal.is_some()
+    }
+
     /// A namespace is empty: nothing of it is remembered.
     pub fn forget(&self, namespace: &str) {
         self.reports.forget(namespace);

@@ -1,62 +1,42 @@
-//! A node's keys outlive its manifest, unless the manifest says otherwise: then they are owned, and collected with it.
+//! The metadata of keys, which are no children. They follow `spec.template`, and a node's keys outlive its manifest unless that says otherwise:
+//! then they are owned, and collected with it.
 
-use std::iter;
 use std::time::Duration;
 
 use althing_crds::v1alpha1::DeletionPolicy;
-use althing_operator::plan::Identity;
 use althing_operator::status::ObjectRef;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
-use serde_json::json;
+use serde_json::{Value, json};
 use tracing::{info, warn};
 
 use super::look::{Look, Picture};
 use crate::apply::Target;
+use crate::diff::metadata_patch;
+use crate::lower::Lowering;
 use crate::names::{self, label};
-use crate::world::{Item, Kind};
+use crate::world::{Entry, Item, Kind};
 
 /// When a change that was not accepted is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Owns or releases the keys of nodes as `spec.deletionPolicy` says; returns how many were changed. A Secret that is not
-/// labelled as the node's is left alone.
-pub(super) async fn settle(look: &Look<'_>, picture: &Picture) -> usize {
+/// Patches the keys whose metadata differ; returns how many were changed.
+pub(super) async fn settle(look: &Look<'_>, picture: &Picture, lowering: &Lowering<'_>) -> usize {
     let (context, namespace) = (look.context, look.namespace.as_str());
     let mut changed = 0;
-    let manifests = &picture.gathered.manifests;
-    let keys = manifests.nodes.iter().flat_map(|(node, manifest)| {
-        let identities = iter::once(Identity::Node(node.clone())).chain(manifests.listener(node));
-        identities.map(move |identity| (node, manifest, names::key_secret(&identity)))
-    });
-    for (node, manifest, name) in keys {
-        let object = ObjectRef::Node(node.clone());
-        let Some(uid) = manifest.metadata.uid.as_deref() else {
-            continue;
-        };
+    for (identity, place) in &picture.sight.places {
+        let (object, name) = (names::owner_of(identity), &place.secret);
         let entry = picture.shelf.get(&(Kind::Secret, name.clone()));
-        let Some((entry, Item::Secret(facts))) = entry.map(|entry| (entry, &entry.item)) else {
+        let entry = entry.filter(|_| !place.is_brought && !picture.gathered.leaving.contains(&object));
+        let Some(patch) = entry.and_then(|entry| patch(lowering, &object, entry)) else {
             continue;
         };
-        let labelled = (facts.labels.get(label::KIND), facts.labels.get(label::OWNER));
-        let is_ours = labelled == (Some(&"Node".to_owned()), Some(&node.to_string()));
-        if !is_ours || facts.is_leaving || picture.gathered.leaving.contains(&object) {
-            continue;
-        }
-        let is_to_go = manifest.spec.deletion_policy.unwrap_or_default() == DeletionPolicy::Delete;
-        let Some(owners) = owners(&facts.owners, node.as_str(), uid, is_to_go) else {
-            continue;
-        };
-        let patch = json!({ "metadata": {
-            "uid": entry.uid, "resourceVersion": entry.resource_version, "ownerReferences": owners,
-        }});
         match context
             .writer
-            .merge(namespace, &Target::of(Kind::Secret), &name, &patch)
+            .merge(namespace, &Target::of(Kind::Secret), name, &patch)
             .await
         {
             Ok(()) => {
-                let fate = if is_to_go { "goes with" } else { "outlives" };
-                info!(%namespace, "the key {name} {fate} {object}");
+                info!(%namespace, %object, "patched the key {name}: {patch}");
                 context.metrics.wrote();
                 changed += 1;
             }
@@ -68,6 +48,28 @@ pub(super) async fn settle(look: &Look<'_>, picture: &Picture) -> usize {
         }
     }
     changed
+}
+
+/// A Secret that is not labelled as the object's is left alone.
+fn patch(lowering: &Lowering<'_>, object: &ObjectRef, entry: &Entry) -> Option<Value> {
+    let Item::Secret(facts) = &entry.item else { return None };
+    if facts.is_leaving || ObjectRef::new(facts.labels.get(label::KIND)?, facts.labels.get(label::OWNER)?)? != *object {
+        return None;
+    }
+    let family = lowering.family(object)?;
+    let (labels, annotations) = family.inherited();
+    let body = |labels, annotations| json!({"metadata": {"labels": labels, "annotations": annotations}});
+    let mut patch = metadata_patch(&body(&labels, &annotations), &body(&facts.labels, &facts.annotations));
+    if let ObjectRef::Node(node) = object {
+        let is_to_go = lowering.manifests.nodes.get(node)?.spec.deletion_policy == Some(DeletionPolicy::Delete);
+        if let Some(owners) = owners(&facts.owners, node.as_str(), &family.owner.uid, is_to_go) {
+            patch.get_or_insert_default()["metadata"]["ownerReferences"] = json!(owners);
+        }
+    }
+    let mut patch = patch?;
+    patch["metadata"]["uid"] = json!(entry.uid);
+    patch["metadata"]["resourceVersion"] = json!(entry.resource_version);
+    Some(patch)
 }
 
 /// The owners a key should have; none when it has them. Others' references stay.

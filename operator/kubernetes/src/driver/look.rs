@@ -26,6 +26,7 @@ use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Withheld, Writes};
 use crate::lower::{LiveFacts, Lowering, lower};
+use crate::names;
 use crate::observe::{Gathered, Seen, gather, live_children, observe, proven_images};
 use crate::placement::placement;
 use crate::secrets::{Contents, KeyPlace, key_places};
@@ -59,7 +60,7 @@ pub(super) struct Picture {
 /// What is seen of the objects that manifests name.
 pub(super) struct Sight {
     pub(super) contents: Contents,
-    places: BTreeMap<Identity, KeyPlace>,
+    pub(super) places: BTreeMap<Identity, KeyPlace>,
     pub(super) observed: Observed,
     live: LiveChildren,
     facts: LiveFacts,
@@ -175,10 +176,13 @@ impl Look<'_> {
         let context = self.context;
         let namespace = self.namespace.as_str();
         let shelf = context.world.shelf(namespace);
+        context.secrets.forget(namespace, &shelf);
+        if context.is_over_budget(namespace, &shelf).await {
+            return Ok(None);
+        }
         let mut gathered = gather(self.namespace.clone(), &shelf);
         if gathered.manifests.is_empty() && gathered.unreadable.is_empty() {
             context.forget(namespace);
-            context.secrets.forget(namespace, &shelf);
             return Ok(None);
         }
         let now = Timestamp::now();
@@ -263,7 +267,7 @@ impl Look<'_> {
         let mut children = lower(&lowering);
         children.retain(|child| !picture.gathered.leaving.contains(&child.owner.object));
         let writes = diff::writes(&children, live);
-        let has_written = self.children(picture, writes).await > 0 || keys::settle(self, picture).await > 0;
+        let has_written = self.children(picture, writes).await > 0 || keys::settle(self, picture, &lowering).await > 0;
         (!has_written).then_some(children)
     }
 
@@ -420,7 +424,7 @@ impl Look<'_> {
         plan.statuses = self
             .failures
             .onto(plan.statuses, &picture.sight.observed.statuses, picture.now);
-        self.context.metrics.show(&plan);
+        self.context.metrics.show(&plan, &picture.sight.observed);
         for unreadable in &picture.gathered.unreadable {
             let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
             warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is passed over: {why}");
@@ -434,15 +438,14 @@ impl Look<'_> {
         let mut next = AT_REST.mul_f64(0.8 + 0.4 * spread(self.namespace.as_str()));
         let stalled_by_key = plan.statuses.iter().any(|status| {
             let stalled = status.condition(ConditionType::Stalled);
-            stalled.is_some_and(|condition| condition.reason == Reason::KeyMissing)
+            stalled.is_some_and(|condition| matches!(condition.reason, Reason::KeyMissing | Reason::KeyUnreadable))
         });
-        let is_brought_missing = picture
-            .sight
-            .contents
-            .missing
-            .iter()
-            .any(|identity| picture.sight.places.get(identity).is_some_and(|place| place.is_brought));
-        if stalled_by_key || is_brought_missing {
+        // A pair that a person brought is not watched, and may be missing or wrong in many ways.
+        let awaits_pair = plan.statuses.iter().any(|status| {
+            let mut brought = picture.sight.places.iter().filter(|(_, place)| place.is_brought);
+            !status.is(ConditionType::Ready) && brought.any(|(identity, _)| names::owner_of(identity) == status.object)
+        });
+        if stalled_by_key || awaits_pair {
             next = next.min(UNWATCHED);
         }
         if !plan.disruptions.is_empty() || pace != Pace::AtRest || !self.dry_runs.is_empty() {

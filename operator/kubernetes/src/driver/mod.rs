@@ -29,7 +29,7 @@ use tokio_util::task::TaskTracker;
 
 /// Works until `stop`; what is under way is finished.
 pub async fn drive(context: Arc<Context>, concurrency: usize, stop: CancellationToken) {
-    let permits = Arc::new(Semaphore::new(concurrency.max(1)));
+    let permits = Arc::new(Semaphore::new(concurrency.max(1) + 1));
     let tasks = TaskTracker::new();
     loop {
         let permit = tokio::select! {
@@ -45,6 +45,7 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
             let started = Instant::now();
             let next = look(&context, &namespace).await;
             context.metrics.reconciled(started.elapsed().as_secs_f64());
+            context.queue.charge(&namespace, started.elapsed());
             context.queue.done(&namespace);
             if let Some(delay) = next {
                 context.queue.push_after(&namespace, delay);

@@ -8,6 +8,8 @@ use tokio::sync::Notify;
 
 /// How long changes of one namespace are gathered before it is looked at.
 const GATHER: Duration = Duration::from_millis(100);
+/// A look at a namespace at rest takes some milliseconds.
+const SLOW: Duration = Duration::from_secs(1);
 
 /// Namespaces that wait for a reconciliation.
 #[derive(Debug, Default)]
@@ -21,6 +23,10 @@ pub struct Queue {
 struct Waiting {
     due: HashMap<String, Instant>,
     running: HashSet<String>,
+    /// Namespaces whose last look was slow.
+    slow: HashSet<String>,
+    /// So many of them run at a time: the driver has one more place, for the others.
+    slow_max: Option<usize>,
 }
 
 /// The answer to a request for work.
@@ -42,7 +48,11 @@ impl Waiting {
 
     fn next(&mut self, now: Instant) -> Next {
         let waiting = self.due.iter().filter(|(name, _)| !self.running.contains(*name));
+        let has_room = self
+            .slow_max
+            .is_none_or(|most| self.running.intersection(&self.slow).count() < most);
         let first = waiting
+            .filter(|(name, _)| has_room || !self.slow.contains(*name))
             .min_by_key(|(_, due)| **due)
             .map(|(name, due)| (name.clone(), *due));
         match first {
@@ -62,6 +72,21 @@ impl Waiting {
 }
 
 impl Queue {
+    /// A queue that hands out at most so many slow namespaces at a time.
+    pub fn with_slow_max(most: usize) -> Self {
+        let queue = Self::default();
+        queue.inner().slow_max = Some(most.max(1));
+        queue
+    }
+
+    /// Notes how long a look has taken, before [`Queue::done`].
+    pub fn charge(&self, namespace: &str, took: Duration) {
+        match took >= SLOW {
+            true => self.inner().slow.insert(namespace.to_owned()),
+            false => self.inner().slow.remove(namespace),
+        };
+    }
+
     fn inner(&self) -> MutexGuard<'_, Waiting> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -168,5 +193,18 @@ mod tests {
         assert_eq!(queue.next().await, "a");
         queue.push_after("a", Duration::ZERO);
         assert_eq!(next_after(queue, |queue| queue.done("a")).await, "a");
+    }
+
+    #[test]
+    fn quick_namespace_goes_first_when_slow_ones_are_running() {
+        let (queue, start) = (Queue::with_slow_max(1), Instant::now());
+        for (place, (namespace, took)) in (0..).zip([("a", SLOW), ("b", SLOW), ("c", GATHER)]) {
+            queue.charge(namespace, took);
+            queue.inner().push(namespace, start + place * GATHER);
+        }
+        let next = || queue.inner().next(start + SLOW);
+        assert_eq!([next(), next(), next()], [run("a"), run("c"), Next::Idle]);
+        queue.done("a");
+        assert_eq!(next(), run("b"));
     }
 }

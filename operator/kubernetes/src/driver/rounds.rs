@@ -119,6 +119,10 @@ pub(super) async fn ask_now(context: &Context, namespace: &str) -> bool {
         return false;
     };
     let shelf = context.world.shelf(namespace);
+    if context.world.budget.refusal(&shelf).is_some() {
+        context.reports.forget(namespace);
+        return false;
+    }
     let manifests = gather(name, &shelf).manifests;
     let doors = doors(&manifests, &shelf);
     let answers = tokio::time::timeout(PATIENCE, answers(context, &manifests, &shelf, &doors)).await;

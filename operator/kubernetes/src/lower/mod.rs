@@ -37,6 +37,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::{Desired, Identity, ObservedIdentity};
@@ -113,6 +114,7 @@ impl<'a> Lowering<'a> {
                 uid: manifests.metadata(object)?.uid.clone()?,
             },
             consortium: manifests.consortium_of(object),
+            template: template::inherited(manifests, object),
         })
     }
 }

@@ -28,7 +28,17 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
         all.extend(running.into_iter().filter(|port| !of(wanted).contains(port)));
         Some(all.into_iter().map(tcp).collect())
     };
-    let policy = NetworkPolicySpec {
+    let elsewhere = node.spec.rpc.as_ref().map(|rpc| rpc.client_namespaces.clone());
+    let elsewhere = elsewhere
+        .filter(|names| !names.is_empty())
+        .map(|names| NetworkPolicyIngressRule {
+            ports: ports(|it| vec![it.rpc]),
+            from: Some(vec![NetworkPolicyPeer {
+                namespace_selector: Some(named(names)),
+                ..clients()
+            }]),
+        });
+    let mut policy = NetworkPolicySpec {
         pod_selector: Some(matching(names::pod_selector(&node.process.node))),
         policy_types: Some(vec!["Ingress".to_owned(), "Egress".to_owned()]),
         ingress: Some(vec![
@@ -43,6 +53,7 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
         ]),
         egress: Some(vec![NetworkPolicyEgressRule::default()]),
     };
+    policy.ingress.get_or_insert_default().extend(elsewhere);
     node.family.child(
         ChildKind::NetworkPolicy,
         names::node(&node.process.node),
@@ -66,16 +77,8 @@ fn operators(node: &NodeParts<'_>) -> NetworkPolicyPeer {
     let admitted = node.lowering.live.operators.get(&node.process.node);
     let mut namespaces = admitted.cloned().unwrap_or_default();
     namespaces.insert(node.lowering.settings.operator_namespace.clone());
-    let named = LabelSelectorRequirement {
-        key: "kubernetes.io/metadata.name".to_owned(),
-        operator: "In".to_owned(),
-        values: Some(namespaces.into_iter().collect()),
-    };
     NetworkPolicyPeer {
-        namespace_selector: Some(LabelSelector {
-            match_labels: None,
-            match_expressions: Some(vec![named]),
-        }),
+        namespace_selector: Some(named(namespaces.into_iter().collect())),
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),
         ..NetworkPolicyPeer::default()
     }
@@ -86,6 +89,17 @@ pub fn admitted_operators(policy: &Value) -> BTreeSet<String> {
     let names = policy.pointer("/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values");
     let names = names.and_then(Value::as_array).into_iter().flatten();
     names.filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+fn named(namespaces: Vec<String>) -> LabelSelector {
+    LabelSelector {
+        match_labels: None,
+        match_expressions: Some(vec![LabelSelectorRequirement {
+            key: "kubernetes.io/metadata.name".to_owned(),
+            operator: "In".to_owned(),
+            values: Some(namespaces),
+        }]),
+    }
 }
 
 fn one(key: &str, value: &str) -> BTreeMap<String, String> {

@@ -15,7 +15,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::node::NodeParts;
+use super::node::{NodeParts, json};
 use crate::names::{self, Mounted, label};
 
 /// The names of a pod's ports.
@@ -54,7 +54,13 @@ const DATA_VOLUME: &str = "data";
 
 /// The pod.
 pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
+    let template = &node.family.template;
     PodSpec {
+        node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
+        // The manifest's types are Kubernetes' own with bounds.
+        tolerations: serde_json::from_value(json(&template.tolerations)).ok(),
+        image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
+        priority_class_name: template.priority_class_name.clone(),
         service_account_name: Some(names::node(&node.process.node)),
         automount_service_account_token: Some(false),
         // A namespace with many Services would fill the environment with their addresses.

@@ -22,13 +22,16 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
     let image = image.unwrap_or(&node.lowering.settings.node_image);
     let mut labels = names::pod_labels(name, &node.process.agency, node.family.consortium.as_ref());
     labels.extend(pod::sealed(node));
+    labels.extend(node.family.template.labels.clone());
+    let mut annotations = node.family.template.annotations.clone();
+    annotations.insert(
+        annotation::PROCESS.to_owned(),
+        PodProcess::of(node.process).to_annotation(),
+    );
     let template = PodTemplateSpec {
         metadata: Some(ObjectMeta {
             labels: Some(labels),
-            annotations: Some(BTreeMap::from([(
-                annotation::PROCESS.to_owned(),
-                PodProcess::of(node.process).to_annotation(),
-            )])),
+            annotations: Some(annotations),
             ..ObjectMeta::default()
         }),
         spec: Some(pod::pod(node, image)),

@@ -71,6 +71,7 @@ impl Town {
             observed: Observed::default(),
             plan: None,
             settings: Settings {
+                allowed_images: vec![],
                 node_image: "localhost/althing/node:0.1.0".to_owned(),
                 cluster_domain: "cluster.local".to_owned(),
                 operator_namespace: "althing-system".to_owned(),

@@ -87,6 +87,8 @@ pub enum Item {
     Pod(Box<PodFacts>),
     /// The newest warning of this kind about an object; its entry has the object's name and the event's uid and version.
     Warning(WarningKind, WarningFacts),
+    /// An object beyond its namespace's budget.
+    Dropped(Kind),
 }
 
 /// The order in which the world takes things in.
@@ -104,6 +106,8 @@ pub struct Entry {
     pub resource_version: String,
     /// When the world took it in.
     pub taken_in: Moment,
+    /// Its part of the namespace's budget.
+    pub bytes: usize,
     /// The rest.
     pub item: Item,
 }
@@ -116,6 +120,7 @@ impl Entry {
             uid: metadata.uid.clone().unwrap_or_default(),
             resource_version: metadata.resource_version.clone().unwrap_or_default(),
             taken_in: Moment::default(),
+            bytes: super::budget::bytes_of(&item),
             item,
         }
     }
@@ -131,6 +136,7 @@ impl Entry {
             Item::Secret(_) => Kind::Secret,
             Item::Pod(_) => Kind::Pod,
             Item::Warning(kind, _) => Kind::Warning(*kind),
+            Item::Dropped(kind) => *kind,
         }
     }
 
@@ -157,6 +163,7 @@ impl Entry {
 
     pub(super) fn is_newer_than(&self, known: &Self) -> bool {
         is_newer(&self.resource_version, &known.resource_version)
+            || (matches!(known.item, Item::Dropped(_)) && self.resource_version == known.resource_version)
     }
 }
 

@@ -19,6 +19,9 @@ const EVERY: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
 const INTERRUPTED: Duration = Duration::from_secs(5);
 
+/// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
+const ON_DEMAND: Duration = Duration::from_secs(15);
+
 /// The API server's store was put back while this process ran.
 #[derive(Debug)]
 pub struct StorePutBack {
@@ -47,6 +50,8 @@ pub(super) struct Lists<K> {
     stream: BoxStream<'static, watcher::Result<watcher::Event<K>>>,
     every: Duration,
     next_list: Pin<Box<Sleep>>,
+    /// None while a list is under way.
+    next_check: Option<Instant>,
 }
 
 impl<K> Lists<K>
@@ -64,6 +69,30 @@ where
             config,
             every,
             next_list: Box::pin(tokio::time::sleep(every)),
+            next_check: None,
+        }
+    }
+
+    /// As [`Self::next`], with a new list whenever one `is_needed`.
+    pub(super) async fn next_or_list(&mut self, is_needed: impl Fn() -> bool) -> watcher::Result<watcher::Event<K>> {
+        loop {
+            let check = self.next_check;
+            tokio::select! {
+                event = self.next() => {
+                    match &event {
+                        Ok(watcher::Event::Init) => self.next_check = None,
+                        Ok(watcher::Event::InitDone) => self.next_check = Some(Instant::now() + ON_DEMAND),
+                        _ => {}
+                    }
+                    return event;
+                }
+                () = tokio::time::sleep_until(check.unwrap_or_else(Instant::now)), if check.is_some() => {
+                    self.next_check = Some(Instant::now() + ON_DEMAND);
+                    if is_needed() {
+                        self.next_list.as_mut().reset(Instant::now());
+                    }
+                }
+            }
         }
     }
 

@@ -4,6 +4,7 @@
 //! a newer one, so that what the operator has just written is not forgotten when the watch lags behind; no warning about a pod
 //! outlives the pod's coming.
 
+mod budget;
 mod item;
 mod lists;
 mod machine;
@@ -14,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+pub use budget::Budget;
 pub use item::{Entry, Item, Kind, Manifest, Moment, PodFacts, SecretFacts, StatefulSetFacts, child_entry};
 use item::{is_newer, is_older};
 pub use lists::StorePutBack;
@@ -30,6 +32,8 @@ pub type Shelf = BTreeMap<(Kind, String), Arc<Entry>>;
 /// Everything that is watched, by namespace.
 #[derive(Debug, Default)]
 pub struct World {
+    /// Of each namespace.
+    pub budget: Budget,
     shelves: Mutex<HashMap<String, Shelf>>,
     /// The objects that were deleted last. An answer to a write may come after the news that its object is gone.
     ended: Mutex<VecDeque<Ended>>,
@@ -48,6 +52,26 @@ struct Ended {
 }
 
 impl World {
+    /// An empty one.
+    pub fn with_budget(budget: Budget) -> Self {
+        Self {
+            budget,
+            ..Self::default()
+        }
+    }
+
+    /// Whether a new list of this kind would bring objects that were dropped and have room now. `scope` is one namespace, or all.
+    fn needs_list(&self, scope: Option<&str>, kind: Kind) -> bool {
+        self.shelves().iter().any(|(namespace, shelf)| {
+            let mut of_kind = shelf
+                .range((kind, String::new())..)
+                .take_while(|((of, _), _)| *of == kind);
+            scope.is_none_or(|only| only == namespace)
+                && of_kind.any(|(_, entry)| matches!(entry.item, Item::Dropped(_)))
+                && self.budget.covers(shelf.values().map(|entry| entry.bytes))
+        })
+    }
+
     /// The present: whatever was taken in before is earlier.
     pub fn now(&self) -> Moment {
         Moment(self.moments.fetch_add(1, Ordering::AcqRel))
@@ -114,6 +138,13 @@ impl World {
         if is_news {
             if let Some(past) = warning::ended_by(shelf, &entry) {
                 shelf.remove(&past);
+            }
+            let others = shelf.iter().filter(|(other, _)| **other != key);
+            if !self
+                .budget
+                .covers(others.map(|(_, other)| other.bytes).chain([entry.bytes]))
+            {
+                entry.item = Item::Dropped(key.0);
             }
             shelf.insert(key, Arc::new(entry));
         } else if shelf.is_empty() {
@@ -226,6 +257,7 @@ mod tests {
 
     fn entry(name: &str, uid: &str, version: &str) -> Entry {
         Entry {
+            bytes: 1,
             name: name.to_owned(),
             uid: uid.to_owned(),
             resource_version: version.to_owned(),
@@ -324,5 +356,20 @@ mod tests {
         assert_eq!(before(&entry("deleted", "2", "4")).as_deref(), Some("8"));
         assert_eq!(before(&entry("changed", "1", "9")), None);
         assert_eq!(before(&entry("other", "3", "1")), None);
+    }
+
+    #[test]
+    fn object_is_listed_again_when_its_namespace_has_room() {
+        let world = World::with_budget(Budget(1));
+        let is_refused = |namespace| world.budget.refusal(&world.shelf(namespace)).is_some();
+        let (first, second) = (entry("first", "1", "1"), entry("second", "2", "2"));
+        let kind = first.kind();
+        for (namespace, entry) in [("a", &first), ("a", &second), ("b", &first)] {
+            world.put(namespace, entry.clone());
+        }
+        assert!(is_refused("a") && !is_refused("b") && !world.needs_list(None, kind));
+        world.remove("a", kind, "first", None);
+        assert!(is_refused("a") && world.needs_list(None, kind) && !world.needs_list(Some("b"), kind));
+        assert!(world.put("a", second) && !is_refused("a"));
     }
 }

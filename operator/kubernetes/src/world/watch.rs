@@ -32,6 +32,9 @@ use crate::child::ChildKind;
 use crate::driver::Queue;
 use crate::names::label;
 
+/// Objects in one page of a list. A page is in memory before any budget applies, and an object may have 1.5 MiB.
+const PAGE: u32 = 20;
+
 /// The watches of one operator.
 #[derive(Debug)]
 pub struct Watching {
@@ -148,7 +151,7 @@ impl Starter {
     }
 
     fn all(&self) -> watcher::Config {
-        watcher::Config::default().timeout(self.seconds)
+        watcher::Config::default().timeout(self.seconds).page_size(PAGE)
     }
 
     fn owned(&self) -> watcher::Config {
@@ -223,7 +226,7 @@ impl Starter {
             let (mut asked, mut listed) = (world.now(), BTreeSet::new());
             let mut lists = Lists::new(api, config);
             loop {
-                match lists.next().await {
+                match lists.next_or_list(|| world.needs_list(scope.as_deref(), kind)).await {
                     Ok(watcher::Event::Init) => {
                         asked = world.now();
                         listed.clear();

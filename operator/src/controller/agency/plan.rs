@@ -67,14 +67,17 @@ pub fn plan(
     orders: &mut Orders,
 ) -> Outcome<AgencyFacts> {
     match &agency.form {
-        AgencyForm::Own { certificate } => {
+        AgencyForm::Own { certificate: answer } => {
             let keys = own_keys(ctx, agency, orders)?;
             accounts.insert(agency.name.clone(), keys.governance_account);
             let chain = chain_of(agency, chains)?;
             // Two authorities that do not wait for each other.
             let authority = keys.clients.as_ref();
             let authority = authority.map(|key| clients::authority_certificate(ctx, agency, key, orders));
-            let certificate = own_certificate(ctx, agency, chain, &keys, certificate.as_ref(), orders)?;
+            let certificate = own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders)?;
+            let waits = answer
+                .as_ref()
+                .and_then(|answer| awaits_trust(ctx, chain, &certificate, answer));
             let client_authority = authority.transpose()?;
             let issuer = clients::issuer(agency, &certificate, client_authority.as_ref());
             let leaves = [
@@ -95,7 +98,7 @@ pub fn plan(
                 attestation: None,
                 genesis: vec![],
                 wishes: vec![],
-                held: held.into_iter().flatten().next(),
+                held: held.into_iter().flatten().next().or(waits),
             })
         }
         AgencyForm::External {
@@ -326,6 +329,12 @@ fn certificate_from_elsewhere(
         .identity(&identity)
         .and_then(|observed| observed.certificate.as_deref())
         .and_then(|pem| Certificate::read(pem).ok());
+    if let Some(kept) = kept
+        .as_ref()
+        .filter(|kept| awaits_trust(ctx, chain, kept, answer).is_some())
+    {
+        return Ok(kept.clone());
+    }
     // The same certificate, whatever stands around it in either text.
     if kept.is_none_or(|kept| kept.facts.fingerprint != answer.facts.fingerprint) {
         orders.kept.push(Step::KeepCertificate {
@@ -338,6 +347,24 @@ fn certificate_from_elsewhere(
         ));
     }
     within_dates(ctx, field, answer)
+}
+
+/// Holds back an answer under another chain certificate while the present certificate is good: nodes that do not trust the new issuer would
+/// refuse this agency's nodes at their next connection.
+fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
+    let unaware = chain.unaware.as_ref()?;
+    let issuer = |it: &Certificate| {
+        chain
+            .trusted
+            .iter()
+            .position(|root| inspect::verify_issued_by(&it.pem, &root.pem).is_ok())
+    };
+    (issuer(present)? != issuer(answer)? && present.facts.holds_at(ctx.now)).then(|| {
+        let text = format!(
+            "spec.certificate is under another chain certificate, and is used when all trust that one: {unaware}"
+        );
+        Hold::pending(Reason::RolloverWaits, text)
+    })
 }
 
 pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::Address;
 
 use crate::controller::certificate::Certificate;
-use crate::controller::{Hold, Outcome, consortium_named};
+use crate::controller::{Hold, Outcome, consortium_named, template};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Request, request};
 
@@ -43,6 +43,7 @@ pub enum AgencyForm {
 /// Checks an Agency.
 pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> {
     let spec = &object.spec;
+    template::check(spec.template.as_ref())?;
     let consortium = consortium_named(&spec.consortium)?;
     let form = match &spec.external {
         None => AgencyForm::Own {

@@ -10,7 +10,7 @@ use crate::controller::key::{self, Evidence};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
-use crate::plan::{CertificateOrder, Identity, KeyOrder};
+use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyState};
 use crate::status::{ObjectRef, Reason};
 
 /// A consortium whose chain certificate is there.
@@ -27,6 +27,8 @@ pub struct ChainFacts {
     pub issuer: Option<Identity>,
     /// What a rollover of the chain certificate waits for, in words.
     pub waiting: Vec<String>,
+    /// With several trusted certificates whose keys are elsewhere: the nodes that do not trust them all yet, in words.
+    pub unaware: Option<String>,
 }
 
 /// Plans the chain keys and certificates.
@@ -63,6 +65,7 @@ pub fn plan(
         issuer: issuer.map(|(identity, _)| identity),
         waiting: waiting.chain(rollover.waiting).collect(),
         trusted: rollover.trusted,
+        unaware: rollover.unaware,
         consortium,
     })
 }
@@ -191,6 +194,12 @@ fn provided(
     secret_name: &str,
 ) -> Outcome<Certificate> {
     let observed = ctx.identity(identity);
+    if let Some(KeyState::Unreadable(why)) = observed.map(|observed| &observed.key) {
+        return Err(Hold::wrong(
+            Reason::KeyUnreadable,
+            format!("spec.registrar.secretName: {why}"),
+        ));
+    }
     let pem = observed.and_then(|observed| observed.certificate.as_deref());
     let key = observed.and_then(|observed| observed.key.public());
     let (Some(pem), Some(key)) = (pem, key) else {

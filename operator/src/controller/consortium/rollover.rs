@@ -34,6 +34,7 @@ pub(super) struct Rollover {
     pub(super) trusted: Vec<Certificate>,
     /// What is waited for, in words.
     pub(super) waiting: Vec<String>,
+    pub(super) unaware: Option<String>,
 }
 
 /// Decides it. `own` are the registrar's certificates in the order of their keys, `former` those of older keys that no longer are in
@@ -55,7 +56,9 @@ pub(super) fn rollover(
         _ => (wished, None),
     };
     trusted.sort_by_key(|certificate| certificate.facts.fingerprint != issuing.facts.fingerprint);
+    let unaware = (consortium.registrar.is_none() && trusted.len() > 1).then(|| members.unaware(&trusted));
     Ok(Rollover {
+        unaware: unaware.filter(|nodes| !nodes.is_empty()).map(|nodes| listed(&nodes)),
         trusted,
         waiting: still.into_iter().chain(not_yet).collect(),
     })

@@ -8,7 +8,7 @@ use althing_types::genesis::Cryptography;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::certificate::Certificate;
-use crate::controller::{Hold, Outcome, duration, edition};
+use crate::controller::{Hold, Outcome, duration, edition, template};
 use crate::name::{AgencyName, ChainKeyName, ConsortiumName};
 use crate::pki::signature;
 use crate::plan::Identity;
@@ -77,6 +77,7 @@ pub struct RevocationList {
 /// Checks a Consortium.
 pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<ValidatedConsortium> {
     let spec = &object.spec;
+    template::check(spec.template.as_ref())?;
     let chain_id = u64::try_from(spec.chain_id)
         .ok()
         .filter(|id| (1..=althing_crds::CHAIN_ID_MAX).contains(id));

@@ -16,7 +16,7 @@ use crate::genesis::{self, GenesisDocument, Ingredients};
 use crate::governance::{Entry, entries};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
-use crate::status::{Obstacle, Reason};
+use crate::status::{ObjectRef, Obstacle, Reason};
 
 /// How far ahead of this clock the clock of whoever wrote a genesis may be.
 const AHEAD: SignedDuration = SignedDuration::from_mins(1);
@@ -86,6 +86,9 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         );
         return Err(Hold::wrong(Reason::GenesisHashDiffers, text));
     }
+    if !is_new && !is_proven(ctx, &group, &genesis) {
+        check_record(&group, &genesis, &rendered.clone().map_err(with_pin_advice)?)?;
+    }
     let contradiction = contradiction(ctx, &group, &genesis, known.agencies)?;
     let difference = match (is_new, &rendered) {
         (false, Ok(manifest)) => genesis.difference(manifest).map(|difference| {
@@ -115,6 +118,36 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         gone,
         unconfirmed,
     })
+}
+
+/// Whether a record is pinned, was accepted before, or is run by a node. Anybody who may create a ConfigMap can have written any other.
+fn is_proven(ctx: &Context<'_>, group: &ValidatedGroup, record: &GenesisDocument) -> bool {
+    let status = ctx.facts(&ObjectRef::Group(group.name.clone()));
+    let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
+    group.pin.is_some()
+        || status.is_some_and(|facts| facts.genesis_hash == Some(record.hash))
+        || run.any(|it| it.id == group.id && it.name == group.name)
+}
+
+fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &althing_types::Genesis) -> Outcome<()> {
+    if record.genesis == *manifest {
+        return Ok(());
+    }
+    let text = format!(
+        "spec.genesis: the record of {} differs, and no node here runs it: {}. If it is this group's, as after a restore, set \
+         spec.genesis.hash to {}; else delete the record",
+        group.name,
+        record.difference(manifest).unwrap_or_default(),
+        record.hash
+    );
+    Err(Hold::wrong(Reason::GenesisRecordDiffers, text))
+}
+
+/// After a restore, a founder that was deleted long ago keeps the record from being compared.
+fn with_pin_advice(mut hold: Hold) -> Hold {
+    let (Hold::Pending(obstacle) | Hold::Wrong(obstacle)) = &mut hold;
+    obstacle.message += "; with spec.genesis.hash the recorded genesis is accepted without it";
+    hold
 }
 
 /// Refuses a number that is not the recorded one, or under which a node of the consortium has another group: nodes report by number, so

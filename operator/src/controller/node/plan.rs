@@ -144,6 +144,8 @@ pub fn plan(
     let subject = Identity::Node(node.name.clone());
     let certificate = leaf(ctx, agency, &endpoint, (subject, node_id), &by_agency, orders);
     let listener = listener(ctx, node, agency, &endpoint, orders);
+    // After the orders, so that a node that runs an image which is no longer allowed still gets its renewals.
+    check_image(settings, &endpoint)?;
     let (certificate, listener) = (certificate?, listener.transpose()?);
     Ok(facts(Some(OwnNode {
         certificate,
@@ -152,6 +154,28 @@ pub fn plan(
         endpoint,
         settings: settings.clone(),
     })))
+}
+
+/// An image reads the node's key, which the writer of a Node may have no right to.
+fn check_image(settings: &OwnSettings, endpoint: &Endpoint) -> Outcome<()> {
+    let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
+    let Some(image) = settings.container.image.as_ref().or(usual) else {
+        return Ok(());
+    };
+    let allowed = &endpoint.allowed_images;
+    let matches = |pattern: &String| {
+        pattern
+            .strip_suffix('*')
+            .map_or(pattern == image, |prefix| image.starts_with(prefix))
+    };
+    if allowed.is_empty() || allowed.iter().any(matches) {
+        return Ok(());
+    }
+    let accepted = format!(
+        "{}. The operator's administrator adds others (chart value nodeImage.allowed, ALTHING_ALLOWED_IMAGES)",
+        allowed.join(", ")
+    );
+    Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
 }
 
 /// The listener's own key and certificate; none where the node's serve clients, or clients are served in plain.

@@ -2,13 +2,14 @@
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use althing_crds::v1alpha1::{ExternalNode, LogLevel as SpecLogLevel, Node, NodeP2p, NodeSpec};
 use althing_types::NodeId;
 use althing_types::config::{LogLevel, PeerAddress};
 
 use crate::controller::certificate::Certificate;
-use crate::controller::{Hold, Outcome};
+use crate::controller::{Hold, Outcome, template};
 use crate::name::{AgencyName, NodeName};
 use crate::plan::Container;
 use crate::quantity;
@@ -62,12 +63,20 @@ pub struct OwnSettings {
 /// Checks a Node.
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
+    template::check(spec.template.as_ref())?;
     let agency = AgencyName::new(spec.agency.clone())
         .map_err(|error| Hold::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
     let form = match &spec.external {
         Some(external) => external_form(external).unwrap_or_else(NodeForm::Unreadable),
         None => {
             let p2p = spec.p2p.clone().unwrap_or_default();
+            if let Some(listen) = p2p.listen.as_ref().filter(|text| text.parse::<IpAddr>().is_err()) {
+                return Err(Hold::field(
+                    "spec.p2p.listen",
+                    format!("{listen:?}"),
+                    "an IP address without a port, such as 0.0.0.0",
+                ));
+            }
             let log = spec.log.clone().unwrap_or_default();
             NodeForm::Own(OwnSettings {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
@@ -102,6 +111,7 @@ fn container(spec: &NodeSpec) -> Outcome<Container> {
     let resources = spec.resources.as_ref().map(canonical).transpose();
     Ok(Container {
         image: spec.image.clone(),
+        template: None,
         resources: resources.map_err(|error| Hold::field("spec.resources", error, "requests and limits"))?,
     })
 }

@@ -1,4 +1,6 @@
-//! Where nodes listen: loopback, the first ports of the machine, one step up per node.
+//! Where nodes listen: loopback unless `spec.p2p.listen` is given, the first ports of the machine, one step up per node.
+
+use std::net::{IpAddr, Ipv6Addr};
 
 use althing_crds::v1alpha1::Node;
 
@@ -8,7 +10,7 @@ use super::process::port::is_free;
 use super::{LOOPBACK, LocalError, durable};
 use crate::edge::local::durable::Mode;
 use crate::manifest::Manifests;
-use crate::name::Namespace;
+use crate::name::{Namespace, NodeName};
 use crate::plan::{Endpoint, Placement, Ports};
 
 /// The endpoints of a namespace's own nodes. New places are made durable before anybody hears of them.
@@ -28,9 +30,28 @@ pub(super) fn place(
         durable::write_json(&path, &placed, Mode::Public)?;
     }
     let own = ports.into_iter().filter(|((of, _), _)| of == namespace);
+    let listen = |node: &NodeName| {
+        let p2p = all.namespaces.get(namespace)?.nodes.get(node)?.spec.p2p.as_ref()?;
+        // Planning reports one that is no address.
+        p2p.listen.as_ref()?.parse().ok()
+    };
     Ok(own
-        .map(|((_, node), ports)| (node, Endpoint::on_machine(LOOPBACK.to_string(), ports)))
+        .map(|((_, node), ports)| (node.clone(), endpoint(listen(&node).unwrap_or(LOOPBACK), ports)))
         .collect())
+}
+
+/// Only the peers' port leaves loopback: it alone demands a certificate.
+fn endpoint(listen: IpAddr, ports: Ports) -> Endpoint {
+    let dialled = match listen {
+        IpAddr::V4(address) if address.is_unspecified() => LOOPBACK,
+        IpAddr::V6(address) if address.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
+        address => address,
+    };
+    Endpoint {
+        p2p_listen: listen.to_string(),
+        advertise: dialled.to_string(),
+        ..Endpoint::on_machine(LOOPBACK.to_string(), ports)
+    }
 }
 
 /// The own nodes of all namespaces, and the ports their manifests name.

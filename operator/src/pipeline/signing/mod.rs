@@ -37,20 +37,14 @@ pub(crate) struct Signed {
     pub(crate) revocations: BTreeMap<ConsortiumName, Revocations>,
 }
 
-/// Where an own node is dialled inside its cluster or on its machine, or where its manifest says: at the port that its process listens on,
-/// which is another one than is wanted until its restart.
-pub(crate) fn dialled_at(ctx: &Context<'_>, node: &NodeName, settings: &OwnSettings) -> Option<String> {
-    match &settings.advertise {
-        Some(address) => Some(address.to_string()),
-        None => {
-            let endpoint = ctx.placement.get(node)?;
-            let process = ctx.observed.processes.get(node);
-            let running = process.filter(|found| found.state != ProcessState::Stopped);
-            let port = running.map_or(endpoint.ports.p2p, |found| found.process.ports.p2p);
-            let address = PeerAddress::new(&endpoint.advertise, port);
-            Some(address.ok()?.to_string())
-        }
-    }
+/// The address of an own node inside its cluster or on its machine, with the port that its process listens on: that is another one than is
+/// wanted until its restart. Nodes of one namespace always use it, so that they do not depend on a load balancer.
+pub(crate) fn inside_address(ctx: &Context<'_>, node: &NodeName) -> Option<String> {
+    let endpoint = ctx.placement.get(node)?;
+    let process = ctx.observed.processes.get(node);
+    let running = process.filter(|found| found.state != ProcessState::Stopped);
+    let port = running.map_or(endpoint.ports.p2p, |found| found.process.ports.p2p);
+    Some(PeerAddress::new(&endpoint.advertise, port).ok()?.to_string())
 }
 
 /// Where others dial an own node. Behind a node port or a load balancer only its manifest knows.
@@ -61,9 +55,9 @@ fn given_address(ctx: &Context<'_>, node: &NodeName, settings: &OwnSettings) -> 
         .get(node)
         .and_then(|object| object.spec.p2p.as_ref());
     let is_inside = matches!(p2p.and_then(|p2p| p2p.service), None | Some(ServiceType::ClusterIP));
-    match is_inside || settings.advertise.is_some() {
-        true => dialled_at(ctx, node, settings),
-        false => None,
+    match &settings.advertise {
+        Some(address) => Some(address.to_string()),
+        None => inside_address(ctx, node).filter(|_| is_inside),
     }
 }
 

@@ -76,6 +76,7 @@ pub(super) fn group_id(i: usize) -> GroupId {
 
 pub(super) fn container(image: u8) -> Option<Container> {
     Some(Container {
+        template: None,
         image: Some(format!("node:{image}")),
         resources: None,
     })

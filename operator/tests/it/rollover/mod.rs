@@ -340,3 +340,36 @@ proptest! {
         prop_assert_eq!(consortium(&plan).facts.trusted.len(), 1);
     }
 }
+
+#[test]
+fn outside_certificate_waits_until_all_trust_its_issuer() {
+    // Two chain keys of the operator's stand in for an authority, and a finished rollover for its answers.
+    let mut authority = Scene::new();
+    authority.keys(&[1, 2]);
+    authority.settle();
+    let roots = [authority.chain(1), authority.chain(2)];
+    let mut scene = Scene::new();
+    scene.all = crate::support::changed(&scene.all, "trade", |namespace| {
+        for (name, agency) in &mut namespace.agencies {
+            let identity = althing_operator::plan::Identity::AgencyCa(name.clone());
+            agency.spec.certificate = authority.edge.observed.identities[&identity].certificate.clone();
+        }
+    });
+    scene.spec(|spec| {
+        spec.registrar = None;
+        spec.trust = serde_json::from_value(json!({"certificates": roots, "issuing": fingerprint(&roots[1])})).unwrap();
+    });
+    let said = format!("{:?}", scene.converge().statuses);
+    assert!(
+        said.contains("used when all trust that one: node-0 has not taken it up"),
+        "{said}"
+    );
+    // This fails as soon as one node is a stranger to another.
+    scene.settle();
+    assert!(
+        scene
+            .taken_up
+            .values()
+            .all(|node| inspect::verify_issued_by(&node.agency, &roots[1]).is_ok())
+    );
+}

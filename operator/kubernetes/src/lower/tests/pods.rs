@@ -1,6 +1,6 @@
 //! Pods: which image, what makes another one, and Pod Security.
 
-use althing_crds::v1alpha1::{NodeListener, NodeP2p, NodeSpec};
+use althing_crds::v1alpha1::{NodeP2p, NodeRpc, NodeSpec};
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
@@ -125,7 +125,12 @@ fn what_makes_another_pod_shows_in_the_template() {
     };
     let changes: [fn(&mut NodeSpec); 3] = [
         |spec| spec.image = Some("mine:1".to_owned()),
-        |spec| spec.rpc = Some(NodeListener { port: Some(9000) }),
+        |spec| {
+            spec.rpc = Some(NodeRpc {
+                port: Some(9000),
+                ..NodeRpc::default()
+            })
+        },
         |spec| spec.resources = Some(serde_json::from_value(json!({"limits": {"cpu": "4"}})).unwrap()),
     ];
     for alter in changes {

@@ -1,15 +1,17 @@
-//! `althing recover`: the document by which a group goes on that lost its quorum for ever. It is made from what an own node holds, signed
+//! `recover`: the document by which a group goes on that lost its quorum for ever. It is made from what an own node holds, signed
 //! by own agencies, put together from what several agencies signed, and weighed; nothing is installed.
 
-use std::collections::{BTreeMap, BTreeSet};
+pub(crate) mod local;
+
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use althing_governance::Governance;
-use althing_operator::edge::local::LocalView;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::ChainView;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::pki::PrivateKey;
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
@@ -18,15 +20,15 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
 
-use crate::facts::{self, Facts};
 use crate::output::{self, Format};
-use crate::{Common, chain, state};
+use crate::vote::{self, Known};
 
 /// Bytes a file with a document may have: its text is at most so much longer than its bytes.
 const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 
+/// The options of the command.
 #[derive(Debug, Args)]
-pub(crate) struct Recover {
+pub struct Recover {
     /// The Group that lost its quorum
     group: String,
     /// Who seals from then on: Nodes by name, or nodeIDs, with commas between them
@@ -40,7 +42,7 @@ pub(crate) struct Recover {
     /// A document that was made already: it is checked, and signed with --as. Given several times, their signatures are put together
     #[arg(long = "document", value_name = "FILE", conflicts_with_all = ["sealers", "replaces"])]
     documents: Vec<PathBuf>,
-    /// As which agency of this machine to sign; may be given several times
+    /// As which own agency to sign; may be given several times
     #[arg(long = "as", value_name = "AGENCY")]
     agencies: Vec<String>,
     /// The digest of an earlier recovery from the same block that led nowhere
@@ -49,25 +51,47 @@ pub(crate) struct Recover {
     /// Goes on although the group seems well, or the sealers named seem unable to vote
     #[arg(long)]
     force: bool,
-    /// The namespace [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
 }
 
-/// What this machine knows of the group.
+/// An own node, the state that it reports, and the hash of its newest block.
+pub type Survivor = (NodeName, ChainView, B256);
+
+/// The health of a group, as own nodes report it.
+#[derive(Debug)]
+pub struct Health {
+    /// Whether a quorum of its sealers lives, and it does not stand still.
+    pub has_quorum: bool,
+    /// Own nodes that cannot vote in it.
+    pub unable: BTreeSet<NodeName>,
+}
+
+/// This machine, or a namespace of a cluster.
+#[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
+pub trait Place: vote::Place {
+    /// The command that explains why a node cannot vote.
+    const DIAGNOSIS: &'static str;
+
+    /// The own node with the most blocks of a group; none when no node answers.
+    async fn newest(&self, group: &GroupName) -> anyhow::Result<Option<Survivor>>;
+
+    /// Asks the own nodes about a group.
+    async fn health(&self, group: u32) -> anyhow::Result<Health>;
+
+    /// Reads the governance key of an own agency.
+    async fn signing_key(&self, agency: &AgencyName) -> anyhow::Result<PrivateKey>;
+}
+
+/// The group as it is known here.
 struct Scene {
-    local: LocalView,
-    namespace: Namespace,
+    known: Known,
     group: GroupName,
     genesis: GenesisDocument,
-    nodes: BTreeMap<NodeName, NodeId>,
-    /// The own node with the most blocks, what it says, and the hash of its newest block.
-    teller: (NodeName, ChainView, B256),
+    teller: Survivor,
 }
 
 /// Makes, signs or checks a recovery, and shows it with what it lacks.
-pub(crate) async fn run(common: &Common, options: &Recover) -> anyhow::Result<bool> {
-    let scene = Scene::look(common, options).await?;
+pub async fn run(place: &impl Place, known: Known, options: &Recover, format: Format) -> anyhow::Result<bool> {
+    let scene = Scene::look(place, known, options).await?;
     let mut document = match options.documents.is_empty() {
         true => scene.make(options)?,
         false => put_together(&options.documents, scene.genesis.genesis.cryptography)?,
@@ -75,66 +99,57 @@ pub(crate) async fn run(common: &Common, options: &Recover) -> anyhow::Result<bo
     scene.check(&document)?;
     // A document that is only read and weighed commits nobody.
     if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
-        check_need(&facts::gather(&scene.local).await?, &scene.namespace, &document)?;
+        check_need(place, &scene.known, &document).await?;
     }
     for agency in &options.agencies {
-        scene.sign(agency, &mut document)?;
+        scene.sign(place, agency, &mut document).await?;
     }
     let (_, view, _) = &scene.teller;
     let cryptography = scene.genesis.genesis.cryptography;
-    Weighed::of(&document, &view.governance, cryptography)?.show(common.output)?;
+    Weighed::of(&document, &view.governance, cryptography)?.show(format)?;
     Ok(true)
 }
 
 /// Refuses a recovery of a group that is well, and one whose sealers cannot make a block.
-fn check_need(facts: &Facts, namespace: &Namespace, document: &Recovery) -> anyhow::Result<()> {
+async fn check_need<P: Place>(place: &P, known: &Known, document: &Recovery) -> anyhow::Result<()> {
     let id = document.group.get();
-    let mut groups = facts.groups.iter();
-    if let Some(group) = groups.find(|group| group.namespace == namespace.as_str() && group.id == id) {
-        ensure!(
-            group.live_sealers < althing_types::quorum(group.sealers) || facts.stands_still(group),
-            "group {id} needs no recovery: {} of its {} sealers live, which is a quorum. Change its sealers by vote \
-             (docs/operations/changes.md); if it stands still all the same, add --force",
-            group.live_sealers,
-            group.sealers
-        );
-    }
-    let named: BTreeSet<String> = document.sealers.as_slice().iter().map(NodeId::to_string).collect();
-    let unable = facts.nodes.iter().filter(|node| {
-        named.contains(&node.node_id) && !node.groups.iter().any(|member| member.group == id && member.can_vote())
-    });
-    let unable: Vec<&str> = unable.map(|node| node.name.as_str()).collect();
+    let health = place.health(id).await?;
+    ensure!(
+        !health.has_quorum,
+        "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
+         if it stands still all the same, add --force"
+    );
+    let named = &document.sealers;
+    let is_named = |node: &&NodeName| known.nodes.get(*node).is_some_and(|id| named.contains(id));
+    let unable: Vec<&str> = health.unable.iter().filter(is_named).map(NodeName::as_str).collect();
     ensure!(
         named.len().saturating_sub(unable.len()) >= document.sealers.quorum(),
-        "these sealers cannot make a block: {} of the {} must vote, and {} cannot (althing doctor says why). A node that has lost its votes \
+        "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} says why). A node that has lost its votes \
          abstains after a recovery too: leave it out, and vote it in afterwards. If it will vote by then, add --force",
         document.sealers.quorum(),
         named.len(),
-        unable.join(", ")
+        unable.join(", "),
+        P::DIAGNOSIS
     );
     Ok(())
 }
 
 impl Scene {
-    async fn look(common: &Common, options: &Recover) -> anyhow::Result<Self> {
-        let local = LocalView::new(&state::directory(common)?);
-        let namespace = state::namespace(&local, options.namespace.as_deref())?;
+    async fn look(place: &impl Place, known: Known, options: &Recover) -> anyhow::Result<Self> {
         let group = GroupName::new(options.group.clone())?;
-        let nodes = local.nodes()?.into_iter().map(|node| node.process);
-        let nodes = nodes.filter(|process| process.namespace == namespace);
-        let nodes = nodes.map(|process| (process.node, process.node_id)).collect();
-        let teller = chain::newest(&local, &namespace, &group).await?;
+        let teller = place.newest(&group).await?;
         let teller = teller.with_context(|| {
-            format!("no running node of {namespace} answers for group {group}; althing up starts them, althing status shows them")
+            format!(
+                "no running node of {} answers for group {group}; {}",
+                known.namespace, known.remedy
+            )
         })?;
-        let genesis = local.genesis(&namespace, &group)?;
-        let genesis = genesis.with_context(|| format!("the genesis of group {group} is not recorded here"))?;
+        let genesis = GenesisDocument::of(place.genesis(&group).await?).ok();
+        let genesis = genesis.with_context(|| format!("the recorded genesis of group {group} is not valid"))?;
         Ok(Self {
-            local,
-            namespace,
+            known,
             group,
             genesis,
-            nodes,
             teller,
         })
     }
@@ -161,22 +176,22 @@ impl Scene {
     }
 
     fn node(&self, text: &str) -> anyhow::Result<NodeId> {
-        let own = NodeName::new(text).ok().and_then(|name| self.nodes.get(&name));
+        let own = NodeName::new(text).ok().and_then(|name| self.known.nodes.get(&name));
         match (own, text.parse()) {
             (Some(id), _) => Ok(*id),
             (None, Ok(id)) => Ok(id),
             (None, Err(_)) => {
-                let known: Vec<_> = self.nodes.keys().map(NodeName::as_str).collect();
+                let known: Vec<_> = self.known.nodes.keys().map(NodeName::as_str).collect();
                 bail!(
                     "--sealers {text}: no Node of {} and no nodeID of 128 hex digits; the Nodes here are {}",
-                    self.namespace,
+                    self.known.namespace,
                     known.join(", ")
                 )
             }
         }
     }
 
-    /// Everything but the signatures' weight, against the newest block of this machine.
+    /// Everything but the signatures' weight, against the newest block here.
     fn check(&self, document: &Recovery) -> anyhow::Result<()> {
         let (node, view, block) = &self.teller;
         let everybody: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
@@ -190,17 +205,17 @@ impl Scene {
         })
     }
 
-    fn sign(&self, name: &str, document: &mut Recovery) -> anyhow::Result<()> {
-        let voices = self.local.voices(&self.namespace)?;
+    async fn sign(&self, place: &impl Place, name: &str, document: &mut Recovery) -> anyhow::Result<()> {
+        let voices = &self.known.own;
         let agency = voices.iter().find(|voice| voice.as_str() == name).with_context(|| {
             let known: Vec<_> = voices.iter().map(AgencyName::as_str).collect();
             format!(
                 "--as {name}: no governance key of it is in {}; there are {}",
-                self.namespace,
+                self.known.namespace,
                 known.join(", ")
             )
         })?;
-        let key = self.local.governance_key(&self.namespace, agency)?;
+        let key = place.signing_key(agency).await?;
         let seats = self.teller.1.governance.seats();
         let is_seat = key
             .public()

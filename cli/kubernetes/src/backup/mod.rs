@@ -1,0 +1,168 @@
+//! `backup` and `restore` of everything that is neither in Git nor on a volume (docs/operations/backup.md).
+
+mod age;
+mod archive;
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::PathBuf;
+
+use althing_cli::output::{self, Format};
+use althing_crds::HAS_BACKUP_ANNOTATION;
+use althing_kubernetes::names::{MANAGER, label};
+use anyhow::{Context, anyhow, bail, ensure};
+use clap::Args;
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
+use kube::{Api, Client, ResourceExt};
+use serde_json::json;
+
+use crate::seen::{self, sentence};
+use crate::target::{Scope, Target};
+use archive::{Archive, Item, Kind};
+
+#[derive(Debug, Args)]
+pub(crate) struct Backup {
+    /// The file to write; it must not exist
+    file: PathBuf,
+    /// A public key of age or SSH that can open it; may be given several times
+    #[arg(short, long = "recipient", value_name = "KEY", required = true)]
+    recipients: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Restore {
+    /// A file that backup wrote
+    file: PathBuf,
+    /// The file with the private key of one of its recipients
+    #[arg(short, long, value_name = "FILE")]
+    identity: PathBuf,
+    /// Only open the file and compare it with the namespace
+    #[arg(long)]
+    dry_run: bool,
+}
+
+pub(crate) async fn backup(target: &Target, options: &Backup, format: Format) -> anyhow::Result<bool> {
+    let store = Store::connect(target).await?;
+    let scope = Scope::Namespace(store.namespace.clone());
+    let seen = seen::look(&store.client, &scope).await?.into_iter().next();
+    let manifests = seen
+        .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
+        .manifests;
+    let items = [store.list(Kind::ConfigMap).await?, store.list(Kind::Secret).await?].concat();
+    let archive = Archive::of(&manifests, items)?;
+    let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
+    let name = options.file.display();
+    let written =
+        File::create_new(&options.file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
+    written.with_context(|| format!("write the new file {name}"))?;
+    let titles: Vec<_> = archive.items.iter().map(Item::title).collect();
+    match format {
+        Format::Json => output::json(&json!({"written": titles}))?,
+        Format::Table => output::text(&format!("{} objects of {scope} are in {name}\n", titles.len()))?,
+    }
+    if !manifests
+        .consortiums
+        .values()
+        .any(|it| it.annotations().contains_key(HAS_BACKUP_ANNOTATION))
+    {
+        output::line_to_stderr(&format!(
+            "althing: annotate the Consortium {HAS_BACKUP_ANNOTATION}: \"true\" in Git, so that an empty cluster waits for the restore \
+             instead of making new keys"
+        ));
+    }
+    Ok(true)
+}
+
+pub(crate) async fn restore(target: &Target, options: &Restore, format: Format) -> anyhow::Result<bool> {
+    let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
+    let archive = read().with_context(|| format!("read {}", options.file.display()))?;
+    let store = Store::connect(target).await?;
+    let (mut missing, mut kept, mut conflicts) = (vec![], vec![], vec![]);
+    for item in &archive.items {
+        match store.get(item).await? {
+            None => missing.push(item),
+            Some(live) if item.conflicts_with(&live) => conflicts.push(item.title()),
+            Some(_) => kept.push(item.title()),
+        }
+    }
+    ensure!(
+        conflicts.is_empty(),
+        "nothing was restored: namespace {} has other keys or records in {}. Check the namespace and the file; if the operator has just made \
+         them, see docs/operations/backup.md",
+        store.namespace,
+        conflicts.join(", ")
+    );
+    for item in &missing {
+        let created = store.create(item, options.dry_run).await;
+        created.context("the restore is incomplete; remove the cause and run it again")?;
+    }
+    let created: Vec<_> = missing.into_iter().map(Item::title).collect();
+    let verb = if options.dry_run { "would be" } else { "were" };
+    match format {
+        Format::Json => output::json(&json!({"created": created, "kept": kept, "dryRun": options.dry_run}))?,
+        Format::Table => output::text(&format!(
+            "{} objects {verb} created, {} were there\n",
+            created.len(),
+            kept.len()
+        ))?,
+    }
+    Ok(true)
+}
+
+/// The Secrets and ConfigMaps of one namespace.
+struct Store {
+    client: Client,
+    namespace: String,
+}
+
+impl Store {
+    async fn connect(target: &Target) -> anyhow::Result<Self> {
+        match target.connect().await? {
+            (client, Scope::Namespace(namespace)) => Ok(Self { client, namespace }),
+            (_, Scope::All) => bail!("a backup is of one namespace; name it with -n"),
+        }
+    }
+
+    fn api(&self, kind: Kind) -> Api<DynamicObject> {
+        let resource = match kind {
+            Kind::ConfigMap => ApiResource::erase::<ConfigMap>(&()),
+            Kind::Secret => ApiResource::erase::<Secret>(&()),
+        };
+        Api::namespaced_with(self.client.clone(), &self.namespace, &resource)
+    }
+
+    async fn list(&self, kind: Kind) -> anyhow::Result<Vec<Item>> {
+        let found = self.api(kind).list(&ListParams::default().labels(label::OWNER)).await;
+        let found = found.map_err(|error| anyhow!("list {kind:?}s: {}", sentence(&error)))?;
+        found.iter().map(|object| item(kind, object)).collect()
+    }
+
+    async fn get(&self, wanted: &Item) -> anyhow::Result<Option<Item>> {
+        let found = self.api(wanted.kind).get_opt(&wanted.metadata.name).await;
+        let found = found.map_err(|error| anyhow!("read {}: {}", wanted.title(), sentence(&error)))?;
+        found.map(|object| item(wanted.kind, &object)).transpose()
+    }
+
+    async fn create(&self, item: &Item, dry_run: bool) -> anyhow::Result<()> {
+        let params = PostParams {
+            dry_run,
+            field_manager: Some(MANAGER.to_owned()),
+        };
+        let created = self
+            .api(item.kind)
+            .create(&params, &serde_json::from_value(json!(item))?)
+            .await;
+        created
+            .map(drop)
+            .map_err(|error| anyhow!("create {}: {}", item.title(), sentence(&error)))
+    }
+}
+
+/// Objects in a list do not name their kind.
+fn item(kind: Kind, object: &DynamicObject) -> anyhow::Result<Item> {
+    let mut value = json!(object);
+    value["apiVersion"] = json!("v1");
+    value["kind"] = json!(kind);
+    Ok(serde_json::from_value(value)?)
+}

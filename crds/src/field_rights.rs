@@ -1,0 +1,103 @@
+//! Admission policies for fields that need more than the right to write their object (ADR 0041). RBAC has no fields, so each policy asks
+//! the authorizer for a second right.
+
+use k8s_openapi::api::admissionregistration::v1::{
+    MatchResources, NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+    ValidatingAdmissionPolicySpec, Validation,
+};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
+
+use crate::admission::{binding, metadata};
+use crate::{GROUP, VERSION};
+
+struct Guard {
+    name: &'static str,
+    plurals: &'static [&'static str],
+    /// Below `spec`.
+    fields: &'static [&'static str],
+    /// API group, resource and verb.
+    right: [&'static str; 3],
+    reason: &'static str,
+}
+
+const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
+const DECIDES: &str = "decides about trust or votes. A change needs the right to patch ledgergroups in this namespace (the governance role)";
+
+const GUARDS: [Guard; 3] = [
+    Guard {
+        name: "governed-consortiums",
+        plurals: &["consortiums"],
+        fields: &["registrar", "trust", "revocations"],
+        right: GOVERNANCE,
+        reason: DECIDES,
+    },
+    // `consortium` is required, so that it guards creation: an Agency that is made again without `approval` votes by manifest.
+    Guard {
+        name: "governed-agencies",
+        plurals: &["agencies"],
+        fields: &["approval", "certificate", "external", "consortium"],
+        right: GOVERNANCE,
+        reason: DECIDES,
+    },
+    // An annotation can have a sidecar injected, or a Secret copied elsewhere.
+    Guard {
+        name: "pod-templates",
+        plurals: &["consortiums", "agencies", "ledgernodes"],
+        fields: &["template"],
+        right: ["", "pods", "create"],
+        reason: "goes into pods that hold keys. A change needs the right to create pods in this namespace",
+    },
+];
+
+/// The policies, each with its binding.
+pub(crate) fn policies() -> impl Iterator<Item = (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
+    GUARDS.iter().map(|guard| {
+        let name = format!("{}.{GROUP}", guard.name);
+        let policy = ValidatingAdmissionPolicy {
+            metadata: metadata(name.clone()),
+            spec: Some(guard.spec()),
+            status: None,
+        };
+        (policy, binding(name))
+    })
+}
+
+impl Guard {
+    fn spec(&self) -> ValidatingAdmissionPolicySpec {
+        let list = |texts: &[&str]| Some(texts.iter().map(|text| (*text).to_owned()).collect());
+        let rule = NamedRuleWithOperations {
+            api_groups: list(&[GROUP]),
+            api_versions: list(&[VERSION]),
+            operations: list(&["CREATE", "UPDATE"]),
+            resources: list(self.plurals),
+            scope: Some("Namespaced".to_owned()),
+            ..NamedRuleWithOperations::default()
+        };
+        ValidatingAdmissionPolicySpec {
+            failure_policy: Some("Fail".to_owned()),
+            // With the API server's defaults, as in `admission`.
+            match_constraints: Some(MatchResources {
+                match_policy: Some("Equivalent".to_owned()),
+                namespace_selector: Some(LabelSelector::default()),
+                object_selector: Some(LabelSelector::default()),
+                resource_rules: Some(vec![rule]),
+                ..MatchResources::default()
+            }),
+            validations: Some(self.fields.iter().map(|field| self.validation(field)).collect()),
+            ..ValidatingAdmissionPolicySpec::default()
+        }
+    }
+
+    fn validation(&self, field: &str) -> Validation {
+        let [group, resource, verb] = self.right;
+        Validation {
+            expression: format!(
+                "(oldObject == null ? !has(object.spec.{field}) : object.spec.?{field} == oldObject.spec.?{field}) \
+                 || authorizer.group('{group}').resource('{resource}').namespace(request.namespace).check('{verb}').allowed()"
+            ),
+            message: Some(format!("spec.{field} {}", self.reason)),
+            message_expression: None,
+            reason: Some("Forbidden".to_owned()),
+        }
+    }
+}

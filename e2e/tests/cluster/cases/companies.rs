@@ -1,0 +1,113 @@
+//! A company loses its cluster: its partners go on without it, or it is rebuilt from Git and a backup.
+
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Object, Operator, Options};
+use anyhow::{Context, ensure};
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use super::consortium::{CONVERGENCE, delete_kept, gone, ledger, manifests, node_id, whole};
+use super::kubectl::Plugin;
+use super::sovereign::{TWO_AGENCIES_NODES, form, group, two_agencies};
+
+pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> anyhow::Result<()> {
+    let homes = two_agencies(&case).await?;
+    let [a, b] = homes.as_slice() else {
+        anyhow::bail!("two agencies")
+    };
+    let mut manifest = group(1, &TWO_AGENCIES_NODES, &["agency-a", "agency-b"]);
+    manifest["spec"]["genesis"]["committee"]["seats"][0]["weight"] = json!(2);
+    form(&[a, b], &manifest).await?;
+    let ledger = a.ledger(1, a.nodes());
+    let acknowledged = ledger.commit(&ledger.account("before").await?, CONVERGENCE).await?;
+    let recover = ["recover", "group-1", "--sealers=node-0,node-1", "--as=agency-a"];
+    let refused = a.plugin.run(&recover).await?;
+    ensure!(refused.err.contains("needs no recovery"), "{refused:?}");
+
+    for node in b.nodes() {
+        delete_kept(&b.case, &format!("ledgernode/{node}")).await?;
+        gone(&b.case, &format!("pod/{node}-0"), CONVERGENCE).await?;
+    }
+    let document = case
+        .eventually("a signed recovery", CONVERGENCE, || succeeds(&a.plugin, &recover))
+        .await?;
+    a.amend("group-1.yaml", |spec| spec["recovery"] = json!(document))
+        .await?;
+    ledger.goes_on(CONVERGENCE).await?;
+    ledger.holds(&[acknowledged], CONVERGENCE).await
+}
+
+pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> anyhow::Result<()> {
+    let mut namespaces = vec![case.namespace().to_owned()];
+    for suffix in ["git", "keys", "other"] {
+        namespaces.push(case.another_namespace(suffix).await?);
+    }
+    let [git_first, keys_first, other] = [1, 2, 3].map(|index| case.within(&namespaces[index]));
+    let operator = Operator::start_with(
+        &case,
+        Options {
+            namespaces,
+            ..Options::default()
+        },
+    )
+    .await?;
+    for place in [&case, &other] {
+        place.apply(&manifests(1)).await?;
+    }
+    let before = identities(&case).await?;
+
+    let folder = tempfile::tempdir()?;
+    let [identity, file] = ["identity", "backup"].map(|name| folder.path().join(name).display().to_string());
+    althing_e2e::run(Command::new("age-keygen").args(["-o", &identity]), CONVERGENCE).await?;
+    let recipient = althing_e2e::run(Command::new("age-keygen").args(["-y", &identity]), CONVERGENCE).await?;
+    succeeds(
+        &Plugin::new(&case)?,
+        &["backup", &file, "--recipient", recipient.trim()],
+    )
+    .await?;
+    ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
+
+    let restore = ["restore", &file, "--identity", &identity];
+    let git = manifests(1).replacen(
+        "{name: trade",
+        "{annotations: {althing.dev/has-backup: \"true\"}, name: trade",
+        1,
+    );
+    git_first.apply(&git).await?;
+    Object::node(&git_first, "node-0")
+        .says("Stalled", "KeyMissing", CONVERGENCE)
+        .await?;
+    for place in [&git_first, &keys_first, &keys_first] {
+        succeeds(&Plugin::new(place)?, &restore).await?;
+    }
+    keys_first.apply(&git).await?;
+    for place in [&git_first, &keys_first] {
+        ensure!(identities(place).await? == before, "{place:?}");
+        ledger(place, 1).goes_on(CONVERGENCE).await?;
+    }
+
+    let refused = Plugin::new(&other)?.run(&restore).await?;
+    ensure!(refused.err.contains("nothing was restored"), "{refused:?}");
+    ensure!(identities(&other).await? != before);
+    operator.stop().await
+}
+
+async fn identities(case: &Case) -> anyhow::Result<Vec<Value>> {
+    whole(case, CONVERGENCE).await?;
+    let mut all = vec![json!(node_id(case, "node-0").await?)];
+    for (object, field) in [
+        ("consortium/trade", "fingerprint"),
+        ("agency/agency-a", "certificate"),
+        ("ledgergroup/group-1", "genesisHash"),
+    ] {
+        let found = case.get(object).await?.context(object)?;
+        all.push(found["status"].get(field).context(field)?.clone());
+    }
+    Ok(all)
+}
+
+async fn succeeds(plugin: &Plugin, arguments: &[&str]) -> anyhow::Result<String> {
+    let outcome = plugin.run(arguments).await?;
+    ensure!(outcome.code == Some(0), "{outcome:?}");
+    Ok(outcome.out)
+}

@@ -1,0 +1,182 @@
+//! The operator does nothing for a writer that the writer could not do, and one namespace has a budget (ADR 0041).
+
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::{Object, Operator, Options, definitions};
+use anyhow::{Context, ensure};
+use k8s_openapi::api::core::v1::Secret;
+use serde_json::{Value, json};
+
+use super::consortium::{API, CONVERGENCE, manifests, node, uid, whole};
+
+/// A Consortium and an Agency without nodes.
+fn registrar(registrar: &str) -> String {
+    format!(
+        "{API}\nkind: Consortium\nmetadata: {{name: trade}}\nspec: {{chainId: 1, registrar: {registrar}}}\n---\n\
+         {API}\nkind: Agency\nmetadata: {{name: agency-a}}\nspec: {{consortium: trade, approval: Manual}}\n"
+    )
+}
+
+/// An operator of the case's namespace and of one more, which is returned.
+async fn start(case: &Case, variable: &str, value: &str) -> anyhow::Result<(Operator, Case)> {
+    let tenant = case.within(&case.another_namespace("tenant").await?);
+    let options = Options {
+        namespaces: [case, &tenant].map(|it| it.namespace().to_owned()).into(),
+        environment: vec![(variable.to_owned(), value.to_owned())],
+        ..Options::default()
+    };
+    Ok((Operator::start_with(case, options).await?, tenant))
+}
+
+async fn read_secret(case: &Case, name: &str, file: &str) -> anyhow::Result<String> {
+    let mut data = case.api::<Secret>().get(name).await?.data.unwrap_or_default();
+    Ok(String::from_utf8(data.remove(file).context("the file")?.0)?)
+}
+
+async fn put_secret(case: &Case, name: &str, files: Value) -> anyhow::Result<()> {
+    let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": files});
+    case.apply(&secret.to_string()).await.map(drop)
+}
+
+pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -> anyhow::Result<()> {
+    let (operator, tenant) = start(&case, "ALTHING_ALLOWED_IMAGES", "").await?;
+    // Only as the source of a key pair.
+    case.apply(&registrar("{managed: {}}")).await?;
+    whole(&case, CONVERGENCE).await?;
+    let key = read_secret(&case, "trade-chain-key", "key.pem").await?;
+    let certificate = read_secret(&case, "trade-chain", "tls.crt").await?;
+
+    put_secret(
+        &tenant,
+        "company-ca",
+        json!({"tls.key": key, "tls.crt": format!("{certificate}\n{key}")}),
+    )
+    .await?;
+    tenant.apply(&registrar("{secretName: company-ca}")).await?;
+    let consortium = Object::of(&tenant, "consortiums", "trade");
+    let said = consortium.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
+    let (_, command) = said.split_once("run kubectl ").context("a command")?;
+    tenant.kubectl(&command.split(' ').collect::<Vec<_>>()).await?;
+    consortium.says("Stalled", "CertificateInvalid", CONVERGENCE).await?;
+    let line = key.lines().nth(1).context("a key")?;
+    ensure!(
+        !consortium.get().await?.to_string().contains(line),
+        "the key is published"
+    );
+    put_secret(&tenant, "company-ca", json!({"tls.key": key, "tls.crt": certificate})).await?;
+    whole(&tenant, CONVERGENCE).await?;
+
+    put_secret(&tenant, "payments-key", json!({"key.pem": key})).await?;
+    let foreign = tenant.get("secret/payments-key").await?;
+    tenant.apply(&node("payments", "deletionPolicy: Delete")).await?;
+    tenant
+        .apply(&node("reader", "image: 'localhost/althing/node-reader:1'"))
+        .await?;
+    for (name, reason) in [("payments", "KeyUnreadable"), ("reader", "InvalidSpec")] {
+        Object::node(&tenant, name).says("Stalled", reason, CONVERGENCE).await?;
+        ensure!(uid(&tenant, &format!("statefulset/{name}")).await?.is_none());
+    }
+    ensure!(tenant.get("secret/payments-key").await? == foreign, "it was adopted");
+    operator.stop().await
+}
+
+pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Result<()> {
+    definitions(&case).await?;
+    case.apply(&registrar("{managed: {}}")).await?;
+    case.apply(&node("node-0", "")).await?;
+    let grant = async |role: &str, resources: &str| {
+        case.kubectl(&[
+            "create",
+            "role",
+            role,
+            "--verb=get,create,patch",
+            "--resource",
+            resources,
+        ])
+        .await?;
+        case.kubectl(&["create", "rolebinding", role, "--role", role, "--user=writer"])
+            .await
+    };
+    let writer = &case;
+    let answers = |object: &'static str, spec: Value, words: &'static str| {
+        case.eventually(words, CONVERGENCE, move || {
+            let patch = json!({"spec": spec}).to_string();
+            async move {
+                let said = writer
+                    .kubectl(&[
+                        "--as=writer",
+                        "patch",
+                        object,
+                        "--type=merge",
+                        "--dry-run=server",
+                        "-p",
+                        &patch,
+                    ])
+                    .await;
+                ensure!(format!("{said:?}").contains(words), "{patch}: {said:?}");
+                Ok(())
+            }
+        })
+    };
+    grant("edit", "consortiums,agencies,ledgernodes").await?;
+    answers("ledgernode/node-0", json!({"log": {"level": "Debug"}}), "patched").await?;
+    let template = json!({"template": {"annotations": {"inject": "true"}}});
+    answers("ledgernode/node-0", template.clone(), "right to create pods").await?;
+    grant("platform", "pods").await?;
+    for object in ["consortium/trade", "agency/agency-a", "ledgernode/node-0"] {
+        answers(object, template.clone(), "patched").await?;
+    }
+    let decisions = [
+        ("agency/agency-a", json!({"approval": null})),
+        (
+            "consortium/trade",
+            json!({"revocations": {"sequence": 1, "force": true}}),
+        ),
+        ("consortium/trade", json!({"registrar": {"managed": {"keys": [1, 2]}}})),
+    ];
+    for (object, spec) in decisions.clone() {
+        answers(object, spec, "governance role").await?;
+    }
+    grant("governance", "ledgergroups").await?;
+    for (object, spec) in decisions {
+        answers(object, spec, "patched").await?;
+    }
+    Ok(())
+}
+
+pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {
+    let (operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "1").await?;
+    tenant.apply(&registrar("{managed: {}}")).await?;
+    whole(&tenant, CONVERGENCE).await?;
+    for name in ["junk-0", "junk-1"] {
+        let metadata = json!({"name": name, "labels": {"app.kubernetes.io/managed-by": "althing"}});
+        let junk = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"junk": "x".repeat(600_000)}});
+        tenant.apply(&junk.to_string()).await?;
+    }
+    Object::of(&tenant, "consortiums", "trade")
+        .is_told("OverBudget")
+        .await?;
+    tenant
+        .apply(&format!(
+            "{API}\nkind: Agency\nmetadata: {{name: late}}\nspec: {{consortium: trade}}"
+        ))
+        .await?;
+    case.apply(&manifests(1)).await?;
+    whole(&case, CONVERGENCE).await?;
+    operator
+        .shows(
+            &format!(
+                "althing_node_running{{namespace=\"{}\",node=\"node-0\"}} 1",
+                case.namespace()
+            ),
+            CONVERGENCE,
+        )
+        .await?;
+    ensure!(
+        uid(&tenant, "secret/late-ca-key").await?.is_none(),
+        "it was planned from a part of its objects"
+    );
+    // The other one was dropped, and no event of a watch brings it again.
+    tenant.delete("configmap/junk-0").await?;
+    whole(&tenant, CONVERGENCE).await?;
+    operator.stop().await
+}

@@ -1,0 +1,60 @@
+//! The memory that one namespace may take. Beyond it only names and versions are kept, and the namespace is not planned: a plan made
+//! from a part of its objects would take the rest for deleted.
+
+use serde::Serialize;
+
+use super::{Item, Manifest, Shelf};
+
+/// The least that an object counts, so that the budget bounds their number too.
+const OBJECT_BYTES: usize = 1 << 10;
+/// The same for a manifest, which costs time at every look.
+const MANIFEST_BYTES: usize = 16 << 10;
+
+/// Bytes for each namespace.
+#[derive(Clone, Copy, Debug)]
+pub struct Budget(pub usize);
+
+impl Default for Budget {
+    fn default() -> Self {
+        Self(usize::MAX)
+    }
+}
+
+impl Budget {
+    /// Stops counting at the limit, so that a flood of small objects does not take quadratic time.
+    pub(super) fn covers(self, mut sizes: impl Iterator<Item = usize>) -> bool {
+        sizes.try_fold(self.0, usize::checked_sub).is_some()
+    }
+
+    /// The reason for which a namespace cannot be planned, if there is one.
+    pub fn refusal(self, shelf: &Shelf) -> Option<String> {
+        shelf.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
+        let largest = shelf.values().max_by_key(|entry| entry.bytes)?;
+        Some(format!(
+            "the namespace is not reconciled: its objects have exceeded {} MiB. There are {}; the largest is {} with {} KiB. Delete those that \
+             are not needed, or have the operator's ALTHING_NAMESPACE_MIB raised",
+            self.0 >> 20,
+            shelf.len(),
+            largest.name,
+            largest.bytes >> 10
+        ))
+    }
+}
+
+/// The size of an object as text.
+pub(super) fn bytes_of(item: &Item) -> usize {
+    fn of(manifest: &Manifest<impl Serialize>) -> usize {
+        serde_json::to_vec(manifest)
+            .map_or(0, |text| text.len())
+            .max(MANIFEST_BYTES)
+    }
+    let bytes = match item {
+        Item::Consortium(manifest) => of(manifest),
+        Item::Agency(manifest) => of(manifest),
+        Item::Group(manifest) => of(manifest),
+        Item::Node(manifest) => of(manifest),
+        Item::Child(_, text, _) => text.len(),
+        Item::Secret(_) | Item::Pod(_) | Item::Warning(..) | Item::Dropped(_) => format!("{item:?}").len(),
+    };
+    bytes.max(OBJECT_BYTES)
+}

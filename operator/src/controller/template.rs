@@ -1,0 +1,161 @@
+//! `spec.template`: checked on each object, and inherited from Consortium to Agency to Node.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{Template, Toleration};
+
+use super::{Hold, Outcome};
+use crate::manifest::NamespaceManifests;
+use crate::status::ObjectRef;
+
+/// Keys that the operator or Kubernetes' controllers set, beside all of `althing.dev`.
+const RESERVED: [&str; 7] = [
+    "app.kubernetes.io/instance",
+    "app.kubernetes.io/managed-by",
+    "app.kubernetes.io/name",
+    "app.kubernetes.io/part-of",
+    "controller-revision-hash",
+    "kubectl.kubernetes.io/restartedAt",
+    "statefulset.kubernetes.io/pod-name",
+];
+/// Bytes of an annotation. Each is copied to about ten objects for every node.
+const ANNOTATION_BYTES_MAX: usize = 1024;
+const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
+
+/// The template of an object over those that it inherits. One that is refused adds nothing.
+pub fn inherited(manifests: &NamespaceManifests, object: &ObjectRef) -> Template {
+    let (agency, node) = match object {
+        ObjectRef::Node(name) => {
+            let node = manifests.nodes.get(name).map(|node| &node.spec);
+            (node.map(|node| node.agency.as_str()), node)
+        }
+        ObjectRef::Agency(name) => (Some(name.as_str()), None),
+        ObjectRef::Consortium(_) | ObjectRef::Group(_) => (None, None),
+    };
+    let layers = [
+        manifests
+            .consortium_of(object)
+            .and_then(|name| manifests.consortiums.get(&name)?.spec.template.as_ref()),
+        agency.and_then(|name| manifests.agencies.get(name)?.spec.template.as_ref()),
+        node.and_then(|node| node.template.as_ref()),
+    ];
+    let layers = layers.into_iter().filter(|layer| check(*layer).is_ok());
+    layers.flatten().cloned().fold(Template::default(), merge)
+}
+
+fn merge(base: Template, layer: Template) -> Template {
+    let both = |base: BTreeMap<String, String>, layer| base.into_iter().chain(layer).collect();
+    Template {
+        labels: both(base.labels, layer.labels),
+        annotations: both(base.annotations, layer.annotations),
+        node_selector: both(base.node_selector, layer.node_selector),
+        tolerations: layer.tolerations.or(base.tolerations),
+        priority_class_name: layer.priority_class_name.or(base.priority_class_name),
+        image_pull_secrets: layer.image_pull_secrets.or(base.image_pull_secrets),
+    }
+}
+
+/// Refuses values that the API server would refuse on every child, so that the accepted template stays in force instead.
+pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
+    let Some(template) = template else { return Ok(()) };
+    let maps = [
+        ("spec.template.labels", &template.labels, true),
+        ("spec.template.nodeSelector", &template.node_selector, true),
+        ("spec.template.annotations", &template.annotations, false),
+    ];
+    for (field, map, has_labels) in maps {
+        for (key, value) in map {
+            check_key(field, key)?;
+            let field = format!("{field}[{key}]");
+            if value.len() > ANNOTATION_BYTES_MAX {
+                return Err(Hold::field(&field, format!("{} bytes", value.len()), "at most 1024"));
+            }
+            if has_labels && !value.is_empty() && !is_name(value) {
+                return Err(Hold::field(&field, format!("{value:?}"), NAME));
+            }
+        }
+    }
+    template.tolerations.iter().flatten().try_for_each(check_toleration)
+}
+
+fn check_toleration(toleration: &Toleration) -> Outcome<()> {
+    let field = "spec.template.tolerations";
+    let is_complete = match toleration.operator.as_deref() {
+        Some("Exists") => toleration.value.is_none(),
+        _ => toleration.key.is_some() && toleration.value.as_deref().is_none_or(is_name),
+    };
+    if !is_complete || (toleration.toleration_seconds.is_some() && toleration.effect.as_deref() != Some("NoExecute")) {
+        let accepted = "a key with a label value, or operator Exists without a value; tolerationSeconds only with effect NoExecute";
+        return Err(Hold::field(field, serde_json::json!(toleration), accepted));
+    }
+    toleration.key.iter().try_for_each(|key| check_key(field, key))
+}
+
+/// Source: Kubernetes, "Labels and Selectors", syntax and character set.
+fn check_key(field: &str, key: &str) -> Outcome<()> {
+    let (prefix, name) = key
+        .split_once('/')
+        .map_or((None, key), |(prefix, name)| (Some(prefix), name));
+    let is_domain = |text: &str| {
+        text.len() <= 253
+            && text.split('.').all(is_name)
+            && !text.contains(|c: char| c == '_' || c.is_ascii_uppercase())
+    };
+    let accepted = if !is_name(name) || !prefix.is_none_or(is_domain) {
+        format!("{NAME}, optionally after a DNS name and '/'")
+    } else if RESERVED.contains(&key) || prefix.is_some_and(|it| it == "althing.dev" || it.ends_with(".althing.dev")) {
+        "a key that neither Althing nor Kubernetes sets".to_owned()
+    } else {
+        return Ok(());
+    };
+    Err(Hold::field(
+        field,
+        format!("the key {:?}", format!("{key:.100}")),
+        &accepted,
+    ))
+}
+
+fn is_name(text: &str) -> bool {
+    let is_end = |c: char| c.is_ascii_alphanumeric();
+    text.len() <= 63
+        && text.starts_with(is_end)
+        && text.ends_with(is_end)
+        && text.chars().all(|c| is_end(c) || "-_.".contains(c))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn template(value: Value) -> Template {
+        serde_json::from_value(value).unwrap()
+    }
+
+    #[test]
+    fn label_is_refused_when_it_is_malformed_or_reserved() {
+        let is_accepted = |key: &str, value: &str| check(Some(&template(json!({"labels": {key: value}})))).is_ok();
+        assert!(is_accepted("bank.example/cost-centre", "4711") && is_accepted("tier", ""));
+        for key in [
+            "",
+            "a b",
+            "A/b",
+            "a/b/c",
+            "althing.dev/keep",
+            "seals.althing.dev/g",
+            "app.kubernetes.io/name",
+        ] {
+            assert!(!is_accepted(key, "x"), "{key}");
+        }
+        assert!(!is_accepted("owner", "a@bank.example"));
+    }
+
+    #[test]
+    fn maps_merge_and_lists_replace_when_inherited() {
+        let base = json!({"labels": {"a": "1", "b": "1"}, "tolerations": [{"key": "k"}], "priorityClassName": "high"});
+        let layer = json!({"labels": {"b": "2"}, "tolerations": []});
+        let both = json!({"labels": {"a": "1", "b": "2"}, "tolerations": [], "priorityClassName": "high"});
+        assert_eq!(merge(template(base), template(layer)), template(both));
+    }
+}
