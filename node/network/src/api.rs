@@ -50,6 +50,8 @@ pub struct PeerIdentity {
     pub not_after: u64,
     /// SHA-256 of the certificate that issued it (DER), as it was shown; none when a chain certificate did.
     pub issuer: Option<[u8; 32]>,
+    /// SHA-256 of the key that the chain certificate vouches for. Shares go by it, since an agency can vary its certificates without the registrar.
+    pub agency_key: Option<[u8; 32]>,
 }
 
 /// A group a node serves: its number and the hash of its genesis block.

@@ -168,7 +168,7 @@ impl Connection {
     async fn read<S: Stream>(&self, shared: &Shared, mut from_peer: ReadHalf<S>, mut buffer: BytesMut) -> End {
         let limits = &shared.config.limits;
         let new_budget = || Budget::new(limits.bytes_per_second, limits.frames_per_second, shared.now());
-        let share = shared.outsiders.share_of(self.peer().identity.issuer, new_budget());
+        let share = shared.outsiders.share_of(self.peer().identity.agency_key, new_budget());
         let (mut own_budget, mut place) = (new_budget(), None);
         loop {
             let is_member = shared.table.is_member(&self.node_id);

@@ -13,7 +13,7 @@ pub(crate) const LONG_BYTES: usize = 128 << 10;
 /// Long frames of one share that may be arriving at once.
 const LONG_FRAMES: usize = 2;
 
-/// The fingerprint of the certificate that issued a node's. Names would not do: an agency writes them itself.
+/// The fingerprint of an agency's key. Names would not do: an agency writes them itself.
 type Issuer = Option<[u8; 32]>;
 
 /// The share of one agency.

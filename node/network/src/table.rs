@@ -109,7 +109,7 @@ fn crowded<'a>(peers: impl Iterator<Item = &'a Peer>, newcomer: &Newcomer) -> Op
         let live = peer.connections().find(|connection| !connection.stop.is_cancelled());
         if let Some(connection) = live {
             agencies
-                .entry(connection.peer().identity.issuer)
+                .entry(connection.peer().identity.agency_key)
                 .or_default()
                 .push(peer);
         }
@@ -174,7 +174,7 @@ impl PeerTable {
         let mut peers = self.peers.write();
         if !peers.contains_key(&node_id) && peers.len() >= self.max_peers {
             let newcomer = Newcomer {
-                agency: connection.peer().identity.issuer,
+                agency: connection.peer().identity.agency_key,
                 is_member: self.is_member(&node_id),
             };
             let others = peers.iter().filter(|(id, _)| !self.is_member(id)).map(|(_, peer)| peer);

@@ -73,6 +73,7 @@ pub(crate) fn verify_as_of(
         serial: Serial::new(leaf.raw_serial()),
         not_after: u64::try_from(leaf.validity().not_after.timestamp()).unwrap_or(0),
         issuer: path.issuer,
+        agency_key: path.agency_key,
     };
     check_lists(&identity, &path, lists).map_err(named)?;
     Ok(identity)
@@ -181,6 +182,7 @@ struct Path {
     issuer_key: Vec<u8>,
     /// SHA-256 of the certificate of that key; none when it is the root's.
     issuer: Option<[u8; 32]>,
+    agency_key: Option<[u8; 32]>,
 }
 
 impl Path {
@@ -249,7 +251,7 @@ fn walk<'p>(
 }
 
 fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Path, Refusal> {
-    let (mut above, mut issuer_key, mut issuer) = (Vec::new(), None, None);
+    let (mut above, mut issuer_key, mut issuer, mut agency_key) = (Vec::new(), None, None, None);
     for certificate in path.intermediate_certificates() {
         let der = certificate.der();
         let parsed = parse(&der)?;
@@ -267,6 +269,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Pat
         above.push((common_name(parsed.subject())?, Serial::new(parsed.raw_serial())));
         issuer_key.get_or_insert_with(|| parsed.public_key().raw.to_vec());
         issuer.get_or_insert_with(|| sha256(&der));
+        agency_key = Some(sha256(parsed.public_key().raw));
     }
     let root_name = roots
         .root_of(path.anchor(), time)
@@ -278,6 +281,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Pat
         above,
         issuer_key,
         issuer,
+        agency_key,
     })
 }
 

@@ -540,3 +540,16 @@ fn slow_clients_wait_when_one_has_used_their_allowance() {
     offer.charge(clients[0], 100_000);
     assert_eq!(offer.take().unwrap().0, clients[2]);
 }
+
+#[test]
+fn clients_share_an_allowance_when_each_transaction_is_short() {
+    let clients = [1, 2, 3, 4].map(Origin::client);
+    let waiting = clients
+        .into_iter()
+        .cycle()
+        .zip((0..100).map(|id| call(id, b"")))
+        .collect();
+    let mut offer = Offer::new(waiting, clients.map(|client| (client, 100_000)).into());
+    let taken = std::iter::from_fn(|| offer.take().map(|(client, _)| offer.charge(client, 4_000)));
+    assert_eq!(taken.count(), 25);
+}

@@ -1,7 +1,7 @@
 //! The sync thread of a group: announces, asks, answers. Reading blocks for others happens here, so that it never stands
 //! before a vote.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -33,6 +33,8 @@ const CLOCK_OFF_MS: u64 = 5_000;
 /// The shortest pause between two messages of one kind from a peer that is no member, milliseconds. An honest node says
 /// where it is every 500, and asks for the next blocks when it has written the last.
 const STRANGER_MS: u64 = 50;
+/// The least time between two copies of the pool for one member, milliseconds. It asks for one by announcing the group again.
+const WELCOME_MS: u64 = 5_000;
 /// How long consensus may take to bring a block by itself before it is asked for, milliseconds.
 const PATIENCE_MS: u64 = 300;
 
@@ -113,6 +115,9 @@ pub(crate) struct SyncTask {
     heard_ms: BTreeMap<NodeId, u64>,
     /// Messages of each kind from each peer that is no member.
     strangers: Throttle<(NodeId, Option<u8>)>,
+    welcomes: Throttle<NodeId>,
+    /// Members that wait for their copy of the pool.
+    newcomers: BTreeSet<NodeId>,
 }
 
 impl SyncTask {
@@ -127,6 +132,8 @@ impl SyncTask {
             clock_off: false,
             heard_ms: BTreeMap::new(),
             strangers: Throttle::new(STRANGER_MS),
+            welcomes: Throttle::new(WELCOME_MS),
+            newcomers: BTreeSet::new(),
         }
     }
 
@@ -152,6 +159,7 @@ impl SyncTask {
                 tick = Instant::now() + TICK;
                 self.parts.outlet.keep_places();
                 self.forget_absent();
+                self.send_pool();
                 self.announce();
                 self.settle_abstention();
                 self.look_at_clocks();
@@ -267,20 +275,29 @@ impl SyncTask {
     }
 
     /// A new peer learns where this node is and which transactions wait, if it is a member.
-    fn welcome(&self, peer: &NodeId) {
+    fn welcome(&mut self, peer: &NodeId) {
         let audience = self.parts.outlet.audience();
         if audience.hears_status(peer) {
             self.tell(peer);
         }
-        if !audience.hears(peer) {
-            return;
+        if audience.hears(peer) {
+            self.newcomers.insert(*peer);
+            self.send_pool();
         }
-        for frame in gossip::frames(
-            self.parts
+    }
+
+    fn send_pool(&mut self) {
+        let (parts, now_ms) = (&self.parts, self.parts.clock.monotonic_ms());
+        let due = self
+            .newcomers
+            .extract_if(.., |peer| self.welcomes.admits(*peer, now_ms));
+        for peer in due.filter(|peer| parts.outlet.audience().hears(peer)) {
+            let waiting = parts
                 .pool
-                .with(|pool| pool.to_gossip(gossip::WELCOME_BYTES, |_, _| true)),
-        ) {
-            self.parts.outlet.transactions_to(peer, gossip::encode(&frame));
+                .with(|pool| pool.to_gossip(gossip::WELCOME_BYTES, |_, _| true));
+            for frame in gossip::frames(waiting) {
+                parts.outlet.transactions_to(&peer, gossip::encode(&frame));
+            }
         }
     }
 

@@ -15,10 +15,11 @@ pub struct Offer {
     waiting: std::vec::IntoIter<(Origin, Recovered)>,
     /// Microseconds that each client has left.
     left: BTreeMap<Origin, u64>,
-    /// Clients whose last transaction was slow. They also share one allowance: a program that sends to every node is a client of each.
-    slow: BTreeSet<Origin>,
-    /// Microseconds that slow transactions have taken.
-    slow_micros: u64,
+    /// Microseconds that each client has taken. One with slow transactions begins at [`SLOW`].
+    taken: BTreeMap<Origin, u64>,
+    /// Microseconds of the whole block. From [`BURST`] on, only clients below [`SLOW`] go on: a program that sends to every node is a client of
+    /// each, and would have an allowance at each.
+    total: u64,
 }
 
 impl Offer {
@@ -31,7 +32,8 @@ impl Offer {
     }
 
     pub(crate) fn with_slow(self, slow: BTreeSet<Origin>) -> Self {
-        Self { slow, ..self }
+        let taken = slow.into_iter().map(|origin| (origin, SLOW)).collect();
+        Self { taken, ..self }
     }
 
     /// Whether no transaction is left.
@@ -42,7 +44,8 @@ impl Offer {
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
         self.waiting.find(|(origin, _)| {
-            self.left.get(origin) > Some(&0) && (self.slow_micros < BURST || !self.slow.contains(origin))
+            self.left.get(origin) > Some(&0)
+                && (self.total < BURST || self.left.len() == 1 || self.taken.get(origin) < Some(&SLOW))
         })
     }
 
@@ -51,10 +54,9 @@ impl Offer {
         if let Some(left) = self.left.get_mut(&origin) {
             *left = left.saturating_sub(micros);
         }
-        if micros >= SLOW {
-            self.slow.insert(origin);
-            self.slow_micros = self.slow_micros.saturating_add(micros);
-        }
+        let taken = self.taken.entry(origin).or_default();
+        *taken = taken.saturating_add(micros);
+        self.total = self.total.saturating_add(micros);
     }
 }
 

@@ -24,8 +24,8 @@ const USUAL: u64 = BLOCK / 1000;
 const PARTS: u64 = 4;
 /// What a client may take at once, microseconds.
 pub(super) const BURST: u64 = 100_000;
-/// Microseconds from which on a transaction is slow. A token transfer takes about ten.
-pub(super) const SLOW: u64 = 5_000;
+/// Microseconds from which on a transaction is slow, and which any other client may take of every block. A token transfer takes about ten.
+pub(super) const SLOW: u64 = 10_000;
 /// The longest rest, milliseconds: half of the usual round. Each node measures for itself, and the others' round runs while a leader waits.
 const REST_MS_MAX: u64 = 1_500;
 /// Clients of one peer that are told apart: the peer chooses their numbers.
@@ -253,9 +253,12 @@ impl Turns {
             .collect()
     }
 
-    /// The clients whose last transaction was slow.
+    /// The clients whose last transaction was slow, for no longer than a rest: others could keep them out of every block otherwise.
     pub(super) fn slow_clients(&self) -> BTreeSet<Origin> {
-        let slow = self.present().filter(|(_, line)| line.was_slow);
+        let is_recent = |at: u64| self.now_ms.saturating_sub(at) < REST_MS_MAX;
+        let slow = self
+            .present()
+            .filter(|(_, line)| line.was_slow && line.taken_ms.is_some_and(is_recent));
         slow.map(|(origin, _)| *origin).collect()
     }
 
@@ -523,5 +526,14 @@ mod tests {
         }
         assert!(turns.lines.len() <= IDLE_MAX + 1);
         assert_eq!((turns.len(), turns.in_order(usize::MAX).count()), (0, 0));
+    }
+
+    #[test]
+    fn client_is_no_longer_slow_when_it_has_waited_for_a_rest() {
+        let mut turns = turns(&[(1, 2)]);
+        turns.charge(Origin::client(1), of_time(SLOW));
+        assert_eq!(turns.slow_clients(), [Origin::client(1)].into());
+        turns.now_ms += REST_MS_MAX;
+        assert!(turns.slow_clients().is_empty());
     }
 }

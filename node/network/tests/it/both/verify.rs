@@ -232,3 +232,16 @@ fn a_client_of_another_chain_or_on_the_blacklist_is_refused() {
         assert_eq!(reason(&own, &blacklist), RefusalReason::Blacklisted, "{blacklist:?}");
     }
 }
+
+#[test]
+fn agency_has_one_share_when_its_nodes_have_several_issuers() {
+    let root = chain("trade");
+    let key = |issuer: &Authority| {
+        verify(&ders(&issuer.node("node-0")), &trust(&[&root]))
+            .unwrap()
+            .agency_key
+    };
+    let agency = root.agency("agency-a");
+    assert_eq!(key(&agency), key(&agency.agency("site-1")));
+    assert_ne!(key(&agency), key(&root.agency("agency-a")));
+}
