@@ -14,7 +14,7 @@ image:
 
 # What nodes run unless their manifest names an image.
 nodeImage:
-  # Further images that nodes may run; a * at the end matches any rest. Empty: all of nodeImage's repository.
+  # Further images that nodes may run; a * at the end matches any rest. nodeImage's repository is always allowed.
   allowed: []
   # image.registry unless given.
   registry: ""

@@ -365,8 +365,8 @@ spec:
                     type: array
                   dnsNames:
                     description: >-
-                      Further names in its certificate, such as that of a load balancer. Without
-                      meaning on one machine.
+                      Further names or IPv4 addresses in its certificate, such as that of a load
+                      balancer. Without meaning on one machine.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -509,6 +509,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.resources: at most 16 entries each in limits, requests and claims"
+              rule: "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) && (!has(self.resources.requests) || size(self.resources.requests) <= 16) && (!has(self.resources.claims) || size(self.resources.claims) <= 16))"
             - message: >-
                 spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and
                 metrics.port (9545) must differ

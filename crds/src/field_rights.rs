@@ -21,9 +21,9 @@ struct Guard {
 }
 
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
-const DECIDES: &str = "decides about trust or votes. A change needs the right to patch ledgergroups in this namespace (the governance role)";
+const DECIDES: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [Guard; 3] = [
+const GUARDS: [Guard; 4] = [
     Guard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -39,13 +39,21 @@ const GUARDS: [Guard; 3] = [
         right: GOVERNANCE,
         reason: DECIDES,
     },
+    // Groups name their members by Node, and clients trust a name in a certificate.
+    Guard {
+        name: "governed-ledgernodes",
+        plurals: &["ledgernodes"],
+        fields: &["external", "rpc.dnsNames"],
+        right: GOVERNANCE,
+        reason: DECIDES,
+    },
     // An annotation can have a sidecar injected, or a Secret copied elsewhere.
     Guard {
         name: "pod-templates",
         plurals: &["consortiums", "agencies", "ledgernodes"],
         fields: &["template"],
         right: ["", "pods", "create"],
-        reason: "goes into pods that hold keys. A change needs the right to create pods in this namespace",
+        reason: "goes into pods that hold keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
 ];
 
@@ -68,7 +76,7 @@ impl Guard {
         let rule = NamedRuleWithOperations {
             api_groups: list(&[GROUP]),
             api_versions: list(&[VERSION]),
-            operations: list(&["CREATE", "UPDATE"]),
+            operations: list(&["CREATE", "UPDATE", "DELETE"]),
             resources: list(self.plurals),
             scope: Some("Namespaced".to_owned()),
             ..NamedRuleWithOperations::default()
@@ -90,10 +98,15 @@ impl Guard {
 
     fn validation(&self, field: &str) -> Validation {
         let [group, resource, verb] = self.right;
+        let path = field.replace('.', ".?");
+        let [new, old] =
+            ["object", "oldObject"].map(|it| format!("({it} == null ? optional.none() : {it}.spec.?{path})"));
+        // The garbage collector has every right, and acts for anybody who sets an owner reference.
         Validation {
             expression: format!(
-                "(oldObject == null ? !has(object.spec.{field}) : object.spec.?{field} == oldObject.spec.?{field}) \
-                 || authorizer.group('{group}').resource('{resource}').namespace(request.namespace).check('{verb}').allowed()"
+                "{new} == {old} || (object == null && has(namespaceObject.metadata.deletionTimestamp)) \
+                 || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' \
+                 && authorizer.group('{group}').resource('{resource}').namespace(request.namespace).check('{verb}').allowed())"
             ),
             message: Some(format!("spec.{field} {}", self.reason)),
             message_expression: None,

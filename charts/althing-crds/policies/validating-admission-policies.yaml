@@ -373,24 +373,25 @@ spec:
       operations:
       - CREATE
       - UPDATE
+      - DELETE
       resources:
       - consortiums
       scope: Namespaced
   validations:
-  - expression: "(oldObject == null ? !has(object.spec.registrar) : object.spec.?registrar == oldObject.spec.?registrar) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?registrar) == (oldObject == null ? optional.none() : oldObject.spec.?registrar) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.registrar decides about trust or votes. A change needs the right to patch
-      ledgergroups in this namespace (the governance role)
+      spec.registrar decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(oldObject == null ? !has(object.spec.trust) : object.spec.?trust == oldObject.spec.?trust) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?trust) == (oldObject == null ? optional.none() : oldObject.spec.?trust) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.trust decides about trust or votes. A change needs the right to patch
-      ledgergroups in this namespace (the governance role)
+      spec.trust decides about trust or votes. Setting, changing or deleting it needs
+      the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(oldObject == null ? !has(object.spec.revocations) : object.spec.?revocations == oldObject.spec.?revocations) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?revocations) == (oldObject == null ? optional.none() : oldObject.spec.?revocations) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.revocations decides about trust or votes. A change needs the right to
-      patch ledgergroups in this namespace (the governance role)
+      spec.revocations decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -420,29 +421,30 @@ spec:
       operations:
       - CREATE
       - UPDATE
+      - DELETE
       resources:
       - agencies
       scope: Namespaced
   validations:
-  - expression: "(oldObject == null ? !has(object.spec.approval) : object.spec.?approval == oldObject.spec.?approval) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?approval) == (oldObject == null ? optional.none() : oldObject.spec.?approval) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.approval decides about trust or votes. A change needs the right to patch
-      ledgergroups in this namespace (the governance role)
+      spec.approval decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(oldObject == null ? !has(object.spec.certificate) : object.spec.?certificate == oldObject.spec.?certificate) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?certificate) == (oldObject == null ? optional.none() : oldObject.spec.?certificate) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.certificate decides about trust or votes. A change needs the right to
-      patch ledgergroups in this namespace (the governance role)
+      spec.certificate decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(oldObject == null ? !has(object.spec.external) : object.spec.?external == oldObject.spec.?external) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?external) == (oldObject == null ? optional.none() : oldObject.spec.?external) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.external decides about trust or votes. A change needs the right to patch
-      ledgergroups in this namespace (the governance role)
+      spec.external decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(oldObject == null ? !has(object.spec.consortium) : object.spec.?consortium == oldObject.spec.?consortium) || authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?consortium) == (oldObject == null ? optional.none() : oldObject.spec.?consortium) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
-      spec.consortium decides about trust or votes. A change needs the right to patch
-      ledgergroups in this namespace (the governance role)
+      spec.consortium decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -451,6 +453,49 @@ metadata:
   name: governed-agencies.althing.dev
 spec:
   policyName: governed-agencies.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: governed-ledgernodes.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - ledgernodes
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?external) == (oldObject == null ? optional.none() : oldObject.spec.?external) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.external decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?rpc.?dnsNames) == (oldObject == null ? optional.none() : oldObject.spec.?rpc.?dnsNames) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.rpc.dnsNames decides about trust or votes. Setting, changing or deleting
+      it needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: governed-ledgernodes.althing.dev
+spec:
+  policyName: governed-ledgernodes.althing.dev
   validationActions:
   - Deny
 ---
@@ -472,16 +517,17 @@ spec:
       operations:
       - CREATE
       - UPDATE
+      - DELETE
       resources:
       - consortiums
       - agencies
       - ledgernodes
       scope: Namespaced
   validations:
-  - expression: "(oldObject == null ? !has(object.spec.template) : object.spec.?template == oldObject.spec.?template) || authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed()"
+  - expression: "(object == null ? optional.none() : object.spec.?template) == (oldObject == null ? optional.none() : oldObject.spec.?template) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed())"
     message: >-
-      spec.template goes into pods that hold keys. A change needs the right to create
-      pods in this namespace
+      spec.template goes into pods that hold keys. Setting, changing or deleting it
+      needs the right to create pods in this namespace
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

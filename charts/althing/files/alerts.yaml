@@ -154,22 +154,6 @@ groups:
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is no longer a member of group {{ $labels.group }}"
           description: "The committee has voted it out, and it refuses the clients of that group. If that was not agreed, ask the other agencies: only their votes bring it back (docs/operations/changes.md)."
-      - alert: AlthingNodeNotRunning
-        expr: max by (namespace, node) (althing_node_running) == 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no pod that runs"
-          description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause."
-      - alert: AlthingNodeVotedOut
-        expr: max by (namespace, node, group) (althing_member) == 0 and max by (namespace, node, group) (max_over_time(althing_member[1d])) == 1
-        for: 1m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is no longer a member of group {{ $labels.group }}"
-          description: "The committee has voted it out, and it refuses the clients of that group. If that was not agreed, ask the other agencies: only their votes bring it back (docs/operations/changes.md)."
       - alert: AlthingNodeLagging
         expr: max by (namespace, consortium, agency, node, group) (althing_blocks_behind) > 10
         for: 10m
@@ -243,14 +227,6 @@ groups:
         annotations:
           summary: "No operator in {{ $labels.namespace }} holds the Lease"
           description: "`kubectl -n {{ $labels.namespace }} get lease althing-operator` names the holder; a holder that is gone is replaced once its Lease runs out."
-      - alert: AlthingNamespaceOverBudget
-        expr: max by (namespace) (althing_namespace_over_budget) == 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Namespace {{ $labels.namespace }} is too large to be reconciled"
-          description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object."
       - alert: AlthingNamespaceOverBudget
         expr: max by (namespace) (althing_namespace_over_budget) == 1
         for: 5m

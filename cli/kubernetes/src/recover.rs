@@ -5,7 +5,7 @@ use althing_cli::recover::{self, Health, Place, Recover, Survivor};
 use althing_operator::governance::rpc;
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::pki::PrivateKey;
-use anyhow::Context;
+use anyhow::{Context, bail};
 
 use crate::heard::GroupHeard;
 use crate::target::Target;
@@ -20,7 +20,7 @@ pub(crate) async fn run(target: &Target, options: &Recover, output: Format) -> a
 impl Place for There {
     const DIAGNOSIS: &'static str = "kubectl althing why";
 
-    async fn newest(&self, group: &GroupName) -> anyhow::Result<Option<Survivor>> {
+    async fn newest(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>> {
         let id = self.manifests().groups.get(group).and_then(group_id);
         let id = id.with_context(|| format!("there is no Group {group} in {}", self.namespace()))?;
         let mut survivors = vec![];
@@ -29,10 +29,13 @@ impl Place for There {
             if !status.is_some_and(|status| status.groups.iter().any(|name| name == group.as_str())) {
                 continue;
             }
-            // A member that runs and is not reached may have the newest block, so that is an error. One whose group has halted answers.
-            let answer = self.post_group(node, id, &rpc::ask_state()).await?;
-            if let (Ok(state), Ok(hash)) = (rpc::told_state(&answer), rpc::told_hash(&answer)) {
-                survivors.push((node.clone(), state, hash));
+            let answer = self.post_group(node, id, &rpc::ask_state()).await;
+            match answer.and_then(|it| Ok((node.clone(), rpc::told_state(&it)?, rpc::told_hash(&it)?))) {
+                Ok(survivor) => survivors.push(survivor),
+                Err(_) if is_forced => {}
+                Err(error) => {
+                    bail!("Node {node} runs and may have the newest block; --force goes on without it: {error:#}")
+                }
             }
         }
         Ok(survivors.into_iter().max_by_key(|(_, state, _)| state.now.height))

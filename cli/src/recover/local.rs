@@ -28,7 +28,7 @@ pub(crate) async fn run(common: &Common, options: &Options) -> anyhow::Result<bo
 impl Place for Here {
     const DIAGNOSIS: &'static str = "althing doctor";
 
-    async fn newest(&self, group: &GroupName) -> anyhow::Result<Option<Survivor>> {
+    async fn newest(&self, group: &GroupName, _is_forced: bool) -> anyhow::Result<Option<Survivor>> {
         chain::newest(&self.local, &self.namespace, group).await
     }
 

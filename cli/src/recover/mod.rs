@@ -48,7 +48,7 @@ pub struct Recover {
     /// The digest of an earlier recovery from the same block that led nowhere
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
-    /// Goes on although the group seems well, or the sealers named seem unable to vote
+    /// Goes on although the group seems well, a member does not answer, or the sealers named seem unable to vote
     #[arg(long)]
     force: bool,
 }
@@ -71,8 +71,8 @@ pub trait Place: vote::Place {
     /// The command that explains why a node cannot vote.
     const DIAGNOSIS: &'static str;
 
-    /// The own node with the most blocks of a group; none when no node answers.
-    async fn newest(&self, group: &GroupName) -> anyhow::Result<Option<Survivor>>;
+    /// The own node with the most blocks of a group; none when no node answers. Unless `is_forced`, a silent member may be an error.
+    async fn newest(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>>;
 
     /// Asks the own nodes about a group.
     async fn health(&self, group: u32) -> anyhow::Result<Health>;
@@ -137,7 +137,7 @@ async fn check_need<P: Place>(place: &P, known: &Known, document: &Recovery) -> 
 impl Scene {
     async fn look(place: &impl Place, known: Known, options: &Recover) -> anyhow::Result<Self> {
         let group = GroupName::new(options.group.clone())?;
-        let teller = place.newest(&group).await?;
+        let teller = place.newest(&group, options.force).await?;
         let teller = teller.with_context(|| {
             format!(
                 "no running node of {} answers for group {group}; {}",

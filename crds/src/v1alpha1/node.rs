@@ -19,6 +19,11 @@ macro_rules! ports {
 }
 const PORTS_DIFFER: &str = concat!(ports!(), ".all(one, ", ports!(), ".exists_one(other, other == one))");
 
+/// Kubernetes' type has no bounds, and many small entries take ten times their text in the operator's memory.
+const RESOURCES_ARE_FEW: &str = "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) \
+    && (!has(self.resources.requests) || size(self.resources.requests) <= 16) \
+    && (!has(self.resources.claims) || size(self.resources.claims) <= 16))";
+
 /// An accepted value is fixed; one that was never accepted can be corrected.
 const IDENTITY_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.nodeId) \
     || !has(oldSelf.status) || !has(oldSelf.status.nodeId) \
@@ -60,6 +65,7 @@ const IDENTITY_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.ex
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))")
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they belong to an own node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new(RESOURCES_ARE_FEW).message("spec.resources: at most 16 entries each in limits, requests and claims"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -203,7 +209,7 @@ pub struct NodeRpc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// Further names in its certificate, such as that of a load balancer. Without meaning on one machine.
+    /// Further names or IPv4 addresses in its certificate, such as that of a load balancer. Without meaning on one machine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 16),

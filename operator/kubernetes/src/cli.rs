@@ -29,8 +29,8 @@ pub struct RunArguments {
     /// The image of nodes whose manifest names none, and that have not run with another before.
     #[arg(long, env = "ALTHING_NODE_IMAGE", default_value = concat!("localhost/althing/node:", env!("CARGO_PKG_VERSION")))]
     pub node_image: String,
-    /// Further images that nodes may run, separated by commas; a `*` at the end matches any rest. Without any: all tags and digests in the
-    /// repository of the node image.
+    /// Further images that nodes may run, separated by commas; a `*` at the end matches any rest. The repository of the node image is
+    /// always allowed.
     #[arg(long, env = "ALTHING_ALLOWED_IMAGES", value_delimiter = ',')]
     pub allowed_images: Vec<String>,
     /// Mebibytes of JSON that the watched objects of one namespace may have. A namespace with more is not reconciled.
@@ -80,17 +80,19 @@ pub enum LogFormat {
 impl RunArguments {
     /// The patterns of the images that nodes may run; never empty.
     pub fn images(&self) -> Vec<String> {
+        let name = self.node_image.split('@').next().unwrap_or_default();
+        // A colon before the last slash is that of a registry's port.
+        let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+        let repository = tagged.map_or(name, |(repository, _)| repository);
+        let own = [
+            format!("{repository}:*"),
+            format!("{repository}@*"),
+            self.node_image.clone(),
+        ];
         let listed = self.allowed_images.iter().map(|pattern| pattern.trim().to_owned());
-        let mut patterns: Vec<String> = listed.filter(|pattern| !pattern.is_empty()).collect();
-        if patterns.is_empty() {
-            let name = self.node_image.split('@').next().unwrap_or_default();
-            // A colon before the last slash is that of a registry's port.
-            let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
-            let repository = tagged.map_or(name, |(repository, _)| repository);
-            patterns = vec![format!("{repository}:*"), format!("{repository}@*")];
-        }
-        patterns.push(self.node_image.clone());
-        patterns
+        own.into_iter()
+            .chain(listed.filter(|pattern| !pattern.is_empty()))
+            .collect()
     }
 
     /// The namespaces without empty entries: an empty environment variable is no namespace.

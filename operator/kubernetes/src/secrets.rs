@@ -34,7 +34,7 @@ pub struct KeyPlace {
     /// Whether a person brought it (`spec.registrar.secretName`): then it is read, and never labelled or made.
     pub is_brought: bool,
     /// The public half in its object's status: a nodeID, an account or a certificate.
-    recorded: Option<String>,
+    pub recorded: Option<String>,
 }
 
 impl KeyPlace {
@@ -135,6 +135,20 @@ enum Content {
     Public(Arc<PublicFiles>),
 }
 
+impl Content {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Key(_, found) => found.bought.as_ref().map_or(0, String::len),
+            Self::Public(files) => bytes_of(files),
+        }
+    }
+}
+
+/// Each entry counts with its place in the map.
+fn bytes_of(files: &PublicFiles) -> usize {
+    files.iter().map(|(name, text)| 100 + name.len() + text.len()).sum()
+}
+
 #[derive(Clone, Debug)]
 struct FoundKey {
     state: KeyState,
@@ -164,6 +178,10 @@ impl Secrets {
             content,
         };
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_namespace = known.iter().filter(|((of, _), _)| of == namespace);
+        if of_namespace.map(|(_, it)| it.content.bytes()).sum::<usize>() > PUBLIC_BYTES_MAX {
+            known.retain(|(of, _), _| of != namespace);
+        }
         known.insert((namespace.to_owned(), entry.name.clone()), remembered);
     }
 
@@ -185,6 +203,17 @@ impl Secrets {
         places: &BTreeMap<Identity, KeyPlace>,
     ) -> Result<Contents, WriteError> {
         let mut contents = Contents::default();
+        let mut left = PUBLIC_BYTES_MAX;
+        let mut charge = |bytes: usize| {
+            left = left.checked_sub(bytes).ok_or_else(|| WriteError::Refused {
+                what: "read certificates".to_owned(),
+                why: format!(
+                    "Secrets with the label {} hold more than 16 MiB; remove it from those of others",
+                    label::OWNER
+                ),
+            })?;
+            Ok::<_, WriteError>(())
+        };
         let keys = places.iter().map(|(identity, place)| async move {
             (
                 identity.clone(),
@@ -194,6 +223,7 @@ impl Secrets {
         let mut keys = stream::iter(keys.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
         while let Some((identity, found)) = keys.next().await {
             if let Some(found) = found? {
+                charge(found.bought.as_ref().map_or(0, String::len))?;
                 contents.bought.extend(found.bought.map(|pem| (identity.clone(), pem)));
                 contents.keys.insert(identity, found.state);
             }
@@ -206,19 +236,9 @@ impl Secrets {
         let public =
             public.map(|entry| async move { (entry.name.clone(), self.public(writer, namespace, entry).await) });
         let mut public = stream::iter(public.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
-        let mut bytes = 0;
         while let Some((name, files)) = public.next().await {
             if let Some(files) = files? {
-                bytes += files.iter().map(|(name, text)| name.len() + text.len()).sum::<usize>();
-                if bytes > PUBLIC_BYTES_MAX {
-                    return Err(WriteError::Refused {
-                        what: format!("read Secret {name}"),
-                        why: format!(
-                            "Secrets with the label {} hold more than 16 MiB; remove it from those of others",
-                            label::OWNER
-                        ),
-                    });
-                }
+                charge(bytes_of(&files))?;
                 contents.public.insert(name, files);
             }
         }
@@ -361,5 +381,17 @@ mod tests {
         secrets.remember("a", &entry, Content::Key(agency.clone(), found));
         assert!(secrets.remembered_key("a", &entry, &agency).is_some());
         assert!(secrets.remembered_key("a", &entry, &node).is_none());
+    }
+
+    #[test]
+    fn cache_stays_bounded_when_large_secrets_keep_coming() {
+        let secrets = Secrets::default();
+        let files = Arc::new(PublicFiles::from([("junk".to_owned(), "x".repeat(1 << 20))]));
+        let mut entry = Entry::of(&kube::core::ObjectMeta::default(), Item::Secret(SecretFacts::default()));
+        for number in 0..40 {
+            entry.name = number.to_string();
+            secrets.remember("a", &entry, Content::Public(Arc::clone(&files)));
+            assert!(secrets.known.lock().unwrap().len() <= 16);
+        }
     }
 }

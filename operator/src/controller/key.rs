@@ -49,20 +49,24 @@ pub fn account(
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
 }
 
-/// Whether manifests from Git have reached an empty namespace before its backup. A restore writes the keys of authorities last.
+/// Whether manifests from Git have reached an empty namespace before its backup. A restore writes the keys of authorities last. Those may also
+/// come from a vault, so they count only beside something that the operator has made.
 fn awaits_restore(ctx: &Context<'_>) -> bool {
-    let mut annotations = ctx
-        .manifests
-        .consortiums
-        .values()
-        .filter_map(|it| it.metadata.annotations.as_ref());
-    let mut present = ctx
-        .observed
-        .identities
-        .iter()
-        .filter(|(_, found)| found.key.public().is_some());
+    let consortiums = &ctx.manifests.consortiums;
+    let is_own = |identity: &Identity| match identity {
+        Identity::AgencyCa(agency) => ctx.identity(&Identity::Admin(agency.clone())).is_some(),
+        Identity::ChainCa(key) => {
+            let registrar = consortiums
+                .get(key.consortium())
+                .and_then(|it| it.spec.registrar.as_ref());
+            registrar.is_some_and(|it| it.managed.is_some())
+        }
+        _ => false,
+    };
+    let mut annotations = consortiums.values().filter_map(|it| it.metadata.annotations.as_ref());
+    let mut identities = ctx.observed.identities.iter();
     annotations.any(|all| all.get(HAS_BACKUP_ANNOTATION).is_some_and(|value| value != "false"))
-        && !present.any(|(identity, _)| matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_)))
+        && !identities.any(|(identity, found)| found.key.public().is_some() && is_own(identity))
 }
 
 fn ensure<R: PartialEq>(

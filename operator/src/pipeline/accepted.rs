@@ -71,7 +71,14 @@ pub fn in_force<'a>(
 fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
     let accepted = ctx.observed.accepted.iter();
     let changed = accepted.filter(|(object, before)| spec_of(ctx.manifests, object).is_some_and(|now| now != **before));
-    changed.map(|(object, _)| object.clone()).collect()
+    // A Group without a genesis has nothing to keep in force, and a planted record would choose its genesis.
+    let is_new_group = |object: &ObjectRef| {
+        matches!(object, ObjectRef::Group(_)) && ctx.facts(object).is_none_or(|facts| facts.genesis_hash.is_none())
+    };
+    changed
+        .map(|(object, _)| object.clone())
+        .filter(|object| !is_new_group(object))
+        .collect()
 }
 
 /// What is wrong, or names what is not there. Whatever is under way becomes right by itself.

@@ -93,7 +93,7 @@ pub struct CertificateFacts {
     pub public_key: Option<NodeId>,
     /// The edition whose identities have such keys.
     pub cryptography: Option<Cryptography>,
-    /// DNS names, in order.
+    /// DNS names and IPv4 addresses, in order.
     pub dns_names: Vec<String>,
     /// Of an agency: its account on the chain.
     pub governance_account: Option<Address>,
@@ -294,6 +294,8 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
 fn dns_name(name: &GeneralName<'_>) -> Option<String> {
     match name {
         GeneralName::DNSName(name) => Some((*name).to_owned()),
+        // A name that reads as an address is issued as one. Manifests admit no IPv6 address.
+        GeneralName::IPAddress([a, b, c, d]) => Some(format!("{a}.{b}.{c}.{d}")),
         _ => None,
     }
 }

@@ -301,7 +301,6 @@ fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
         .genesis_hash;
     edge.observed.processes.clear();
     edge.observed.statuses.clear();
-    edge.observed.accepted.clear();
     for pin in [None, planted] {
         let other = changed(&all, "trade", |namespace| {
             let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;

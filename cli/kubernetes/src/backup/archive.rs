@@ -27,6 +27,8 @@ pub(super) struct Item {
     pub metadata: Metadata,
     #[serde(default)]
     immutable: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    r#type: Option<String>,
     #[serde(default)]
     data: BTreeMap<String, String>,
 }
@@ -52,10 +54,14 @@ impl Item {
         format!("{:?}/{}", self.kind, self.metadata.name)
     }
 
-    /// Whether the live object holds another key or genesis. Certificates and signatures change, and the live ones are the newer.
+    /// Whether the live object holds another key or genesis. Certificates, signatures and the keys of clients change, and the live ones are the newer.
     pub(super) fn conflicts_with(&self, live: &Self) -> bool {
-        let mut fixed = [names::KEY_FILE, "tls.key", names::GENESIS_FILE].into_iter();
-        fixed.any(|file| self.data.get(file) != live.data.get(file))
+        let mut fixed = [names::KEY_FILE, names::GENESIS_FILE].into_iter();
+        self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
+    }
+
+    pub(super) fn is_irreplaceable(&self) -> bool {
+        self.metadata.labels.contains_key(label::KEEP)
     }
 
     /// Other ConfigMaps follow from manifests.
@@ -77,8 +83,10 @@ impl Archive {
             let is_there = items
                 .iter()
                 .any(|item| item.kind == Kind::Secret && item.metadata.name == place.secret);
+            // A mistyped Node or Agency never gets a key.
+            let is_new = place.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
-                is_there || is_retired(manifests, &identity),
+                is_there || is_retired(manifests, &identity) || is_new,
                 "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing why \
                  says what it waits for",
                 place.secret

@@ -49,7 +49,7 @@ pub(crate) async fn backup(target: &Target, options: &Backup, format: Format) ->
     let manifests = seen
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
-    let items = [store.list(Kind::ConfigMap).await?, store.list(Kind::Secret).await?].concat();
+    let items = store.all().await?;
     let archive = Archive::of(&manifests, items)?;
     let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
     let name = options.file.display();
@@ -107,7 +107,22 @@ pub(crate) async fn restore(target: &Target, options: &Restore, format: Format) 
             kept.len()
         ))?,
     }
-    Ok(true)
+    let live = store
+        .all()
+        .await?
+        .into_iter()
+        .filter(Item::is_irreplaceable)
+        .map(|item| item.title());
+    let newer: Vec<_> = live
+        .filter(|title| !created.contains(title) && !kept.contains(title))
+        .collect();
+    if !newer.is_empty() {
+        output::line_to_stderr(&format!(
+            "althing: the file lacks {}; write a new backup",
+            newer.join(", ")
+        ));
+    }
+    Ok(newer.is_empty() || !options.dry_run)
 }
 
 /// The Secrets and ConfigMaps of one namespace.
@@ -130,6 +145,10 @@ impl Store {
             Kind::Secret => ApiResource::erase::<Secret>(&()),
         };
         Api::namespaced_with(self.client.clone(), &self.namespace, &resource)
+    }
+
+    async fn all(&self) -> anyhow::Result<Vec<Item>> {
+        Ok([self.list(Kind::ConfigMap).await?, self.list(Kind::Secret).await?].concat())
     }
 
     async fn list(&self, kind: Kind) -> anyhow::Result<Vec<Item>> {

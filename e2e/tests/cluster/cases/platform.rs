@@ -29,7 +29,7 @@ pub(crate) async fn node_runs_when_policies_demand_labels(case: Case) -> anyhow:
         }
         case.apply(&json!(object).to_string()).await?;
     }
-    let rpc = "storage: {size: 1Gi}, rpc: {dnsNames: [ledger.bank.example], clientNamespaces: [shop]}";
+    let rpc = "storage: {size: 1Gi}, rpc: {dnsNames: [ledger.bank.example, 192.0.2.1], clientNamespaces: [shop]}";
     case.apply(&node("node-0", rpc)).await?;
     whole(&case, CONVERGENCE).await?;
     let pod = field(&case, "pod/node-0-0", "/spec").await?;

@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
-use super::consortium::{API, CONVERGENCE, manifests, node, uid, whole};
+use super::consortium::{API, CONVERGENCE, bare, manifests, node, uid, whole};
 
 /// A Consortium and an Agency without nodes.
 fn registrar(registrar: &str) -> String {
@@ -88,7 +88,7 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
             "create",
             "role",
             role,
-            "--verb=get,create,patch",
+            "--verb=get,create,patch,delete",
             "--resource",
             resources,
         ])
@@ -126,6 +126,7 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
         answers(object, template.clone(), "patched").await?;
     }
     let decisions = [
+        ("ledgernode/node-0", json!({"rpc": {"dnsNames": ["partner.example"]}})),
         ("agency/agency-a", json!({"approval": null})),
         (
             "consortium/trade",
@@ -136,6 +137,8 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     for (object, spec) in decisions.clone() {
         answers(object, spec, "governance role").await?;
     }
+    let deleted = case.kubectl(&["--as=writer", "delete", "agency/agency-a"]).await;
+    ensure!(format!("{deleted:?}").contains("governance role"), "{deleted:?}");
     grant("governance", "ledgergroups").await?;
     for (object, spec) in decisions {
         answers(object, spec, "patched").await?;
@@ -177,6 +180,32 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
     );
     // The other one was dropped, and no event of a watch brings it again.
     tenant.delete("configmap/junk-0").await?;
+    whole(&tenant, CONVERGENCE).await?;
+    operator.stop().await
+}
+
+pub(crate) async fn neighbour_is_served_when_a_role_is_missing(case: Case) -> anyhow::Result<()> {
+    let (mut operator, tenant) = start(&case, "ALTHING_LOG", "info").await?;
+    let bindings = tenant.kubectl(&["get", "rolebindings", "--output=json"]).await?;
+    operator.halt().await?;
+    tenant.kubectl(&["delete", "rolebindings", "--all"]).await?;
+    operator.restart()?;
+    for place in [&tenant, &case] {
+        place.apply(&registrar("{managed: {}}")).await?;
+    }
+    whole(&case, CONVERGENCE).await?;
+    ensure!(
+        operator
+            .page("/metrics")
+            .await?
+            .contains(r#"kind="Namespace",reason="Forbidden""#)
+    );
+    for binding in serde_json::from_str::<Value>(&bindings)?["items"]
+        .as_array()
+        .context("a list")?
+    {
+        tenant.apply(&bare(binding.clone()).to_string()).await?;
+    }
     whole(&tenant, CONVERGENCE).await?;
     operator.stop().await
 }

@@ -141,7 +141,7 @@ fn successor(picture: &Picture, node: &NodeName) -> Option<Value> {
 async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
     Some(match ask(writer, namespace, node, pod).await.transpose()? {
         Ok(why) => format!(
-            "its next pod would not be admitted: {why}; correct spec.resources or spec.image, or the quota or policy that is named"
+            "its next pod would not be admitted: {why}; correct spec.resources, spec.image or spec.template, or the quota or policy that is named"
         ),
         // A webhook that does not answer fails the StatefulSet's controller too.
         Err(error) => format!("its next pod cannot be tried in a dry run: {error}"),

@@ -76,6 +76,11 @@ pub async fn look(context: &Context, namespace: &str) -> Option<Duration> {
             return None;
         }
     };
+    if context.world.is_forbidden(namespace) {
+        warn!(%namespace, "not reconciled: the operator may not list its objects; install the operator's Role there again");
+        context.metrics.failed("Namespace", "Forbidden");
+        return Some(WAITING);
+    }
     let Remembered {
         backoff,
         withheld,

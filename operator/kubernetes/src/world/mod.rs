@@ -37,6 +37,8 @@ pub struct World {
     shelves: Mutex<HashMap<String, Shelf>>,
     /// The objects that were deleted last. An answer to a write may come after the news that its object is gone.
     ended: Mutex<VecDeque<Ended>>,
+    /// The kinds of a listed namespace whose first list is forbidden so far.
+    forbidden: Mutex<BTreeSet<(String, Kind)>>,
     /// How much was taken in.
     moments: AtomicU64,
     /// The machines, where they are watched.
@@ -58,6 +60,15 @@ impl World {
             budget,
             ..Self::default()
         }
+    }
+
+    fn forbidden(&self) -> MutexGuard<'_, BTreeSet<(String, Kind)>> {
+        self.forbidden.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the operator lacks its rights in a namespace, and therefore knows only a part of it.
+    pub fn is_forbidden(&self, namespace: &str) -> bool {
+        self.forbidden().iter().any(|(of, _)| of == namespace)
     }
 
     /// Whether a new list of this kind would bring objects that were dropped and have room now. `scope` is one namespace, or all.

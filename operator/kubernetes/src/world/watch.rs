@@ -215,11 +215,7 @@ impl Starter {
     ) where
         K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
     {
-        self.watching.outstanding.fetch_add(1, Ordering::AcqRel);
-        let mut first = Some((
-            Arc::clone(&self.watching.outstanding),
-            Arc::clone(&self.watching.first_list),
-        ));
+        let mut first = Some(FirstList::of(&self.watching));
         let (world, queue) = (Arc::clone(&self.world), Arc::clone(&self.queue));
         let scope = scope.map(str::to_owned);
         self.watching.tasks.spawn(async move {
@@ -250,10 +246,8 @@ impl Starter {
                         for namespace in world.retain(scope.as_deref(), kind, &listed, asked) {
                             queue.push(&namespace);
                         }
-                        if let Some((outstanding, told)) = first.take() {
-                            outstanding.fetch_sub(1, Ordering::AcqRel);
-                            told.notify_one();
-                        }
+                        set_forbidden(&world, &queue, scope.as_deref(), kind, false);
+                        first.take().into_iter().for_each(FirstList::end);
                     }
                     Ok(watcher::Event::Apply(object)) => take_in(&world, &queue, &object, read(&object)),
                     Ok(watcher::Event::Delete(object)) => {
@@ -269,7 +263,14 @@ impl Starter {
                             queue.push(&namespace);
                         }
                     }
-                    Err(error) => warn!(?kind, "a watch was interrupted and goes on: {error}"),
+                    Err(error) => {
+                        warn!(?kind, "a watch was interrupted and goes on: {error}");
+                        // A namespace that was deleted has lost the operator's Role. The others do not wait for it.
+                        if let Some(first) = first.take_if(|_| scope.is_some() && is_forbidden(&error)) {
+                            set_forbidden(&world, &queue, scope.as_deref(), kind, true);
+                            first.end();
+                        }
+                    }
                 }
             }
         });
@@ -303,6 +304,37 @@ impl Starter {
                 }
             }
         });
+    }
+}
+
+/// A first list for which the start of the operator waits.
+struct FirstList(Arc<AtomicUsize>, Arc<Notify>);
+
+impl FirstList {
+    fn of(watching: &Watching) -> Self {
+        watching.outstanding.fetch_add(1, Ordering::AcqRel);
+        Self(Arc::clone(&watching.outstanding), Arc::clone(&watching.first_list))
+    }
+
+    fn end(self) {
+        self.0.fetch_sub(1, Ordering::AcqRel);
+        self.1.notify_one();
+    }
+}
+
+fn is_forbidden(error: &watcher::Error) -> bool {
+    matches!(error, watcher::Error::InitialListFailed(kube::Error::Api(status)) if status.is_forbidden())
+}
+
+fn set_forbidden(world: &World, queue: &Queue, scope: Option<&str>, kind: Kind, is_forbidden: bool) {
+    let Some(namespace) = scope else { return };
+    let key = (namespace.to_owned(), kind);
+    let is_news = match is_forbidden {
+        true => world.forbidden().insert(key),
+        false => world.forbidden().remove(&key),
+    };
+    if is_news {
+        queue.push(namespace);
     }
 }
 

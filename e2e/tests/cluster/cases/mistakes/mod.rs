@@ -82,7 +82,11 @@ impl Tester {
             faults: vec![],
         };
         let mut dice = Dice::of(seed);
-        for number in 0..count {
+        for number in 0..count + USUAL {
+            // Every new field changes the draws, and the first ones may have nothing to compare.
+            if number >= count && (count < USUAL || tester.compared > 0) {
+                break;
+            }
             if tester.past.len() >= EACH {
                 tester.anew().await?;
             }
