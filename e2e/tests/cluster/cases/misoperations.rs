@@ -185,7 +185,8 @@ fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperati
     };
     let no_certificate = format!("certificate: \"{}\"", "x".repeat(80));
     let copied = json!({
-        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "twin-key"}, "immutable": true, "data": key["data"],
+        "apiVersion": "v1", "kind": "Secret", "immutable": true, "data": key["data"],
+        "metadata": {"name": "twin-key", "labels": {"althing.dev/kind": "Node", "althing.dev/owner": "twin"}},
     });
     let foreign = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: taken-config}\ndata: {mine: here}\n";
     let all = manifests(4);
