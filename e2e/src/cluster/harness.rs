@@ -155,7 +155,8 @@ async fn run(case: Named, shared: &Shared) -> anyhow::Result<()> {
             // The report of all failures comes at the end of the run, which is far away.
             let what = sentence(&error);
             eprintln!("    {} failed: {what}", case.name);
-            Err(anyhow!("{what}\n{}", context.evidence().await))
+            // The cause comes last, because often only the end of a log is kept.
+            Err(anyhow!("{}\nfailed: {what}", context.evidence().await))
         }
     };
     let (took, cluster) = (begun.elapsed().as_secs(), (begun - asked).as_secs());

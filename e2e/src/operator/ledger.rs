@@ -67,14 +67,16 @@ impl Ledger {
     /// A client of the group on one node, as its pod is now.
     pub async fn rpc(&self, node: &str) -> anyhow::Result<Rpc> {
         let pods: kube::Api<Pod> = kube::Api::namespaced(self.case.client(), &self.namespace);
-        let pod = pods.get(&format!("{node}-0")).await?;
-        let address = pod
+        let name = format!("{node}-0");
+        // Together, because a watchdog counts the API server's time as a pause of the group.
+        let (pod, trust) = tokio::join!(pods.get(&name), self.trust(node));
+        let address = pod?
             .status
             .and_then(|status| status.pod_ip)
             .with_context(|| format!("{node} has no address yet"))?;
         let address: IpAddr = address.parse()?;
         let host = format!("{node}.{}.svc", self.namespace);
-        let (local, open) = tunnel(self.trust(node).await?, host, SocketAddr::new(address, PORT)).await?;
+        let (local, open) = tunnel(trust?, host, SocketAddr::new(address, PORT)).await?;
         Ok(Rpc::new(format!("http://{local}/group/{}", self.group))?.keeping(open))
     }
 
@@ -87,10 +89,9 @@ impl Ledger {
     async fn trust(&self, node: &str) -> anyhow::Result<ClientConfig> {
         let secrets: kube::Api<Secret> = kube::Api::namespaced(self.case.client(), &self.namespace);
         // What its clients trust lies beside its listener's certificate, which is the node's own where it has no other.
-        let secret = match self.listener(node).await? {
-            Some(listener) => listener,
-            None => secrets.get(&format!("{node}-certificate")).await?,
-        };
+        let name = format!("{node}-certificate");
+        let (listener, own) = tokio::join!(self.listener(node), secrets.get(&name));
+        let secret = listener?.map_or(own, Ok)?;
         let pem = secret
             .data
             .and_then(|mut data| data.remove("ca.crt"))

@@ -4,9 +4,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use althing_e2e::Session;
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Watchdog, footprints};
-use althing_e2e::{Pace, Session};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Pod;
 use rustls::pki_types::pem::PemObject;
@@ -21,8 +21,6 @@ use super::consortium::{CONVERGENCE, Running};
 
 /// The longest pause of the group, on a machine that is busy.
 const PAUSE: Duration = Duration::from_secs(10);
-/// The usual pace of blocks is watched for so long.
-const USUAL: Duration = Duration::from_secs(5);
 const RPC: u16 = 8545;
 
 /// A session of an agency's applications with a node of this or another namespace, under the certificates that there are now.
@@ -105,16 +103,15 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
         sessions.push(session((&case, "agency-a"), (&case, node)).await?);
     }
     let watchdog = Watchdog::start(&scene.running.ledger).await?;
-    let rpc = scene.running.ledger.rpc("node-1").await?;
-    let pace = Pace::of(&rpc);
-    tokio::time::sleep(USUAL).await;
-    let usual = pace.stop().await?;
 
     let status = scene.status().await?;
     let first = status["fingerprint"].as_str().context("a fingerprint")?.to_owned();
-    let pace = Pace::of(&rpc);
     scene.keys(&[1, 2]).await?;
     let second = scene.signs(&first, 2).await?;
+    // A node closes a connection that is idle for two minutes, which both steps together can take.
+    for session in &mut sessions {
+        session.asks().await?;
+    }
     scene.keys(&[2]).await?;
     ensure!(scene.signs(&first, 1).await? == second, "a third certificate signs");
     case.eventually("every node to be given one chain certificate", CONVERGENCE, || {
@@ -127,7 +124,6 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
     // Whoever comes later is let in with what there is now.
     session((&case, "agency-a"), (&case, "node-0")).await?.asks().await?;
     scene.running.is_whole().await?;
-    eprintln!("    usual: {usual}; during the rollover: {}", pace.stop().await?);
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");
     watchdog.finish(PAUSE).await?;
     scene.running.ends_well().await
