@@ -35,6 +35,10 @@ use clap::{Args, Parser, Subcommand};
 
 use althing_e2e::Edition;
 
+// The node's allocator, because the part `gas` runs the node's code in this process.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Benchmarks of a group of four sealers on this machine.
 #[derive(Debug, Parser)]
 #[command(name = "althing-bench", version)]

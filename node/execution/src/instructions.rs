@@ -4,9 +4,7 @@ use std::sync::atomic::Ordering;
 
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{B256, U256};
-use revm::bytecode::opcode::{
-    EXTCODEHASH, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SELFBALANCE, SSTORE, TSTORE,
-};
+use revm::bytecode::opcode::{EXTCODEHASH, JUMPDEST, KECCAK256, LOG0, LOG1, LOG2, LOG3, LOG4, SSTORE, TSTORE};
 use revm::context::ContextError;
 use revm::context_interface::Host as _;
 use revm::context_interface::cfg::gas;
@@ -41,17 +39,17 @@ pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, 
     all.insert_instruction(SSTORE, Instruction::new(sstore), SSTORE_GAS);
     all.insert_instruction(TSTORE, Instruction::new(tstore), TRANSIENT_GAS);
     all.insert_instruction(KECCAK256, Instruction::new(hash), prices::HASH_GAS);
-    all.insert_instruction(
-        SELFBALANCE,
-        Instruction::new(ethereum::host::selfbalance),
-        prices::SELF_BALANCE_GAS,
-    );
     all.insert_instruction(EXTCODEHASH, Instruction::new(code_hash), CODE_HASH_GAS);
     all.insert_instruction(LOG0, Instruction::new(event::<0>), EVENT_GAS);
     all.insert_instruction(LOG1, Instruction::new(event::<1>), EVENT_GAS);
     all.insert_instruction(LOG2, Instruction::new(event::<2>), EVENT_GAS);
     all.insert_instruction(LOG3, Instruction::new(event::<3>), EVENT_GAS);
     all.insert_instruction(LOG4, Instruction::new(event::<4>), EVENT_GAS);
+    for (opcodes, gas) in prices::INSTRUCTIONS {
+        for opcode in opcodes {
+            all.insert_gas(*opcode, gas);
+        }
+    }
     all
 }
 

@@ -2,20 +2,30 @@
 //! fill every block with them.
 //!
 //! A block may use as much gas as executes within its part of a round (LEDGER.md 2) when each unit takes 7.5 ns. `make bench PART=gas`
-//! measures every operation against that.
+//! measures every operation against that. The prices are those of a 2.0 GHz Skylake without SHA extensions (ADR 0043).
 
 use althing_types::Address;
+use revm::bytecode::opcode::{
+    ADDMOD, CALL, CALLCODE, DELEGATECALL, DIV, MOD, MULMOD, SDIV, SELFBALANCE, SMOD, STATICCALL,
+};
 use revm::context_interface::cfg::{GasId, GasParams};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
 
-/// Gas of `SELFBALANCE`, which Ethereum gives for 5.
-pub(crate) const SELF_BALANCE_GAS: u16 = 10;
-/// Gas of a hash whatever its length, which Ethereum gives for 30. Hashes are priced at half the usual time for a unit of gas:
-/// one run of the benchmark took twice as long for them, for a reason that is not known.
-pub(crate) const HASH_GAS: u16 = 120;
+/// Ethereum's instructions whose fixed gas differs. docs/contracts.md has both prices.
+pub(crate) const INSTRUCTIONS: [(&[u8], u16); 5] = [
+    (&[DIV, SDIV, MOD, SMOD], 16),
+    (&[SELFBALANCE], 14),
+    (&[ADDMOD], 24),
+    (&[MULMOD], 36),
+    (&[CALL, CALLCODE, DELEGATECALL, STATICCALL], 250),
+];
+/// Gas of a hash whatever its length, which Ethereum gives for 30.
+pub(crate) const HASH_GAS: u16 = 200;
+/// Gas of a transaction's first change to a word that is not zero, beside reading it (2,800 at Ethereum). It pays for the word's path in a trie.
+const OVERWRITE_GAS: u64 = 10_000;
 /// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with. SM3 is the slowest.
-pub(crate) const WORD_GAS: u64 = 34;
+pub(crate) const WORD_GAS: u64 = 64;
 /// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_GAS: u64 = 24;
@@ -40,6 +50,8 @@ pub(crate) fn table(spec: SpecId) -> GasParams {
         (GasId::code_deposit_cost(), CODE_BYTE_GAS),
         (GasId::keccak256_per_word(), WORD_GAS),
         (GasId::initcode_per_word(), INIT_CODE_WORD_GAS),
+        (GasId::sstore_reset_without_cold_load_cost(), OVERWRITE_GAS),
+        (GasId::sstore_reset_refund(), OVERWRITE_GAS),
     ]);
     table
 }
@@ -55,14 +67,16 @@ const fn times(contract: &Address) -> u64 {
         return 1;
     };
     match u16::from_be_bytes([high, low]) {
-        // BLAKE2F.
-        0x09 => 2,
+        // SHA-256, BLAKE2F.
+        0x02 | 0x09 => 4,
         // ecRecover, ecPairing.
-        0x01 | 0x08 => 3,
-        // ecAdd, ecMul, the proof of EIP-4844, BLS12-381.
-        0x06 | 0x07 | 0x0a..=0x11 => 5,
-        // Powers (slowest for their gas with a modulus that ends in many zeros), P256VERIFY.
-        0x05 | 0x100 => 10,
+        0x01 | 0x08 => 7,
+        // ecAdd, ecMul, the proof of EIP-4844.
+        0x06 | 0x07 | 0x0a => 10,
+        // Powers (slowest for their gas with a modulus that ends in many zeros), BLS12-381.
+        0x05 | 0x0b..=0x11 => 16,
+        // P256VERIFY.
+        0x100 => 20,
         _ => 1,
     }
 }

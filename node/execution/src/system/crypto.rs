@@ -29,7 +29,7 @@ pub(super) const FUNCTIONS: &[&str] = CryptoCalls::SIGNATURES;
 /// Gas of a call, beside that of its input.
 const CALL_GAS: u64 = 100;
 /// Gas of a verification, which takes 55 µs.
-const SM2_VERIFY_GAS: u64 = 20_000;
+const SM2_VERIFY_GAS: u64 = 50_000;
 
 pub(super) fn call(input: &[u8], gas: &mut Gas) -> Result<Vec<u8>, Failure> {
     charge(gas, CALL_GAS)?;

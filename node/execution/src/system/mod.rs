@@ -92,7 +92,7 @@ const CALL_GAS: u64 = 3_000;
 const READ_GAS: u64 = 200;
 const WRITE_GAS: u64 = 5_000;
 /// Gas of a byte of a recovery: a signature of 65 bytes costs as much as `ecRecover`.
-const RECOVERY_BYTE_GAS: u64 = 140;
+const RECOVERY_BYTE_GAS: u64 = 325;
 /// Gas of verifying a node's signature in a proof of liveness.
 const PROOF_GAS: u64 = 55_000;
 

@@ -7,6 +7,9 @@ use althing_types::{B256, HashFn};
 
 use super::tree::Nodes;
 
+/// The payload of a full branch: sixteen hashes with their headers, and the empty value.
+const BRANCH_BYTES: usize = 16 * 33 + 1;
+
 /// A node, loaded as far as it was walked.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Node {
@@ -89,20 +92,23 @@ impl Node {
 
     /// The node's encoding; nodes below it that are 32 bytes or more go into `nodes`.
     pub(super) fn encode(&self, hash: HashFn, nodes: &mut Nodes) -> Vec<u8> {
-        let mut payload = Vec::new();
+        let mut payload = Vec::with_capacity(BRANCH_BYTES);
         match self {
-            Self::Empty | Self::Stored(_) => return self.reference(hash, nodes),
+            Self::Empty | Self::Stored(_) => {
+                self.write_reference(hash, nodes, &mut payload);
+                return payload;
+            }
             Self::Leaf { path, value } => {
                 encode_path_leaf(path, true).as_slice().encode(&mut payload);
                 value.as_slice().encode(&mut payload);
             }
             Self::Extension { path, child } => {
                 encode_path_leaf(path, false).as_slice().encode(&mut payload);
-                payload.extend(child.reference(hash, nodes));
+                child.write_reference(hash, nodes, &mut payload);
             }
             Self::Branch(children) => {
                 for child in children.iter() {
-                    payload.extend(child.reference(hash, nodes));
+                    child.write_reference(hash, nodes, &mut payload);
                 }
                 payload.push(alloy_rlp::EMPTY_STRING_CODE);
             }
@@ -118,18 +124,18 @@ impl Node {
     }
 
     /// How a parent names this node: in place below 32 bytes, by hash otherwise.
-    fn reference(&self, hash: HashFn, nodes: &mut Nodes) -> Vec<u8> {
+    fn write_reference(&self, hash: HashFn, nodes: &mut Nodes, out: &mut Vec<u8>) {
         match self {
-            Self::Empty => vec![alloy_rlp::EMPTY_STRING_CODE],
-            Self::Stored(digest) => alloy_rlp::encode(digest),
+            Self::Empty => out.push(alloy_rlp::EMPTY_STRING_CODE),
+            Self::Stored(digest) => digest.encode(out),
             _ => {
                 let encoded = self.encode(hash, nodes);
                 if encoded.len() < 32 {
-                    return encoded;
+                    return out.extend(encoded);
                 }
                 let digest = hash(&encoded);
                 nodes.insert(digest, encoded);
-                alloy_rlp::encode(digest)
+                digest.encode(out);
             }
         }
     }

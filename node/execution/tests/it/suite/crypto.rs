@@ -150,9 +150,9 @@ fn gas_is_taken_by_the_word_and_for_a_verification_before_the_work() {
         s: B256::ZERO,
     };
     for (input, gas) in [
-        (hashed(0), 100 + 3 * 34),
-        (hashed(320), 100 + 13 * 34),
-        (verified.abi_encode(), 100 + 6 * 34 + 20_000),
+        (hashed(0), 100 + 3 * 64),
+        (hashed(320), 100 + 13 * 64),
+        (verified.abi_encode(), 100 + 6 * 64 + 50_000),
     ] {
         assert!(goes_well(&input, gas) && !goes_well(&input, gas - 1), "{gas}");
     }

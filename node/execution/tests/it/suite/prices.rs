@@ -20,14 +20,14 @@ fn called(code: &[u8], to: Address, input: &[u8], gas: u64) -> (Receipt, u64) {
 #[test]
 fn a_precompiled_contract_is_called_at_the_price_it_has_here() {
     let recover = Address::with_last_byte(1);
-    let (receipt, used) = called(&[], recover, &[], 10_000);
+    let (receipt, used) = called(&[], recover, &[], 22_000);
     assert_eq!(
         (receipt.status, used),
-        (status::OK, 9_000),
-        "three times what Ethereum takes"
+        (status::OK, 21_000),
+        "seven times what Ethereum takes"
     );
-    let (receipt, used) = called(&[], recover, &[], 8_999);
-    assert_eq!((receipt.status, used), (status::OUT_OF_GAS, 8_999));
+    let (receipt, used) = called(&[], recover, &[], 20_999);
+    assert_eq!((receipt.status, used), (status::OUT_OF_GAS, 20_999));
 }
 
 #[test]
@@ -40,10 +40,10 @@ fn a_short_hash_and_a_small_event_cost_little_and_long_ones_their_time_and_room(
         used
     };
     // PUSH2 3, PUSH0 2, then the words of memory at 3 gas each and a little more.
-    assert_eq!(of(32, &[0x20]), 5 + 120 + 34 + 3);
+    assert_eq!(of(32, &[0x20]), 5 + 200 + 64 + 3);
     assert_eq!(of(32, &[0xa0]), 5 + 375 + 8 * 32 + 3);
     let (words, memory) = (512, 512 * 3 + 512 * 512 / 512);
-    assert_eq!(of(16_384, &[0x20]), 5 + 120 + 34 * words + memory);
+    assert_eq!(of(16_384, &[0x20]), 5 + 200 + 64 * words + memory);
     assert_eq!(of(16_384, &[0xa0]), 5 + 375 + 8 * 16_384 + 24 * (16_384 - 128) + memory);
 }
 
@@ -132,4 +132,23 @@ fn create_costs_the_search_of_its_code() {
     let (_, used) = called(&hex!("6180005f5ff0"), place(1), &[], 1_000_000);
     let memory = 1024 * 3 + 1024 * 1024 / 512;
     assert_eq!(used, 7 + 32_000 + 48 * 1024 + memory);
+}
+
+#[test]
+fn instructions_cost_their_documented_gas() {
+    // DIV, ADDMOD, MULMOD, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
+    for (opcode, gas) in [(0x04, 16), (0x08, 24), (0x09, 36), (0x47, 14), (0xf1, 2_750)] {
+        let code = [&[0x5f; 7][..], &[opcode]].concat();
+        assert_eq!(called(&code, place(1), &[], 10_000).1, 14 + gas, "{opcode:#x}");
+    }
+    assert_eq!(called(&[], Address::with_last_byte(2), &[], 1_000).1, 4 * 60, "SHA-256");
+}
+
+#[test]
+fn overwrite_costs_its_path_in_a_trie() {
+    // CALLER, PUSH0, SSTORE.
+    let state = state_with(&[(place(1), &hex!("335f55"))]);
+    let writes = [1, 2].map(|from| Tx::call(sender(from), 0, place(1), vec![]).make());
+    let executed = execute(&state, &writes).unwrap();
+    assert_eq!(executed.receipts[1].gas_used, 21_000 + 4 + 2_200 + 10_000);
 }
