@@ -56,12 +56,12 @@ impl Item {
 
     /// Whether the live object holds another key or genesis. Certificates, signatures and the keys of clients change, and the live ones are the newer.
     pub(super) fn conflicts_with(&self, live: &Self) -> bool {
-        let mut fixed = [names::KEY_FILE, names::GENESIS_FILE].into_iter();
+        let mut fixed = [names::KEY_FILE, names::BROUGHT_KEY_FILE, names::GENESIS_FILE].into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
     pub(super) fn is_irreplaceable(&self) -> bool {
-        self.metadata.labels.contains_key(label::KEEP)
+        self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::BROUGHT_KEY_FILE)
     }
 
     /// Other ConfigMaps follow from manifests.
@@ -125,4 +125,22 @@ fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
     let consortium = manifests.consortiums.get(key.consortium());
     let managed = consortium.and_then(|it| it.spec.registrar.as_ref()?.managed.as_ref());
     managed.is_some_and(|managed| !managed.keys.contains(&i64::from(key.number())))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn brought_pair_conflicts_only_when_its_key_differs() {
+        let pair = |key: &str, certificate: &str| -> Item {
+            let data = json!({"tls.key": key, "tls.crt": certificate});
+            let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "chain"}, "data": data});
+            serde_json::from_value(secret).unwrap()
+        };
+        assert!(pair("a", "1").conflicts_with(&pair("b", "1")));
+        assert!(!pair("a", "1").conflicts_with(&pair("a", "2")));
+    }
 }
