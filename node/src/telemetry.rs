@@ -79,7 +79,13 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
     });
     let limit = LogLimit::default();
     let installed = match config.format {
-        LogFormat::Json => builder.json().with_span_list(false).finish().with(limit).try_init(),
+        LogFormat::Json => builder
+            .json()
+            .flatten_event(true)
+            .with_span_list(false)
+            .finish()
+            .with(limit)
+            .try_init(),
         LogFormat::Text => builder.finish().with(limit).try_init(),
     };
     installed.map_err(|e| TelemetryError::Installed(e.to_string()))

@@ -163,7 +163,9 @@ groups:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} blocks behind in group {{ $labels.group }}"
           description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided."
       - alert: AlthingNodeAlone
-        expr: max by (namespace, consortium, agency, node) (althing_network_peers) == 0
+        expr: |
+          max by (namespace, consortium, agency, node) (althing_network_peers) == 0
+          unless on (namespace, node) min by (namespace, node) (althing_sealers_live / althing_sealers) == 1
         for: 10m
         labels:
           severity: warning
@@ -219,6 +221,17 @@ groups:
         annotations:
           summary: "No Althing operator answers"
           description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile."
+      - alert: AlthingNamespaceWithoutOperator
+        expr: |
+          count by (namespace) (up{job="althing-node"})
+          unless on (namespace) althing_object_condition
+          and on () up{job="althing-operator"} == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "No operator reconciles the nodes of {{ $labels.namespace }}"
+          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace and have its Role here."
       - alert: AlthingOperatorNotLeading
         expr: sum by (namespace) (althing_leader) == 0
         for: 5m

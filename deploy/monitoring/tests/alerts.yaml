@@ -374,3 +374,37 @@ tests:
             exp_annotations:
               summary: "Namespace trade is too large to be reconciled"
               description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object."
+
+  - name: the operator of one agency is gone while another runs
+    interval: 1m
+    input_series:
+      - {series: 'up{job="althing-operator", namespace="bank"}', values: 1x20}
+      - {series: 'althing_object_condition{namespace="bank", kind="Node", name="bank-0", type="Ready"}', values: 1x20}
+      - {series: 'up{job="althing-node", namespace="bank", node="bank-0"}', values: 1x20}
+      - {series: 'up{job="althing-node", namespace="port", node="port-0"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: AlthingNamespaceWithoutOperator
+        exp_alerts:
+          - exp_labels: {namespace: port, severity: warning}
+            exp_annotations:
+              summary: "No operator reconciles the nodes of port"
+              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace and have its Role here."
+
+  - name: the only sealer needs no peer, and its observer does
+    interval: 1m
+    input_series:
+      - {series: 'althing_network_peers{namespace="trade", node="sealer"}', values: 0x20}
+      - {series: 'althing_sealers{namespace="trade", node="sealer", group="1"}', values: 1x20}
+      - {series: 'althing_sealers_live{namespace="trade", node="sealer", group="1"}', values: 1x20}
+      - {series: 'althing_network_peers{namespace="trade", node="observer"}', values: 0x20}
+      - {series: 'althing_sealers{namespace="trade", node="observer", group="1"}', values: 1x20}
+      - {series: 'althing_sealers_live{namespace="trade", node="observer", group="1"}', values: 0x20}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AlthingNodeAlone
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: observer, severity: warning}
+            exp_annotations:
+              summary: "Node trade/observer has no peer"
+              description: "Look at its addresses, NetworkPolicies and certificates: the metric althing_network_refused_total says why peers were not let in."
