@@ -1,6 +1,6 @@
 //! A shortest pause between two things of one kind that a peer can cause.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Admits each key once per pause.
 #[derive(Debug)]
@@ -29,9 +29,46 @@ impl<K: Ord> Throttle<K> {
     }
 }
 
+/// A throttle that postpones a key to the end of its pause instead of refusing it.
+#[derive(Debug)]
+pub(crate) struct ThrottledQueue<K> {
+    throttle: Throttle<K>,
+    waiting: BTreeSet<K>,
+}
+
+impl<K: Ord + Copy> ThrottledQueue<K> {
+    pub(crate) const fn new(pause_ms: u64) -> Self {
+        Self {
+            throttle: Throttle::new(pause_ms),
+            waiting: BTreeSet::new(),
+        }
+    }
+
+    pub(crate) fn push(&mut self, key: K) {
+        self.waiting.insert(key);
+    }
+
+    /// Takes the keys whose pause is over, each once.
+    pub(crate) fn take_due(&mut self, now_ms: u64) -> impl Iterator<Item = K> {
+        let throttle = &mut self.throttle;
+        self.waiting.extract_if(.., move |key| throttle.admits(*key, now_ms))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn queue_yields_a_key_once_when_pushed_during_its_pause() {
+        let mut queue = ThrottledQueue::new(10);
+        let pushed = [0, 1, 2].map(|now_ms| {
+            queue.push(1);
+            queue.take_due(now_ms).count()
+        });
+        assert_eq!(pushed, [1, 0, 0]);
+        assert_eq!([10, 20].map(|now_ms| queue.take_due(now_ms).count()), [1, 0]);
+    }
 
     #[test]
     fn key_is_admitted_after_its_pause_when_refused_meanwhile() {

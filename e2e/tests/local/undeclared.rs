@@ -22,9 +22,9 @@ async fn recover(consortium: &Consortium, sealers: &str) -> anyhow::Result<Strin
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn node_starts_again_when_it_has_a_generated_group() -> anyhow::Result<()> {
+async fn node_is_renewed_and_starts_when_it_has_a_generated_group() -> anyhow::Result<()> {
     let _room = room::enter().await;
-    let consortium = Consortium::start(&Manifests::uniform(2, 1)).await?;
+    let consortium = Consortium::start_with_clock(&Manifests::uniform(2, 1)).await?;
     let node = consortium.member(0)?;
     let id = |number| {
         anyhow::Ok(std::fs::read_to_string(
@@ -36,6 +36,11 @@ async fn node_starts_again_when_it_has_a_generated_group() -> anyhow::Result<()>
     for (method, params) in [("generateGroup", json!([7, genesis])), ("startGroup", json!([7]))] {
         assert_eq!(node.admin(1)?.call::<Value>(method, params).await?["code"], "0x0");
     }
+    let certificate = || std::fs::read(node.folder.join("conf/node.crt"));
+    let before = certificate()?;
+    consortium.set_ahead(300)?;
+    consortium.up_with(&["--accept-clock"]).await?;
+    assert_ne!(certificate()?, before);
     consortium.down().await?;
     consortium.up().await?;
     let groups: Value = consortium.member(0)?.rpc(1)?.call("getGroupList", json!([])).await?;

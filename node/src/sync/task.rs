@@ -1,7 +1,7 @@
 //! The sync thread of a group: announces, asks, answers. Reading blocks for others happens here, so that it never stands
 //! before a vote.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ use crate::clock::Clock;
 use crate::gossip;
 use crate::group::{CoreEvent, Job, Liveness, Outlet, live};
 use crate::metrics::Metrics;
-use crate::throttle::Throttle;
+use crate::throttle::{Throttle, ThrottledQueue};
 use crate::txpool::TxPool;
 
 /// How often this node says where it is, and looks whether it is behind.
@@ -115,9 +115,8 @@ pub(crate) struct SyncTask {
     heard_ms: BTreeMap<NodeId, u64>,
     /// Messages of each kind from each peer that is no member.
     strangers: Throttle<(NodeId, Option<u8>)>,
-    welcomes: Throttle<NodeId>,
     /// Members that wait for their copy of the pool.
-    newcomers: BTreeSet<NodeId>,
+    newcomers: ThrottledQueue<NodeId>,
 }
 
 impl SyncTask {
@@ -132,8 +131,7 @@ impl SyncTask {
             clock_off: false,
             heard_ms: BTreeMap::new(),
             strangers: Throttle::new(STRANGER_MS),
-            welcomes: Throttle::new(WELCOME_MS),
-            newcomers: BTreeSet::new(),
+            newcomers: ThrottledQueue::new(WELCOME_MS),
         }
     }
 
@@ -281,16 +279,14 @@ impl SyncTask {
             self.tell(peer);
         }
         if audience.hears(peer) {
-            self.newcomers.insert(*peer);
+            self.newcomers.push(*peer);
             self.send_pool();
         }
     }
 
     fn send_pool(&mut self) {
         let (parts, now_ms) = (&self.parts, self.parts.clock.monotonic_ms());
-        let due = self
-            .newcomers
-            .extract_if(.., |peer| self.welcomes.admits(*peer, now_ms));
+        let due = self.newcomers.take_due(now_ms);
         for peer in due.filter(|peer| parts.outlet.audience().hears(peer)) {
             let waiting = parts
                 .pool

@@ -17,9 +17,9 @@ pub struct Offer {
     left: BTreeMap<Origin, u64>,
     /// Microseconds that each client has taken. One with slow transactions begins at [`SLOW`].
     taken: BTreeMap<Origin, u64>,
-    /// Microseconds of the whole block. From [`BURST`] on, only clients below [`SLOW`] go on: a program that sends to every node is a client of
+    /// Microseconds that all clients together have left. After them only clients below [`SLOW`] go on: a program that sends to every node is a client of
     /// each, and would have an allowance at each.
-    total: u64,
+    shared: u64,
 }
 
 impl Offer {
@@ -27,6 +27,7 @@ impl Offer {
         Self {
             waiting: waiting.into_iter(),
             left,
+            shared: BURST,
             ..Self::default()
         }
     }
@@ -44,8 +45,7 @@ impl Offer {
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
         self.waiting.find(|(origin, _)| {
-            self.left.get(origin) > Some(&0)
-                && (self.total < BURST || self.left.len() == 1 || self.taken.get(origin) < Some(&SLOW))
+            self.left.get(origin) > Some(&0) && (self.shared > 0 || self.taken.get(origin) < Some(&SLOW))
         })
     }
 
@@ -56,7 +56,7 @@ impl Offer {
         }
         let taken = self.taken.entry(origin).or_default();
         *taken = taken.saturating_add(micros);
-        self.total = self.total.saturating_add(micros);
+        self.shared = self.shared.saturating_sub(micros);
     }
 }
 
@@ -65,6 +65,9 @@ impl Offer {
 impl From<&[Recovered]> for Offer {
     fn from(transactions: &[Recovered]) -> Self {
         let waiting = transactions.iter().map(|recovered| (Origin::OWN, recovered.clone()));
-        Self::new(waiting.collect(), [(Origin::OWN, u64::MAX)].into())
+        Self {
+            shared: u64::MAX,
+            ..Self::new(waiting.collect(), [(Origin::OWN, u64::MAX)].into())
+        }
     }
 }

@@ -346,6 +346,25 @@ fn transactions_that_miss_a_nonce_take_no_room_from_others() {
     );
 }
 
+/// A node submits its proofs of liveness itself; votes and leases come from its operator, which is a client.
+#[test]
+fn governance_has_room_when_a_client_fills_the_pool() {
+    for first_nonce in [0, 1] {
+        let mut pool = Pool::new(PoolLimits {
+            transactions: 50,
+            ..PoolLimits::default()
+        });
+        for from in 1..=100 {
+            let _ = pool.insert(transaction(from, first_nonce, 0), Origin::client(2), 0, 0);
+        }
+        assert_eq!(pool.size().executable + pool.size().queued, 50);
+        for (from, origin) in [(201, Origin::OWN), (202, Origin::client(1)), (203, of_peer(1, 0))] {
+            pool.insert(transaction(from, 0, 0), origin, 0, 0).unwrap();
+        }
+        assert!((201..=203).all(|from| pool.contains(&hash(from, 0, 0))));
+    }
+}
+
 #[test]
 fn queued_transaction_stays_when_another_client_floods_the_pool() {
     let floods: [&dyn Fn(u8) -> Origin; 2] = [&|_| Origin::client(2), &|from| of_peer(1, from.into())];
