@@ -23,7 +23,7 @@ pub(crate) const INSTRUCTIONS: [(&[u8], u16); 5] = [
 /// Gas of a hash whatever its length, which Ethereum gives for 30.
 pub(crate) const HASH_GAS: u16 = 200;
 /// Gas of a transaction's first change to a word that is not zero, beside reading it (2,800 at Ethereum). It pays for the word's path in a trie.
-const OVERWRITE_GAS: u64 = 10_000;
+pub(crate) const OVERWRITE_GAS: u64 = 10_000;
 /// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with. SM3 is the slowest.
 pub(crate) const WORD_GAS: u64 = 64;
 /// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
@@ -108,4 +108,23 @@ pub(crate) fn charged<E>(
         _ => result.gas.spend_all(),
     }
     Ok(Some(result))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes with other prices split a group.
+    #[test]
+    fn prices_are_those_of_protocol_version_1() {
+        let numbers = (1..=0x12_u16).chain([0x100]);
+        let found: Vec<_> = numbers
+            .map(|number| times(&Address::left_padding_from(&number.to_be_bytes())))
+            .collect();
+        assert_eq!(
+            found,
+            [7, 4, 1, 1, 16, 10, 10, 7, 4, 10, 16, 16, 16, 16, 16, 16, 16, 1, 20]
+        );
+        assert_eq!(table(SpecId::OSAKA).sstore_reset_refund(), 10_000);
+    }
 }

@@ -188,6 +188,12 @@ mod tests {
     }
 
     #[test]
+    fn fuzz_seed_decodes_under_this_protocol() {
+        let seed = include_bytes!("../../../fuzz/corpus/handshake/hello");
+        Hello::decode(Bytes::from_static(seed)).unwrap();
+    }
+
+    #[test]
     fn a_hello_reads_back_as_it_was_written() {
         assert_eq!(Hello::decode(sample().encode()), Ok(sample()));
     }

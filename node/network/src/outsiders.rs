@@ -14,7 +14,7 @@ pub(crate) const LONG_BYTES: usize = 128 << 10;
 const LONG_FRAMES: usize = 2;
 
 /// The fingerprint of an agency's key. Names would not do: an agency writes them itself.
-type Issuer = Option<[u8; 32]>;
+type AgencyKey = Option<[u8; 32]>;
 
 /// The share of one agency.
 #[derive(Debug)]
@@ -27,11 +27,11 @@ pub(crate) struct Share {
 
 /// Shares are never removed, or a new connection would have a new budget. Only the registrar can add issuers.
 #[derive(Debug, Default)]
-pub(crate) struct Outsiders(Mutex<HashMap<Issuer, Arc<Share>>>);
+pub(crate) struct Outsiders(Mutex<HashMap<AgencyKey, Arc<Share>>>);
 
 impl Outsiders {
     /// The share of an agency; a new one begins with `budget`.
-    pub(crate) fn share_of(&self, agency: Issuer, budget: Budget) -> Arc<Share> {
+    pub(crate) fn share_of(&self, agency: AgencyKey, budget: Budget) -> Arc<Share> {
         let new = || {
             Arc::new(Share {
                 long_frames: Semaphore::new(LONG_FRAMES),

@@ -73,8 +73,8 @@ pub mod annotation {
 
 /// The key under which a key Secret holds the PKCS#8 PEM.
 pub const KEY_FILE: &str = "key.pem";
-/// The key of a pair that a person brought, in a Secret of type `kubernetes.io/tls`.
-pub const BROUGHT_KEY_FILE: &str = "tls.key";
+/// The key of a pair that was bought, in a Secret of type `kubernetes.io/tls`.
+pub const BOUGHT_KEY_FILE: &str = "tls.key";
 /// The key under which a certificate Secret holds the trusted chain certificates.
 pub const TRUST_FILE: &str = "ca.crt";
 /// The key under which the certificate Secrets of a node and of its listener hold the certificate.

@@ -22,7 +22,7 @@ const SIDE_BY_SIDE: usize = 16;
 const PUBLIC_BYTES_MAX: usize = 16 << 20;
 
 /// The names of the files a key may be in: the operator's own, and that of a pair bought from a certificate authority.
-const KEY_FILES: [&str; 2] = [names::KEY_FILE, names::BROUGHT_KEY_FILE];
+const KEY_FILES: [&str; 2] = [names::KEY_FILE, names::BOUGHT_KEY_FILE];
 /// The certificate of a bought pair.
 pub const BOUGHT_CERTIFICATE_FILE: &str = "tls.crt";
 

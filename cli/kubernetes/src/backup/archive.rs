@@ -56,12 +56,12 @@ impl Item {
 
     /// Whether the live object holds another key or genesis. Certificates, signatures and the keys of clients change, and the live ones are the newer.
     pub(super) fn conflicts_with(&self, live: &Self) -> bool {
-        let mut fixed = [names::KEY_FILE, names::BROUGHT_KEY_FILE, names::GENESIS_FILE].into_iter();
+        let mut fixed = [names::KEY_FILE, names::BOUGHT_KEY_FILE, names::GENESIS_FILE].into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
     pub(super) fn is_irreplaceable(&self) -> bool {
-        self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::BROUGHT_KEY_FILE)
+        self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::BOUGHT_KEY_FILE)
     }
 
     /// Other ConfigMaps follow from manifests.
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn brought_pair_conflicts_only_when_its_key_differs() {
+    fn bought_pair_conflicts_only_when_its_key_differs() {
         let pair = |key: &str, certificate: &str| -> Item {
             let data = json!({"tls.key": key, "tls.crt": certificate});
             let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "chain"}, "data": data});

@@ -5,8 +5,9 @@ use althing_types::{Address, StateError, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::{Gas, InstructionResult};
 
-use super::{Failure, READ_GAS, Standing, WRITE_GAS, charge, standing};
+use super::{Failure, READ_GAS, Standing, charge, standing};
 use crate::evm::Host;
+use crate::prices::OVERWRITE_GAS;
 
 /// Gas of a word that was zero: what Ethereum takes for one, so that no contract of the ledger grows more cheaply than any other.
 const NEW_WORD_GAS: u64 = 20_000;
@@ -62,7 +63,7 @@ impl Called<'_, '_> {
         if old == word {
             return Ok(());
         }
-        self.charge(if old.is_zero() { NEW_WORD_GAS } else { WRITE_GAS })?;
+        self.charge(if old.is_zero() { NEW_WORD_GAS } else { OVERWRITE_GAS })?;
         let journal = self.context.journal_mut();
         journal.sstore(contract, slot, word).map_err(|error| error.0)?;
         journal.touch_account(contract);

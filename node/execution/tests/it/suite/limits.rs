@@ -92,3 +92,25 @@ fn a_transaction_longer_than_a_block_is_skipped_not_waited_for() {
     assert!(builder.transactions().is_empty());
     assert_eq!(builder.gas_used(), 0);
 }
+
+#[test]
+fn code_is_counted_again_when_its_first_user_was_left_out() {
+    let state = state_with(&[(place(1), STORE)]);
+    let context = limited(Limits { gas: 60_000, ..LIMITS });
+    let call = |from, to, value| {
+        Tx::call(sender(from), 0, place(to), words(&[0, value]))
+            .gas(60_000)
+            .make()
+    };
+    let rules = rules();
+    let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
+    builder.try_push(&call(1, 2, 0)).unwrap();
+    assert_eq!(builder.try_push(&call(2, 1, 1)), Ok(PushOutcome::Full(Limit::Gas)));
+    builder.try_push(&call(3, 1, 0)).unwrap();
+    let (transactions, built) = builder.finish();
+    assert_eq!(built.code_bytes, [0, STORE.len() as u64]);
+    assert_eq!(
+        Ok(built),
+        execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER)
+    );
+}

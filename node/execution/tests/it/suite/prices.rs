@@ -112,7 +112,7 @@ fn block_is_over_its_limit_when_it_loads_too_much_code() {
 fn create2_costs_the_hash_of_its_code() {
     // PUSH0 salt, PUSH2 32 KiB, PUSH0, PUSH0, then CREATE2 or CREATE.
     let used = |code: &[u8]| called(code, place(1), &[], 1_000_000).1;
-    assert_eq!(used(&hex!("5f6180005f5ff5")) - used(&hex!("5f6180005f5ff0")), 34 * 1024);
+    assert_eq!(used(&hex!("5f6180005f5ff5")) - used(&hex!("5f6180005f5ff0")), 64 * 1024);
 }
 
 #[test]
