@@ -36,7 +36,7 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         &settings.attack
     };
     report::line(&format!(
-        "attacks     {:<21}{:>9}{:>9}{:>7}{:>9}  {}",
+        "attacks     {:<21}{:>10}{:>10}{:>7}{:>9}  {}",
         "", "p50", "p99", "lost", "memory", "nodes"
     ))?;
     let mut missed = vec![];
@@ -47,7 +47,7 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
         let of = |part| quantile(&seen.load.times, part).map(milliseconds).unwrap_or_default();
         let (p50, p99, lost, memory) = (of(0.5), of(0.99), seen.load.lost, seen.memory >> 20);
         report::line(&format!(
-            "attacks     {name:<21}{p50:>9}{p99:>9}{lost:>7}{memory:>6} MiB  {}",
+            "attacks     {name:<21}{p50:>10}{p99:>10}{lost:>7}{memory:>6} MiB  {}",
             seen.health
         ))?;
         let is_prompt = quantile(&seen.load.times, 0.99).is_some_and(|p99| p99 < P99_MAX);

@@ -537,7 +537,8 @@ fn slow_clients_wait_when_one_has_used_their_allowance() {
     let allowances = clients.map(|client| (client, u64::MAX));
     let mut offer = Offer::new(waiting, allowances.into()).with_slow([clients[0], clients[1]].into());
     assert_eq!(offer.take().unwrap().0, clients[0]);
-    offer.charge(clients[0], 100_000);
+    // More than half of it, so that a second one would exceed it.
+    offer.charge(clients[0], 60_000);
     assert_eq!(offer.take().unwrap().0, clients[2]);
 }
 

@@ -20,6 +20,8 @@ pub struct Offer {
     /// Microseconds that all clients together have left. After them only clients below [`SLOW`] go on: a program that sends to every node is a client of
     /// each, and would have an allowance at each.
     shared: u64,
+    /// Microseconds of the longest transaction so far. `shared` counts as used when no other one of that length fits.
+    longest: u64,
 }
 
 impl Offer {
@@ -45,7 +47,7 @@ impl Offer {
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
         self.waiting.find(|(origin, _)| {
-            self.left.get(origin) > Some(&0) && (self.shared > 0 || self.taken.get(origin) < Some(&SLOW))
+            self.left.get(origin) > Some(&0) && (self.shared >= self.longest || self.taken.get(origin) < Some(&SLOW))
         })
     }
 
@@ -56,6 +58,7 @@ impl Offer {
         }
         let taken = self.taken.entry(origin).or_default();
         *taken = taken.saturating_add(micros);
+        self.longest = self.longest.max(micros);
         self.shared = self.shared.saturating_sub(micros);
     }
 }
