@@ -150,6 +150,12 @@ pub(super) fn system_cases(sealer: &NodeId) -> anyhow::Result<Vec<Case>> {
             &with_bytes("queryByName(string)", &[b'a'; 16 << 10]),
         ),
     ];
+    // Both strings are the same bytes, none of them UTF-8.
+    for (name, contract) in [("setValueByKey", 0x1000), ("insert", 0x1005)] {
+        let head = [word(64), word(64), word(16 << 10)].concat();
+        let input = [selector(&format!("{name}(string,string)")), head, vec![0xff; 16 << 10]].concat();
+        cases.push(called(&format!("{name}() of no UTF-8"), contract, &input));
+    }
     cases.extend((1..=17).chain([0x100, 0x1100, 0x5006]).map(|address: u16| {
         let body = [&hex!("5f5f621000005f61")[..], &address.to_be_bytes(), &hex!("5ffa50")].concat();
         Case::new(&format!("{address:#x} of 1 MiB, no gas"), &[], &body)

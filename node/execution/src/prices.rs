@@ -29,6 +29,10 @@ pub(crate) const WORD_GAS: u64 = 64;
 /// Bytes of an event at Ethereum's price, and what each further one costs beside it: they stay on the disk of every node.
 const EVENT_BYTES: usize = 128;
 const EVENT_BYTE_GAS: u64 = 24;
+/// Bytes of an ordinary call of a governance contract, and the gas of each further one. Strings may overlap, and invalid UTF-8 is decoded to
+/// three times its length.
+const ARGUMENT_BYTES: usize = 256;
+const ARGUMENT_BYTE_GAS: u64 = 16;
 /// Gas of a byte of a contract's code, for which Ethereum takes 200: one of full length fits into a transaction.
 const CODE_BYTE_GAS: u64 = 40;
 /// Gas of 32 bytes of initialisation code (2 at Ethereum): each creation searches all of it for jump destinations.
@@ -59,6 +63,11 @@ pub(crate) fn table(spec: SpecId) -> GasParams {
 /// What an event with so many bytes of data costs beside Ethereum's price.
 pub(crate) const fn of_large_event(bytes: usize) -> u64 {
     (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_GAS)
+}
+
+/// The gas of decoding so many bytes of input to a governance contract, beside [`WORD_GAS`].
+pub(crate) const fn of_long_arguments(bytes: usize) -> u64 {
+    (bytes.saturating_sub(ARGUMENT_BYTES) as u64).saturating_mul(ARGUMENT_BYTE_GAS)
 }
 
 /// By how much the price of a precompiled contract of Ethereum is multiplied.

@@ -554,3 +554,15 @@ fn clients_share_an_allowance_when_each_transaction_is_short() {
     let taken = std::iter::from_fn(|| offer.take().map(|(client, _)| offer.charge(client, 4_000)));
     assert_eq!(taken.count(), 25);
 }
+
+#[test]
+fn peer_gains_one_transaction_when_it_invents_clients() {
+    let invented = (2..10).map(|number| Origin::of_peer(sealer(), number));
+    let clients: Vec<_> = invented.chain([Origin::client(1)]).collect();
+    let waiting = clients.iter().copied().zip((0..9).map(|id| call(id, b""))).collect();
+    let mut offer = Offer::new(waiting, clients.iter().map(|client| (*client, 100_000)).collect());
+    for expected in [0, 1, 8] {
+        assert_eq!(offer.take().unwrap().0, clients[expected]);
+        offer.charge(clients[expected], 60_000);
+    }
+}

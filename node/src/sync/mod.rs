@@ -3,6 +3,7 @@
 
 mod message;
 mod peers;
+mod requests;
 mod task;
 
 pub use message::{BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock};

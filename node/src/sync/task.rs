@@ -17,6 +17,7 @@ use tracing::{debug, warn};
 
 use super::message::{ANSWER_BYTES, BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock};
 use super::peers::SyncPeers;
+use super::requests::Requests;
 use crate::clock::Clock;
 use crate::gossip;
 use crate::group::{CoreEvent, Job, Liveness, Outlet, live};
@@ -106,6 +107,7 @@ pub(crate) struct SyncParts {
 pub(crate) struct SyncTask {
     parts: SyncParts,
     peers: SyncPeers,
+    requests: Requests,
     /// Set while it is not known through which height to abstain.
     abstention_open: bool,
     importing: bool,
@@ -124,6 +126,7 @@ impl SyncTask {
         Self {
             parts,
             peers: SyncPeers::default(),
+            requests: Requests::default(),
             abstention_open,
             importing: false,
             behind_since_ms: None,
@@ -145,7 +148,8 @@ impl SyncTask {
         let mut tick = Instant::now();
         let mut ticks = 0_u64;
         loop {
-            let until = if inbox.is_empty() { tick } else { Instant::now() };
+            let due = self.requests.next_due().map_or(tick, |due| due.min(tick));
+            let until = if inbox.is_empty() { due } else { Instant::now() };
             match events.recv_deadline(until) {
                 Ok(SyncEvent::Stop) => return,
                 Ok(event) => self.handle(event),
@@ -153,6 +157,7 @@ impl SyncTask {
                 Err(RecvTimeoutError::Disconnected) => return,
             }
             inbox.serve(|inbound| self.message(inbound.peer, &inbound.payload));
+            self.answer_due_request();
             if Instant::now() >= tick {
                 tick = Instant::now() + TICK;
                 self.parts.outlet.keep_places();
@@ -346,7 +351,7 @@ impl SyncTask {
                 self.settle_abstention();
                 self.tell_who_was_removed(&peer, status.height);
             }
-            Ok(SyncMessage::Request(request)) => self.answer(&peer, request),
+            Ok(SyncMessage::Request(request)) => self.requests.push(peer, request, Instant::now()),
             Ok(SyncMessage::Blocks(blocks)) => self.blocks(peer, blocks),
             Err(error) => {
                 self.parts.metrics.message_refused("malformed");
@@ -377,13 +382,23 @@ impl SyncTask {
         let _ = self.parts.jobs.send(Job::Import { peer, blocks });
     }
 
-    fn answer(&self, peer: &NodeId, request: Request) {
+    fn answer_due_request(&mut self) {
+        let began = Instant::now();
+        if let Some((peer, request)) = self.requests.take_due(began) {
+            let bytes = self.answer(&peer, request);
+            self.requests.charge(peer, bytes, began.elapsed(), Instant::now());
+        }
+    }
+
+    /// Returns the bytes of the blocks that were sent.
+    fn answer(&self, peer: &NodeId, request: Request) -> usize {
         let mut readable = self
             .readable(peer, request.from)
             .take(usize::try_from(request.count).unwrap_or(0))
             .peekable();
         if readable.peek().is_none() && !self.parts.outlet.audience().hears(peer) {
-            return debug!(peer = %peer.short(), "a free node asks for blocks of this group: it gets nothing of it");
+            debug!(peer = %peer.short(), "a free node asks for blocks of this group: it gets nothing of it");
+            return 0;
         }
         let mut blocks = Vec::new();
         let mut bytes = 0;
@@ -404,6 +419,7 @@ impl SyncTask {
             }
         }
         self.parts.outlet.sync_to(peer, SyncMessage::Blocks(blocks).encode());
+        bytes
     }
 
     /// The next heights that a peer may read, as many as one answer holds. Members read everything, and who was one the blocks of

@@ -5,9 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::Recovered;
+use althing_types::{NodeId, Recovered};
 
 use super::turns::{BURST, Origin, SLOW};
+
+/// Microseconds that the clients of one node may take after the shared allowance. A peer can invent a client for each transaction.
+const EXCESS_MAX: u64 = BURST / 4;
 
 /// Transactions in the order of their turns.
 #[derive(Debug, Default)]
@@ -22,6 +25,8 @@ pub struct Offer {
     shared: u64,
     /// Microseconds of the longest transaction so far. `shared` counts as used when no other one of that length fits.
     longest: u64,
+    /// Microseconds that the clients of each node have taken since `shared` was used.
+    excess: BTreeMap<Option<NodeId>, u64>,
 }
 
 impl Offer {
@@ -47,7 +52,8 @@ impl Offer {
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
         self.waiting.find(|(origin, _)| {
-            self.left.get(origin) > Some(&0) && (self.shared >= self.longest || self.taken.get(origin) < Some(&SLOW))
+            let is_modest = self.taken.get(origin) < Some(&SLOW) && self.excess.get(&origin.peer()) < Some(&EXCESS_MAX);
+            self.left.get(origin) > Some(&0) && (self.shared >= self.longest || is_modest)
         })
     }
 
@@ -58,6 +64,9 @@ impl Offer {
         }
         let taken = self.taken.entry(origin).or_default();
         *taken = taken.saturating_add(micros);
+        if self.shared < self.longest {
+            *self.excess.entry(origin.peer()).or_default() += micros;
+        }
         self.longest = self.longest.max(micros);
         self.shared = self.shared.saturating_sub(micros);
     }

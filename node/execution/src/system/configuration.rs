@@ -36,12 +36,12 @@ pub(super) fn call(
             Ok(call) => reply(&vote(
                 governance,
                 around,
-                Wish::Config(call.key.to_lowercase(), call.value),
+                Wish::Config(call.key.to_ascii_lowercase(), call.value),
             )),
             Err(_) => Reply::Unknown,
         },
         Some(getValueByKeyCall::SELECTOR) => match getValueByKeyCall::abi_decode(input) {
-            Ok(call) => value(governance, in_force, &call.key.to_lowercase()),
+            Ok(call) => value(governance, in_force, &call.key.to_ascii_lowercase()),
             Err(_) => Reply::Unknown,
         },
         _ => Reply::Unknown,

@@ -248,7 +248,7 @@ impl Contracts {
         if inputs.bytecode_address == CRYPTO {
             return crypto::call(input, gas);
         }
-        charge(gas, CALL_GAS)?;
+        charge(gas, CALL_GAS + prices::of_long_arguments(input.len()))?;
         if own::is_recovery(inputs.bytecode_address, input) {
             charge(gas, RECOVERY_BYTE_GAS * input.len() as u64)?;
         }

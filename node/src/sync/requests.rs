@@ -1,0 +1,71 @@
+//! Requests for blocks that wait for their answers. A request of 20 bytes draws megabytes, so each peer has one at a time and a pause after it.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use althing_types::NodeId;
+
+use super::message::Request;
+use super::peers::REQUEST_TIMEOUT_MS;
+
+/// The rate of answers to one peer. Executing blocks is slower, so an honest peer seldom waits.
+const BYTES_PER_MICROSECOND: u64 = 16;
+/// A pause lasts this many times as long as the answer took, so a peer has a fifth of the thread.
+const PAUSE_FACTOR: u32 = 4;
+/// A slow disk must not make the peer's next request time out.
+const PAUSE_MAX: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 2);
+
+#[derive(Debug, Default)]
+pub(super) struct Requests {
+    /// Each with the time from which it is answered.
+    waiting: BTreeMap<NodeId, (Instant, Request)>,
+    paused_until: BTreeMap<NodeId, Instant>,
+}
+
+impl Requests {
+    /// Replaces the peer's earlier request: an honest peer asks again only when it has given that one up.
+    pub(super) fn push(&mut self, peer: NodeId, request: Request, now: Instant) {
+        let due = self.paused_until.get(&peer).map_or(now, |until| now.max(*until));
+        self.waiting.insert(peer, (due, request));
+    }
+
+    pub(super) fn next_due(&self) -> Option<Instant> {
+        self.waiting.values().map(|(due, _)| *due).min()
+    }
+
+    /// Takes the request that has been due longest.
+    pub(super) fn take_due(&mut self, now: Instant) -> Option<(NodeId, Request)> {
+        let first = self.next_due().filter(|due| *due <= now)?;
+        let (peer, (_, request)) = self.waiting.extract_if(.., |_, (due, _)| *due == first).next()?;
+        Some((peer, request))
+    }
+
+    /// Begins the pause after an answer of so many bytes.
+    pub(super) fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: Instant) {
+        let pause = Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND).max(took * PAUSE_FACTOR);
+        self.paused_until.retain(|_, until| *until > now);
+        self.paused_until.insert(peer, now + pause.min(PAUSE_MAX));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn peer_gets_one_answer_after_its_pause_when_it_floods() {
+        let [flooder, other] = [1, 2].map(|byte| NodeId::new([byte; 64]));
+        let request = |from| Request { from, count: 1 };
+        let (now, ms) = (Instant::now(), Duration::from_millis);
+        for (bytes, took, pause) in [(4_000_000, 1, 250), (100, 10, 40), (100, 9_000, 2_000)] {
+            let mut requests = Requests::default();
+            requests.charge(flooder, bytes, ms(took), now);
+            (1..=9).for_each(|from| requests.push(flooder, request(from), now));
+            requests.push(other, request(1), now);
+            assert_eq!(requests.take_due(now), Some((other, request(1))));
+            assert_eq!(requests.take_due(now + ms(pause - 1)), None);
+            assert_eq!(requests.take_due(now + ms(pause)), Some((flooder, request(9))));
+            assert_eq!(requests.next_due(), None);
+        }
+    }
+}
