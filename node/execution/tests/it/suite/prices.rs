@@ -152,12 +152,3 @@ fn overwrite_costs_its_path_in_a_trie() {
     let executed = execute(&state, &writes).unwrap();
     assert_eq!(executed.receipts[1].gas_used, 21_000 + 4 + 2_200 + 10_000);
 }
-
-#[test]
-fn governance_call_pays_for_each_byte_when_it_is_long() {
-    // A selector and 32,000 bytes from memory to 0x1000, by STATICCALL. Zeros decode as an empty string.
-    let selector = alloy_primitives::keccak256("getValueByKey(string)");
-    let code = [&[0x63][..], &selector[..4], &hex!("5f525f5f617d04601c6110005afa")].concat();
-    let (_, used) = called(&code, place(1), &[], 1_000_000);
-    assert!((570_000..600_000).contains(&used), "{used}");
-}

@@ -441,6 +441,27 @@ fn a_call_reads_no_more_of_the_state_than_it_has_gas_for() {
 }
 
 #[test]
+fn call_pays_for_each_byte_when_its_input_is_long() {
+    let chain = Chain::new();
+    let used = |bytes: usize| {
+        let mut input = queryThresholdCall {}.abi_encode();
+        input.resize(bytes, 0);
+        let call = [Tx::call(sender(9), 0, CHAIN_GOVERNANCE, input).make()];
+        let executed = execute_block(
+            &rules(),
+            &chain.state,
+            &NONE_USED,
+            &context(chain.height),
+            &call,
+            &NEVER,
+        );
+        executed.unwrap().gas_used
+    };
+    // As a byte of the transaction, for its copy, and for decoding it.
+    assert_eq!(used(256 + 3_200) - used(256), 3_200 * (4 + 2 + 16));
+}
+
+#[test]
 fn what_no_contract_knows_ends_as_an_exception() {
     let mut chain = Chain::new();
     for input in [vec![], vec![1, 2, 3], vec![0xff; 4], observer(7)[..40].to_vec()] {
