@@ -21,8 +21,8 @@ use crate::txpool::{Origin, PoolError, TxPool};
 const FRAME_BYTES: usize = 256 * 1024;
 /// Bytes a frame of transactions may have: the last one may go over [`FRAME_BYTES`].
 const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
-/// Transactions in one frame at most. Their signatures take some 50 ms, for which the frames of other peers wait.
-const FRAME_TRANSACTIONS_MAX: usize = 1024;
+/// Transactions in one frame at most. Their signatures take some 15 ms, for which the frames of other peers wait.
+const FRAME_TRANSACTIONS_MAX: usize = 256;
 /// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
 const WRAPPING_BYTES: usize = 24;
 /// How often what still waits is looked at.

@@ -118,7 +118,8 @@ impl Peer {
                     _ => None,
                 };
                 // The height is asked for five times a second.
-                let began = std::time::Instant::now();
+                let began = tokio::time::Instant::now();
+                let mut due = began;
                 while began.elapsed() < Duration::from_millis(200) {
                     round += 1;
                     let (module, message) = match &repeated {
@@ -130,20 +131,22 @@ impl Peer {
                     for peer in &peers {
                         let _ = network.send(peer, wire::lane(module), group, module, message.0.clone());
                     }
-                    tokio::time::sleep(pause_after(message.len() * peers.len().max(1))).await;
+                    // By deadline, so that a busy machine does not weaken the attack.
+                    due += pause_after(message.len() * peers.len().max(1)).max(Duration::from_millis(1));
+                    tokio::time::sleep_until(due).await;
                 }
             }
         }))
     }
 }
 
-/// A frame of gossip with a thousand copies of a transaction. Another end of the signature makes another sender.
+/// A frame of gossip with as many copies of a transaction as a node accepts. Another end of the signature makes another sender.
 fn of_random_senders(transaction: &[u8], round: u32) -> Bytes {
     let start = &transaction[..transaction.len() - 8];
     let copy = |number: u32| [start, &round.to_be_bytes(), &number.to_be_bytes()].concat().into();
     alloy_rlp::encode(vec![OfClient {
         client: round.into(),
-        transactions: (0..1000).map(copy).collect(),
+        transactions: (0..256).map(copy).collect(),
     }])
     .into()
 }

@@ -22,8 +22,6 @@ use crate::{prices, rights};
 
 /// Gas of `JUMPDEST`, as Ethereum charges it.
 const JUMPDEST_GAS: u16 = 1;
-/// What `SSTORE` costs whatever it does: it charges by itself.
-const SSTORE_GAS: u16 = 0;
 /// What `TSTORE` and an event cost at Ethereum; an event charges for its topics and data by itself.
 const TRANSIENT_GAS: u16 = gas::WARM_STORAGE_READ_COST as u16;
 const EVENT_GAS: u16 = gas::LOG as u16;
@@ -36,7 +34,7 @@ type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
 pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, Host<'a>> {
     let mut all = EthInstructions::new_mainnet_with_spec(spec);
     all.insert_instruction(JUMPDEST, Instruction::new(jumpdest), JUMPDEST_GAS);
-    all.insert_instruction(SSTORE, Instruction::new(sstore), SSTORE_GAS);
+    all.insert_instruction(SSTORE, Instruction::new(sstore), prices::WRITE_CHECK_GAS);
     all.insert_instruction(TSTORE, Instruction::new(tstore), TRANSIENT_GAS);
     all.insert_instruction(KECCAK256, Instruction::new(hash), prices::HASH_GAS);
     all.insert_instruction(EXTCODEHASH, Instruction::new(code_hash), CODE_HASH_GAS);

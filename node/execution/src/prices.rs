@@ -22,6 +22,8 @@ pub(crate) const INSTRUCTIONS: [(&[u8], u16); 5] = [
 ];
 /// Gas of a hash whatever its length, which Ethereum gives for 30.
 pub(crate) const HASH_GAS: u16 = 200;
+/// Gas of every `SSTORE` beside Ethereum's. It pays for the check of the writer's rights, which reads words of a system contract.
+pub(crate) const WRITE_CHECK_GAS: u16 = 100;
 /// Gas of a transaction's first change to a word that is not zero, beside reading it (2,800 at Ethereum). It pays for the word's path in a trie.
 pub(crate) const OVERWRITE_GAS: u64 = 10_000;
 /// Gas of each 32 bytes that `KECCAK256` or `CREATE2` hashes (6 at Ethereum), or that a system contract is called with. SM3 is the slowest.

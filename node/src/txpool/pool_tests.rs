@@ -518,15 +518,15 @@ fn gossip_frames_decode_when_the_largest_follows_many_small() {
 fn gossip_frame_is_refused_when_it_has_too_many_items() {
     let small = (Origin::OWN, transaction(2, 0, 0));
     let decodes = |count| crate::gossip::decode(&crate::gossip::encode(&vec![small.clone(); count])).is_ok();
-    assert!(decodes(1024) && !decodes(1025));
+    assert!(decodes(256) && !decodes(257));
     let empty_client = [0xc2, 0x01, 0xc0];
     let header = alloy_rlp::Header {
         list: true,
-        payload_length: 3 * 1025,
+        payload_length: 3 * 257,
     };
     let mut frame = vec![];
     header.encode(&mut frame);
-    frame.extend(empty_client.repeat(1025));
+    frame.extend(empty_client.repeat(257));
     assert!(crate::gossip::decode(&frame).is_err());
 }
 

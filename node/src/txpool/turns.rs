@@ -233,13 +233,13 @@ impl Turns {
         lines.filter(|(_, line)| !line.places.is_empty() || line.worked_lately(self.now_ms))
     }
 
-    /// How many of a block's `limit` transactions the clients of one node may have: two thirds while another node has clients too. Those wait
+    /// How many of a block's `limit` transactions the clients of one node may have: half while another node has clients too. Those wait
     /// for the block under way and for their own, and a node can keep every block full without any one of its clients taking much time.
     pub(super) fn limit_of_node(&self, limit: usize) -> usize {
         let mut nodes = self.present().map(|(origin, _)| origin.peer);
         let first = nodes.next();
         match nodes.any(|node| Some(node) != first) {
-            true => limit - limit / 3,
+            true => limit.div_ceil(2),
             false => limit,
         }
     }
@@ -474,11 +474,11 @@ mod tests {
     }
 
     #[test]
-    fn node_has_two_thirds_of_a_block_when_another_has_clients() {
+    fn node_has_half_of_a_block_when_another_has_clients() {
         let mut turns = turns(&[(1, 9), (2, 9)]);
         assert_eq!(turns.limit_of_node(9), 9);
         insert(&mut turns, Origin::of_peer(NodeId::new([1; 64]), 0), 100, 3);
-        assert_eq!([1, 9].map(|limit| turns.limit_of_node(limit)), [1, 6]);
+        assert_eq!([1, 9].map(|limit| turns.limit_of_node(limit)), [1, 5]);
         assert_eq!(turns.in_order(6).count(), 7);
     }
 

@@ -150,5 +150,5 @@ fn overwrite_costs_its_path_in_a_trie() {
     let state = state_with(&[(place(1), &hex!("335f55"))]);
     let writes = [1, 2].map(|from| Tx::call(sender(from), 0, place(1), vec![]).make());
     let executed = execute(&state, &writes).unwrap();
-    assert_eq!(executed.receipts[1].gas_used, 21_000 + 4 + 2_200 + 10_000);
+    assert_eq!(executed.receipts[1].gas_used, 21_000 + 4 + 2_200 + 100 + 10_000);
 }
