@@ -44,7 +44,7 @@ stripped="-ldflags '-s -w'"
 
 etcd() { go_tools etcd "$stripped" etcd=go.etcd.io/etcd/server/v3; }
 
-addons() { go_tools addons "$stripped" coredns=./coredns volumes=./volumes; }
+addons() { go_tools addons "$stripped" coredns=./coredns volumes=./volumes policies=./policies; }
 
 cluster_programs() {
   local program

@@ -200,10 +200,12 @@ peers() {
 
 cluster() {
   step 'Debian packages of the cluster' debian_packages "${packages_of_cluster[@]}"
+  # A container cannot load modules, and a cluster of the user's needs none: `althing-cluster up` names it when it is missing.
+  [ -d /proc/sys/net/bridge ] || modprobe br_netfilter 2>/dev/null || true
   step 'tool chains of the cluster' toolchains go
   step 'Kubernetes' kubernetes
   step 'etcd' etcd
-  step 'CoreDNS, volumes' addons
+  step 'CoreDNS, volumes, policies' addons
   step 'programs of our own for the cluster' cluster_programs
 }
 

@@ -17,7 +17,7 @@ mod binary;
 pub mod bundle;
 mod chain;
 pub mod console;
-mod doctor;
+pub mod doctor;
 mod down;
 mod facts;
 mod first_block;

@@ -27,6 +27,13 @@ impl Sample {
     }
 }
 
+/// The samples of a metric, with or without the suffix that counters get.
+pub(crate) fn named<'a>(samples: &'a [Sample], name: &'a str) -> impl Iterator<Item = &'a Sample> {
+    samples
+        .iter()
+        .filter(move |sample| sample.name.strip_suffix("_total").unwrap_or(&sample.name) == name)
+}
+
 /// Reads a sample; comments and what is no sample are none.
 pub fn sample(line: &str) -> Option<Sample> {
     if line.starts_with('#') {

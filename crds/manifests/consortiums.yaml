@@ -350,6 +350,8 @@ spec:
               rule: "!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())"
             - message: "spec.revocations: the list only grows, its sequence never falls"
               rule: "!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)"
+            - message: "spec.revocations.signature is required where the registrar is elsewhere: import the registrar's bundle"
+              rule: "!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)"
             - message: >-
                 spec.registrar (the chain key is kept here) or spec.trust.certificates (it is
                 kept elsewhere) must be given

@@ -478,7 +478,9 @@ spec:
                 - id
                 x-kubernetes-list-type: map
               conditions:
-                description: Ready, Reconciling, Stalled, QuorumAtRisk, InSync.
+                description: >-
+                  Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while an own node
+                  is removed against this manifest.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

@@ -43,15 +43,19 @@ func TestNoRightIsAWildcard(t *testing.T) {
 	}
 }
 
-func TestPerAgencyHasNothingOutsideItsNamespace(t *testing.T) {
+func TestPerAgencyHasOnlyItsRoleBesideTheLedgers(t *testing.T) {
 	for _, value := range kustomized(t, "deploy/kustomize/overlays/per-agency") {
-		if textAt(value, "metadata", "namespace") != "agency-a" {
+		wanted := "agency-a-operator"
+		if (value["kind"] == "Role" || value["kind"] == "RoleBinding") && textAt(value, "metadata", "name") == "althing-operator" {
+			wanted = "agency-a"
+		}
+		if textAt(value, "metadata", "namespace") != wanted {
 			t.Errorf("%s", identity(value))
 		}
 		subjects, _ := value["subjects"].([]any)
 		for _, subject := range subjects {
 			// A subject without a namespace is not one of the binding's: the API server refuses it.
-			if textAt(subject, "namespace") != "agency-a" {
+			if textAt(subject, "namespace") != "agency-a-operator" {
 				t.Errorf("%s binds %v", identity(value), subject)
 			}
 		}

@@ -90,7 +90,7 @@ func TestHostedByHelmAndByKustomizeIsTheSame(t *testing.T) {
 }
 
 func TestPerAgencyByHelmAndByKustomizeIsTheSame(t *testing.T) {
-	chart := rendered(t, "althing", "charts/althing", "--namespace", "agency-a")
+	chart := rendered(t, "althing", "charts/althing", "--namespace", "agency-a-operator", "--set", "watch.namespaces={agency-a}")
 	same(t, without(t, chart, helmsOwn), without(t, kustomized(t, "deploy/kustomize/overlays/per-agency"), nil))
 }
 

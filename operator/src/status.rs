@@ -32,6 +32,8 @@ pub enum ConditionType {
     RestartPending,
     /// A certificate comes to its end, and only a person can bring the next one.
     RenewalNeeded,
+    /// A group has removed an own node against its manifest. The condition is absent otherwise.
+    VotedOut,
 }
 
 /// Whether a condition holds.
@@ -110,6 +112,8 @@ pub enum Reason {
     NoFaultTolerable,
     /// Fewer sealers are live than must agree: the group makes no block.
     NoQuorum,
+    /// A vote or a recovery has removed an own node.
+    VotedOut,
     /// A node runs a group that no manifest gives it any more.
     GroupUndeclared,
     /// A group has halted on a node.
@@ -169,6 +173,7 @@ impl Reason {
             Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerable => "NoFaultTolerable",
             Self::NoQuorum => "NoQuorum",
+            Self::VotedOut => "VotedOut",
             Self::GroupUndeclared => "GroupUndeclared",
             Self::Halted => "Halted",
             Self::ImageCannotBePulled => "ImageCannotBePulled",

@@ -147,13 +147,13 @@ groups:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no pod that runs"
           description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause."
       - alert: AlthingNodeVotedOut
-        expr: max by (namespace, node, group) (althing_member) == 0 and max by (namespace, node, group) (max_over_time(althing_member[1d])) == 1
+        expr: max by (namespace, name) (althing_object_condition{type="VotedOut"}) == 1
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is no longer a member of group {{ $labels.group }}"
-          description: "The committee has voted it out, and it refuses the clients of that group. If that was not agreed, ask the other agencies: only their votes bring it back (docs/operations/changes.md)."
+          summary: "Group {{ $labels.namespace }}/{{ $labels.name }} has voted an own node out"
+          description: "The node no longer serves that group. `kubectl althing why -n {{ $labels.namespace }} group/{{ $labels.name }}` names it and the next step."
       - alert: AlthingNodeLagging
         expr: max by (namespace, consortium, agency, node, group) (althing_blocks_behind) > 10
         for: 10m
@@ -231,7 +231,7 @@ groups:
           severity: warning
         annotations:
           summary: "No operator reconciles the nodes of {{ $labels.namespace }}"
-          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace and have its Role here."
+          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names."
       - alert: AlthingOperatorNotLeading
         expr: sum by (namespace) (althing_leader) == 0
         for: 5m

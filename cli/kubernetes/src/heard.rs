@@ -25,9 +25,9 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use crate::seen::Seen;
 
 /// How long one node may take.
-const PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes asked at the same time.
-const SIDE_BY_SIDE: usize = 16;
+pub(crate) const SIDE_BY_SIDE: usize = 16;
 /// What is said to whoever may not port-forward.
 const NOT_ALLOWED: &str = "nodes are asked by port-forward, and you may not get and create pods/portforward here";
 /// Bytes an answer may have.
@@ -37,8 +37,9 @@ const ANSWER_MAX: usize = 16 * 1024 * 1024;
 pub(crate) type Heard = BTreeMap<NodeName, Result<NodeHeard, String>>;
 
 /// One node's answer.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct NodeHeard {
+    pub samples: Vec<Sample>,
     /// Every group it runs, by number.
     pub groups: BTreeMap<u32, GroupHeard>,
 }
@@ -163,8 +164,11 @@ async fn get(sender: &mut SendRequest<Empty<Bytes>>, path: &str) -> anyhow::Resu
 
 /// What the samples say of each group.
 fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
-    let mut heard = NodeHeard::default();
-    for sample in samples {
+    let mut heard = NodeHeard {
+        samples: samples.collect(),
+        ..NodeHeard::default()
+    };
+    for sample in &heard.samples {
         let Ok(id) = sample.label("group").parse::<u32>() else {
             continue;
         };

@@ -16,6 +16,7 @@
 mod backup;
 mod bundle;
 mod console;
+mod doctor;
 mod heard;
 mod known;
 mod program;

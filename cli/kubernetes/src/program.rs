@@ -11,7 +11,7 @@ use clap::{Parser, Subcommand};
 
 use crate::target::Target;
 use crate::why::Asked;
-use crate::{backup, bundle, console, recover, tree, vote, why};
+use crate::{backup, bundle, console, doctor, recover, tree, vote, why};
 
 /// Consortium ledgers on a Kubernetes cluster.
 #[derive(Debug, Parser)]
@@ -39,6 +39,8 @@ enum Command {
     Status,
     /// What is in the way of an object, or of every object that is not as it should be
     Why(Asked),
+    /// Examine objects and nodes: obstacles, refused peers, clocks and volumes, each with the next step
+    Doctor,
     /// The changes that can be voted on: what is asked, who voted, what it would do
     Approvals,
     /// Vote for a change, with the governance key of an agency of this namespace
@@ -69,6 +71,7 @@ async fn run(cli: &Cli) -> anyhow::Result<Ended> {
         Command::Console(choice) => return console::console(target, choice, output).await,
         Command::Status => tree::run(target, output).await,
         Command::Why(asked) => why::run(target, asked, output).await,
+        Command::Doctor => doctor::run(target, output).await,
         Command::Approvals => vote::approvals(target, output).await,
         Command::Vote(decision) => vote::vote(target, decision).await,
         Command::Recover(options) => recover::run(target, options, output).await,

@@ -115,6 +115,9 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     if let Some(stalled) = holding("Stalled") {
         return State::of(Word::Stalled, stalled);
     }
+    if let Some(removed) = holding("VotedOut") {
+        return State::of(Word::NotInSync, removed);
+    }
     if ready.status != "True" {
         return State::of(Word::Reconciling, ready);
     }

@@ -43,6 +43,7 @@ pub(crate) fn whole() -> (Seen, Heard) {
         ..GroupHeard::default()
     };
     let heard = NodeHeard {
+        samples: vec![],
         groups: [(1, group)].into(),
     };
     (seen, nodes.map(|node| (node, Ok(heard.clone()))).collect())

@@ -1,16 +1,14 @@
 //! Findings that `status` and `why` print beside their answer: statuses that no operator keeps true, and notes of objects that are Ready.
 
-use std::collections::BTreeSet;
-
 use althing_cli::output;
 use althing_kubernetes::leader::LEASE;
-use althing_kubernetes::lower::admitted_operators;
+use althing_kubernetes::mark;
 use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::Namespace;
 use althing_operator::status::Reason;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;
-use k8s_openapi::api::networking::v1::NetworkPolicy;
-use kube::api::ListParams;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
 use kube::{Api, Client};
 
 use crate::heard::{self, Heard};
@@ -27,8 +25,17 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     for seen in all {
         let manifests = &seen.manifests;
         let namespace = manifests.namespace.as_str();
-        let outdated = match leases(client, namespace).await {
-            Some(leases) => Some(absence(&leases, Timestamp::now()).into_iter().collect()),
+        let outdated = match lease(client, namespace).await {
+            Some((home, Some(lease))) => Some(absence(&home, &lease, Timestamp::now()).into_iter().collect()),
+            // An operator without leader election has no Lease, so its absence proves nothing while its namespace exists.
+            Some((home, None)) => {
+                let is_gone = matches!(Api::<KubeNamespace>::all(client.clone()).get_opt(&home).await, Ok(None));
+                let text = format!(
+                    "the namespace of its operator is gone, and nothing is repaired; {}",
+                    advice(&home)
+                );
+                Some(is_gone.then_some(text).into_iter().collect())
+            }
             // Without the pods, no node can be asked.
             None if !seen.gaps.is_empty() => None,
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
@@ -43,36 +50,38 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     is_current
 }
 
-/// The Leases of the operators that the nodes of a namespace admit; none when one of them may not be read.
-async fn leases(client: &Client, namespace: &str) -> Option<Vec<Lease>> {
-    let policies: Api<NetworkPolicy> = Api::namespaced(client.clone(), namespace);
-    let policies = policies.list(&ListParams::default()).await.ok()?;
-    let policies = policies.iter().filter_map(|policy| serde_json::to_value(policy).ok());
-    let homes: BTreeSet<String> = policies.flat_map(|policy| admitted_operators(&policy)).collect();
-    let mut leases = vec![];
-    for home in homes {
-        leases.extend(
-            Api::<Lease>::namespaced(client.clone(), &home)
-                .get_opt(LEASE)
-                .await
-                .ok()?,
-        );
-    }
-    Some(leases)
+/// The namespace and the Lease of the operator that has claimed a namespace; none when they cannot be read.
+async fn lease(client: &Client, namespace: &str) -> Option<(String, Option<Lease>)> {
+    let found = Api::<ConfigMap>::namespaced(client.clone(), namespace)
+        .get(mark::NAME)
+        .await
+        .ok()?;
+    let home = Namespace::new(found.data?.get(mark::KEY)?.trim()).ok()?;
+    let lease = Api::namespaced(client.clone(), home.as_str())
+        .get_opt(LEASE)
+        .await
+        .ok()?;
+    Some((home.to_string(), lease))
 }
 
-/// Says since when no operator has renewed any of these Leases. An operator without leader election has none, and is not missed.
-fn absence(leases: &[Lease], now: Timestamp) -> Option<String> {
-    let renewed = |lease: &Lease| Some(lease.spec.as_ref()?.renew_time.as_ref()?.0);
-    let since = match leases.iter().map(renewed).max()? {
-        Some(last) if now.duration_since(last) < ABANDONED => return None,
-        Some(last) => format!("{last:.0}"),
+/// Says since when no operator has renewed the Lease.
+fn absence(home: &str, lease: &Lease, now: Timestamp) -> Option<String> {
+    let since = match lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref()) {
+        Some(last) if now.duration_since(last.0) < ABANDONED => return None,
+        Some(last) => format!("{:.0}", last.0),
         None => "the last one was stopped".to_owned(),
     };
     Some(format!(
-        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired; \
-         see kubectl get pods -A -l app.kubernetes.io/name=althing-operator"
+        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired; {}",
+        advice(home)
     ))
+}
+
+fn advice(home: &str) -> String {
+    format!(
+        "see kubectl -n {home} get pods. Another operator takes over only when ConfigMap {} is deleted",
+        mark::NAME
+    )
 }
 
 /// The nodes that are Ready by their conditions, and do not answer. When no port-forward works, only a missing pod says something of a
@@ -123,11 +132,10 @@ mod tests {
         let lease = |at: Option<&str>| serde_json::from_value::<Lease>(json!({"spec": {"renewTime": at}})).unwrap();
         let now = "2026-06-01T12:10:00Z".parse().unwrap();
         let [old, fresh] = ["2026-06-01T12:00:00.000000Z", "2026-06-01T12:09:55.000000Z"].map(Some);
-        let missed = absence(&[lease(old)], now).unwrap();
+        let missed = absence("ops", &lease(old), now).unwrap();
         assert!(missed.contains("since 2026-06-01T12:00:00Z"), "{missed}");
-        assert!(absence(&[lease(None)], now).is_some());
-        assert_eq!(absence(&[lease(old), lease(fresh)], now), None);
-        assert_eq!(absence(&[], now), None);
+        assert!(absence("ops", &lease(None), now).is_some());
+        assert_eq!(absence("ops", &lease(fresh), now), None);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use super::{Finding, Patient, genesis, log, undeclared};
 use crate::facts::{Facts, GroupFacts, MemberFacts};
-use crate::metrics::HALTED;
+use crate::metrics::{HALTED, Sample, named};
 
 /// Set while a group does not follow what `group.N.recovery` says.
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
@@ -93,7 +93,7 @@ pub(super) fn examine_member(patient: &Patient<'_>) -> Vec<Finding> {
     differs
         .chain(halted(patient))
         .chain(recovery_refused(patient))
-        .chain(clock_off(patient))
+        .chain(clock_off(patient.name(), &patient.metrics))
         .chain(stopped(patient))
         .chain(block_time_ahead(patient, jiff::Timestamp::now()))
         .collect()
@@ -187,8 +187,8 @@ fn recovery_refused(patient: &Patient<'_>) -> Vec<Finding> {
 }
 
 /// A clock that is not that of the others. Once a node, however many groups it is in.
-fn clock_off(patient: &Patient<'_>) -> Option<Finding> {
-    let offsets = patient.samples(CLOCK_OFFSET);
+pub(super) fn clock_off(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let offsets = named(metrics, CLOCK_OFFSET);
     let worst = offsets.max_by(|one, other| one.value.abs().total_cmp(&other.value.abs()))?;
     if worst.value.abs() <= CLOCK_OFF_MS {
         return None;
@@ -204,7 +204,7 @@ fn clock_off(patient: &Patient<'_>) -> Option<Finding> {
         ),
     };
     Some(Finding::problem(
-        patient.name(),
+        node,
         "its clock is not that of the other nodes",
         format!(
             "it is {:.0} s {direction} the median of the clocks in group {}; {cost}",

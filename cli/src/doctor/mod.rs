@@ -10,6 +10,7 @@ mod log;
 mod manifests;
 mod network;
 mod process;
+mod remote;
 #[cfg(test)]
 mod testing;
 mod undeclared;
@@ -19,8 +20,10 @@ use std::fmt;
 use althing_operator::edge::local::{Layout, LocalView};
 use serde::Serialize;
 
+pub use remote::examine_remote;
+
 use crate::facts::{self, NodeFacts};
-use crate::metrics::Sample;
+use crate::metrics::{Sample, named};
 use crate::output::{self, Format};
 use crate::rpc::NodeClient;
 use crate::{Common, state};
@@ -28,7 +31,7 @@ use crate::{Common, state};
 /// How bad it is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Severity {
+pub enum Severity {
     /// Something does not work.
     Problem,
     /// Something will not work soon, or is odd.
@@ -37,7 +40,8 @@ pub(crate) enum Severity {
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct Finding {
+pub struct Finding {
+    /// A problem makes the command fail; a warning does not.
     pub severity: Severity,
     /// What is wrong.
     pub what: String,
@@ -51,7 +55,8 @@ pub(crate) struct Finding {
 }
 
 impl Finding {
-    fn problem(
+    /// A finding that makes the command fail.
+    pub fn problem(
         place: impl fmt::Display,
         what: impl Into<String>,
         why: impl Into<String>,
@@ -67,7 +72,8 @@ impl Finding {
         }
     }
 
-    fn warning(
+    /// A finding that is only printed.
+    pub fn warning(
         place: impl fmt::Display,
         what: impl Into<String>,
         why: impl Into<String>,
@@ -110,11 +116,8 @@ impl Patient<'_> {
         &self.facts.name
     }
 
-    /// Samples of a metric, with or without the suffix that counters get.
     fn samples<'s>(&'s self, name: &'s str) -> impl Iterator<Item = &'s Sample> {
-        self.metrics
-            .iter()
-            .filter(move |sample| sample.name.strip_suffix("_total").unwrap_or(&sample.name) == name)
+        named(&self.metrics, name)
     }
 }
 

@@ -1,15 +1,13 @@
 //! Which peers were refused, and why.
 
 use super::{Finding, Patient, log};
+use crate::metrics::{Sample, named};
 
 const LAST_LINES: usize = 3;
 
 pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = patient
-        .samples("althing_network_refused")
-        .filter(|sample| sample.value > 0.0)
-        .map(|sample| refused(patient, sample.label("reason"), sample.value))
-        .collect();
+    let search = |words: &[&str]| log::last_lines_with(&patient.node.folder, &patient.node.output, words, LAST_LINES);
+    let mut findings = refusals(patient.name(), &patient.metrics, search);
     if patient.node.pid.is_some() && patient.facts.peers == Some(0) && !patient.facts.groups.is_empty() {
         findings.push(Finding::problem(
             patient.name(),
@@ -21,25 +19,27 @@ pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
     findings
 }
 
-fn refused(patient: &Patient<'_>, reason: &str, count: f64) -> Finding {
-    let (why, advice) = explain(reason);
-    let lines = log::last_lines_with(
-        &patient.node.folder,
-        &patient.node.output,
-        &["refuse", reason],
-        LAST_LINES,
-    );
-    let why = if lines.is_empty() {
-        why.to_owned()
-    } else {
-        format!("{why}\n{lines}")
-    };
-    Finding::warning(
-        patient.name(),
-        format!("refused peers {count} times since its start ({reason})"),
-        why,
-        advice,
-    )
+/// The refusals by a node and of it. `search` returns the last lines of its log that have all these words.
+pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[&str]) -> String) -> Vec<Finding> {
+    let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
+    let here = counted.map(|sample| {
+        let (reason, count) = (sample.label("reason"), sample.value);
+        let (why, advice) = explain(reason);
+        let why = format!("{why}\n{}", search(&["peer refused", reason]));
+        Finding::warning(
+            node,
+            format!("refused peers {count} times since its start ({reason})"),
+            why.trim_end_matches('\n'),
+            advice,
+        )
+    });
+    // The log outlives the process; the counter does not.
+    let was_refused =
+        named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
+    let there = Some(search(&["refused by a peer"])).filter(|lines| was_refused && !lines.is_empty());
+    let advice = "if the line is recent, ask the agency at that address to run doctor, which explains the reason";
+    here.chain(there.map(|lines| Finding::warning(node, "was refused by a peer", lines, advice)))
+        .collect()
 }
 
 /// A reason of `althing_network_refused_total` in words.

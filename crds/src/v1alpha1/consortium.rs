@@ -40,6 +40,8 @@ use super::template::Template;
         .message("spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"),
     validation = Rule::new("!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)")
         .message("spec.revocations: the list only grows, its sequence never falls"),
+    validation = Rule::new("!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)")
+        .message("spec.revocations.signature is required where the registrar is elsewhere: import the registrar's bundle"),
     validation = Rule::new("has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)")
         .message("spec.registrar (the chain key is kept here) or spec.trust.certificates (it is kept elsewhere) must be given"),
 )]

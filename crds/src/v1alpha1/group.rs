@@ -363,7 +363,7 @@ pub struct GroupStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Ready, Reconciling, Stalled, QuorumAtRisk, InSync.
+    /// Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while an own node is removed against this manifest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]

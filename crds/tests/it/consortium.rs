@@ -97,3 +97,19 @@ fn rule_11_revocations_never_shrink_or_vanish() {
     refused(at(2).validate_cel_update(&at(3)), "only grows");
     refused(example().validate_cel_update(&at(3)), "only grows");
 }
+
+#[test]
+fn revocation_is_refused_when_no_registrar_signed_it() {
+    let mut elsewhere = with(
+        &example(),
+        &[
+            ("/spec/revocations", json!({"sequence": 1})),
+            ("/spec/trust", json!({"certificates": ["PEM"]})),
+        ],
+    );
+    elsewhere.spec.registrar = None;
+    refused(elsewhere.validate_cel(), "spec.revocations.signature");
+    with(&elsewhere, &[("/spec/revocations/signature", json!("0".repeat(128)))])
+        .validate_cel()
+        .unwrap();
+}

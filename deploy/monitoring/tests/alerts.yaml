@@ -346,10 +346,8 @@ tests:
         values: 0x20
       - series: althing_node_running{namespace="trade", node="node-1"}
         values: 1x20
-      - series: althing_member{namespace="trade", node="node-0", group="1"}
-        values: 1x5 0x15
-      - series: althing_member{namespace="trade", node="joining", group="1"}
-        values: 0x20
+      - series: althing_object_condition{namespace="trade", kind="Group", name="group-1", type="VotedOut"}
+        values: 1x20
       - series: althing_namespace_over_budget{namespace="trade"}
         values: 1x20
     alert_rule_test:
@@ -363,10 +361,10 @@ tests:
       - eval_time: 10m
         alertname: AlthingNodeVotedOut
         exp_alerts:
-          - exp_labels: {namespace: trade, node: node-0, group: "1", severity: warning}
+          - exp_labels: {namespace: trade, name: group-1, severity: warning}
             exp_annotations:
-              summary: "Node trade/node-0 is no longer a member of group 1"
-              description: "The committee has voted it out, and it refuses the clients of that group. If that was not agreed, ask the other agencies: only their votes bring it back (docs/operations/changes.md)."
+              summary: "Group trade/group-1 has voted an own node out"
+              description: "The node no longer serves that group. `kubectl althing why -n trade group/group-1` names it and the next step."
       - eval_time: 10m
         alertname: AlthingNamespaceOverBudget
         exp_alerts:
@@ -389,7 +387,7 @@ tests:
           - exp_labels: {namespace: port, severity: warning}
             exp_annotations:
               summary: "No operator reconciles the nodes of port"
-              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace and have its Role here."
+              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names."
 
   - name: the only sealer needs no peer, and its observer does
     interval: 1m

@@ -13,6 +13,9 @@ use crate::until;
 const ROOT: &str = "/sys/fs/cgroup";
 /// How long the kernel may take to empty a group whose processes were killed.
 const PATIENCE: Duration = Duration::from_secs(20);
+/// Sixteen times the default weight, in versions 1 and 2. Real pods do not share their processors with control planes and test programs. With
+/// the default, forty of them together get as much as one busy neighbour.
+const WEIGHTS: [(&str, &str); 2] = [("cpu.shares", "16384"), ("cpu.weight", "1600")];
 
 /// Makes the group of this name in every hierarchy of the machine.
 pub(super) fn make(name: &str) -> anyhow::Result<()> {
@@ -23,6 +26,9 @@ pub(super) fn make(name: &str) -> anyhow::Result<()> {
                 return Err(error).with_context(|| format!("make {}", group.display()));
             }
             _ => {}
+        }
+        for (file, weight) in WEIGHTS.into_iter().filter(|(file, _)| group.join(file).exists()) {
+            fs::write(group.join(file), weight).with_context(|| format!("write {file} of {}", group.display()))?;
         }
         // A new group may use no processor and no memory node until it is told which.
         for file in ["cpuset.cpus", "cpuset.mems"] {

@@ -14,7 +14,8 @@ use super::pki::{Authority, Credential, TokenKey};
 use super::{audit, containerd, control_plane, kubelet, proxy};
 
 /// The clients of the API server beside it: the file, the user, the groups.
-const CLIENTS: [(&str, &str, &[&str]); 2] = [
+const CLIENTS: [(&str, &str, &[&str]); 3] = [
+    ("policies", "althing-e2e-policies", &["system:masters"]),
     ("kube-controller-manager", "system:kube-controller-manager", &[]),
     ("kube-scheduler", "system:kube-scheduler", &[]),
 ];

@@ -15,6 +15,29 @@ pub const LOOKUP: &str = "localhost/althing-e2e/lookup:e2e";
 /// Who runs in an image made here, unless the pod says otherwise: nobody in particular.
 const USER: u64 = 65532;
 
+/// A pod of the cases' own image that passes Pod Security `restricted`.
+pub fn lookup_pod(name: &str, args: &str, mounts: &str, volumes: &str) -> String {
+    format!(
+        r"apiVersion: v1
+kind: Pod
+metadata: {{name: {name}, labels: {{app: {name}}}}}
+spec:
+  restartPolicy: Never
+  terminationGracePeriodSeconds: 1
+  automountServiceAccountToken: false
+  securityContext: {{runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {{type: RuntimeDefault}}}}
+  containers:
+  - name: main
+    image: {LOOKUP}
+    imagePullPolicy: IfNotPresent
+    args: {args}
+    securityContext: {{allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {{drop: [ALL]}}}}
+    volumeMounts: [{mounts}]
+  volumes: [{volumes}]
+"
+    )
+}
+
 /// Makes the images that every cluster needs, and gives them to containerd.
 pub(super) async fn load_own(layout: &Layout) -> anyhow::Result<()> {
     for (program, name) in [
@@ -31,15 +54,33 @@ pub(super) async fn load_own(layout: &Layout) -> anyhow::Result<()> {
 
 /// Gives containerd an image: a docker-archive, or an OCI layout in a tar file. What is there under its name is replaced.
 pub(super) async fn import(layout: &Layout, archive: &Path) -> anyhow::Result<()> {
-    let socket = layout.outside(CONTAINERD).display().to_string();
     let file = archive.display().to_string();
+    ctr(layout, &["import", &file])
+        .await
+        .with_context(|| format!("load the image {file}"))
+        .map(drop)
+}
+
+/// Gives a loaded image the name that a pull by digest would, and returns it.
+pub(super) async fn name_by_digest(layout: &Layout, image: &str) -> anyhow::Result<String> {
+    let listed = ctr(layout, &["list", &format!("name=={image}")]).await?;
+    let digest = listed.split_whitespace().find(|word| word.starts_with("sha256:"));
+    let (repository, _) = image.rsplit_once(':').context("an image with a tag")?;
+    let name = format!(
+        "{repository}@{}",
+        digest.with_context(|| format!("{image} is not loaded"))?
+    );
+    ctr(layout, &["tag", image, &name]).await?;
+    Ok(name)
+}
+
+async fn ctr(layout: &Layout, arguments: &[&str]) -> anyhow::Result<String> {
+    let socket = layout.outside(CONTAINERD).display().to_string();
     run(
         "ctr",
-        &["--address", &socket, "--namespace", "k8s.io", "images", "import", &file],
+        &[&["--address", &socket, "--namespace", "k8s.io", "images"], arguments].concat(),
     )
     .await
-    .with_context(|| format!("load the image {file}"))?;
-    Ok(())
 }
 
 /// Writes a docker-archive with one layer that holds one program, in the root folder.

@@ -101,6 +101,11 @@ impl Cluster {
         Ok(())
     }
 
+    /// Names a loaded image by its digest, on the machine of the control plane.
+    pub async fn name_by_digest(&self, image: &str) -> anyhow::Result<String> {
+        images::name_by_digest(&self.layout, image).await
+    }
+
     /// Loads the images of the project that have been built; the files that were loaded.
     pub async fn load_built(&self) -> anyhow::Result<Vec<PathBuf>> {
         let mut loaded = Vec::new();

@@ -44,7 +44,7 @@ struct Record {
 }
 
 /// Programs that ask an API server that is away ever less often, and are started again with it: a case need not wait for them.
-const PATIENT: [&str; 3] = ["kube-controller-manager", "kube-scheduler", "volumes"];
+const PATIENT: [&str; 4] = ["kube-controller-manager", "kube-scheduler", "volumes", "policies"];
 /// Programs of machines that remember what they read, and are started again when the store is put back.
 const REMEMBERING: [&str; 2] = ["kube-proxy", "kubelet"];
 

@@ -15,8 +15,8 @@ use super::network::Network;
 use super::program::Program;
 use super::running::Cluster;
 use super::{
-    cgroups, configuration, containerd, control_plane, dns, down, images, kubelet, namespaces, objects, process, proxy,
-    storage,
+    cgroups, configuration, containerd, control_plane, dns, down, images, kubelet, namespaces, objects, policies,
+    process, proxy, storage,
 };
 
 /// Is told what happens, a line at a time.
@@ -49,6 +49,7 @@ pub(super) fn programs(layout: &Layout, network: Network) -> Vec<Program> {
         control_plane::controller_manager(network),
         control_plane::scheduler(),
         proxy::kube_proxy(),
+        policies::policies(layout, network),
         storage::volumes(layout),
         kubelet::kubelet(layout, network),
     ]

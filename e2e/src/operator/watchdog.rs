@@ -75,6 +75,12 @@ impl Watchdog {
     pub async fn finish(self, pause: Duration) -> anyhow::Result<Watched> {
         self.stop.send_replace(true);
         let watched = self.task.await.context("the watchdog")??;
+        // The margin shows a machine that is too busy before a case fails for it.
+        eprintln!(
+            "    group {} paused for {:.1?} of {pause:?} allowed",
+            self.ledger.group(),
+            watched.longest_pause
+        );
         ensure!(
             watched.longest_pause <= pause,
             "group {} stood still for {:?}, {pause:?} are allowed; attempts: {}",

@@ -49,7 +49,7 @@ pub(crate) enum Helm {
 pub(crate) enum Form {
     /// One for all namespaces, in a namespace of its own.
     Hosted,
-    /// One that lives in the sample's namespace and has no right outside it.
+    /// One with a Role in the sample's namespace alone.
     Namespaced,
 }
 
@@ -58,7 +58,7 @@ impl Form {
     pub(crate) const fn system(self) -> &'static str {
         match self {
             Self::Hosted => "althing-system",
-            Self::Namespaced => SAMPLE,
+            Self::Namespaced => "trade-operator",
         }
     }
 }
@@ -108,7 +108,7 @@ impl Site {
     pub(crate) async fn end(&self, ended: anyhow::Result<()>) -> anyhow::Result<()> {
         let ended = match ended {
             Ok(()) => Ok(()),
-            Err(error) => Err(anyhow::anyhow!("{}\n{}", sentence(&error), self.evidence().await)),
+            Err(error) => Err(anyhow::anyhow!("{}\n{}", self.evidence().await, sentence(&error))),
         };
         // A cluster of our own goes as a whole.
         if !self.case.target().is_own() {
@@ -308,6 +308,7 @@ impl Site {
             definitions,
             "namespace/trade",
             "namespace/althing-system",
+            "namespace/trade-operator",
             "namespace/flux-system",
         ] {
             let found = self

@@ -44,10 +44,14 @@ pub(crate) async fn of(site: &Site) -> anyhow::Result<Snapshot> {
             object["kind"].as_str().unwrap_or_default(),
             object["metadata"]["name"].as_str().unwrap_or_default()
         );
-        if !OF_EVERY_NAMESPACE.contains(&name.as_str()) && !is_of_the_operator(object) {
+        if !OF_EVERY_NAMESPACE.contains(&name.as_str()) {
             let mut normal = normal(object);
+            // The forms of the operator differ in these two fields.
+            if name == "ConfigMap althing.operator" {
+                let holder = normal["data"]["namespace"].take();
+                ensure!(holder == site.form().system(), "{name} names {holder}");
+            }
             if object["kind"] == "NetworkPolicy" {
-                // The one field in which the forms of the operator differ.
                 let admitted = normal.pointer_mut(OPERATOR_NAMESPACES).map(Value::take);
                 ensure!(
                     admitted == Some(json!([site.form().system()])),
@@ -58,12 +62,6 @@ pub(crate) async fn of(site: &Site) -> anyhow::Result<Snapshot> {
         }
     }
     Ok(Snapshot(objects))
-}
-
-/// Whether it is part of the operator's own installation, which may be in the same namespace.
-fn is_of_the_operator(object: &Value) -> bool {
-    let labels = &object["metadata"]["labels"];
-    labels["app.kubernetes.io/name"] == "althing-operator" || object["type"] == "helm.sh/release.v1"
 }
 
 /// Whether the objects that kubectl leads to are known already.

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::Template;
+use althing_operator::controller::template;
+use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{ConsortiumName, Namespace};
 use althing_operator::status::ObjectRef;
 use serde::Serialize;
@@ -159,7 +161,21 @@ pub struct Family<'a> {
     pub template: Template,
 }
 
-impl Family<'_> {
+impl<'a> Family<'a> {
+    /// The family of an object; none when the object is not there.
+    pub fn of(manifests: &'a NamespaceManifests, object: &ObjectRef) -> Option<Self> {
+        Some(Self {
+            namespace: &manifests.namespace,
+            owner: Owner {
+                object: object.clone(),
+                // An object of an API server has a uid; one without owns nothing, and is refused there.
+                uid: manifests.metadata(object)?.uid.clone()?,
+            },
+            consortium: manifests.consortium_of(object),
+            template: template::inherited(manifests, object),
+        })
+    }
+
     /// The labels and the annotations that come from the template.
     pub fn inherited(&self) -> (BTreeMap<String, String>, BTreeMap<String, String>) {
         let (labels, mut annotations) = (self.template.labels.clone(), self.template.annotations.clone());

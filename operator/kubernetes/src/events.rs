@@ -59,10 +59,10 @@ impl Events {
     }
 
     /// Tells that the object's namespace is not reconciled.
-    pub async fn over_budget(&self, namespace: &str, uid: &str, object: &ObjectRef, why: &str) {
+    pub async fn not_reconciled(&self, namespace: &str, uid: &str, object: &ObjectRef, reason: &str, why: &str) {
         let event = Event {
             type_: EventType::Warning,
-            reason: "OverBudget".to_owned(),
+            reason: reason.to_owned(),
             note: Some(shortened(why)),
             action: "Reconcile".to_owned(),
             secondary: None,
@@ -95,7 +95,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are told. Ready and Stalled tell what Reconciling would repeat.
-const TOLD: [ConditionType; 7] = [
+const TOLD: [ConditionType; 8] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::InSync,
@@ -103,6 +103,7 @@ const TOLD: [ConditionType; 7] = [
     ConditionType::CertificatesValid,
     ConditionType::RestartPending,
     ConditionType::RenewalNeeded,
+    ConditionType::VotedOut,
 ];
 
 /// The events of one change.
@@ -141,7 +142,8 @@ fn is_bad(condition: &Condition) -> bool {
         ConditionType::Stalled
         | ConditionType::QuorumAtRisk
         | ConditionType::RestartPending
-        | ConditionType::RenewalNeeded => condition.status == Truth::True,
+        | ConditionType::RenewalNeeded
+        | ConditionType::VotedOut => condition.status == Truth::True,
         ConditionType::Ready | ConditionType::CertificatesValid => condition.status == Truth::False,
         ConditionType::InSync | ConditionType::Reconciling => false,
     }

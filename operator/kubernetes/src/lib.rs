@@ -19,6 +19,7 @@ pub mod driver;
 pub mod events;
 pub mod leader;
 pub mod lower;
+pub mod mark;
 pub mod metrics;
 pub mod names;
 pub mod observe;

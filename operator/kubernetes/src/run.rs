@@ -108,6 +108,7 @@ async fn work(
         },
         leadership: leadership.clone(),
         backoffs: driver::Backoffs::default(),
+        ceded: driver::Ceded::default(),
     });
     let mut watching = world::start(
         &client,

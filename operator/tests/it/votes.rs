@@ -589,3 +589,23 @@ fn groups_of(plan: &NamespacePlan, name: &str) -> Vec<GroupName> {
     let status = plan.statuses.iter().find(|status| status.object.to_string() == object);
     status.unwrap().facts.groups.clone()
 }
+
+#[test]
+fn group_reports_a_removal_unless_it_is_declared() {
+    let mut scene = Scene::new();
+    let is_reported = |scene: &mut Scene| status(&scene.plan()).is(ConditionType::VotedOut);
+    scene.declare(member("node-5", "Sealer", 1));
+    assert!(!is_reported(&mut scene), "it has yet to join");
+    scene.declare(member("node-2", "Free", 1));
+    for _ in 0..6 {
+        let acts = scene.plan().acts;
+        scene.block(&acts);
+        scene.everybody_lives();
+    }
+    assert_eq!(scene.role("node-2"), Role::Free);
+    assert!(!is_reported(&mut scene));
+    for agreed in [member("node-2", "Sealer", 1), json!({})] {
+        scene.declare(agreed);
+        assert!(is_reported(&mut scene));
+    }
+}

@@ -59,7 +59,8 @@ pub(crate) fn advice(reason: &str) -> Advice {
 }
 
 /// Every reason that may stand in the way.
-const REASONS: [Reason; 36] = [
+const REASONS: [Reason; 37] = [
+    Reason::VotedOut,
     Reason::VolumeDeleted,
     Reason::BoughtElsewhere,
     Reason::NoQuorum,
@@ -174,6 +175,10 @@ fn of(reason: Reason) -> Advice {
         Reason::VolumeDeleted => (
             "set the reclaim policy of its volume to Retain, and go on as docs/operations/lost.md says",
             AfterPerson,
+        ),
+        Reason::VotedOut => (
+            "if that was agreed, give the node role Free in spec.agreed.members; else ask the other agencies, whose votes alone bring it back (docs/operations/changes.md)",
+            Others,
         ),
         Reason::NoQuorum => ("bring back the sealers that are named", Alone),
         Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Alone),

@@ -12,6 +12,7 @@ mod explain;
 mod render;
 mod subject;
 
+use althing_cli::doctor::Finding;
 use althing_cli::output::{self, Format};
 use althing_cli::paint::Paint;
 use clap::Args;
@@ -63,6 +64,21 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
         Format::Table => output::text(&render::text(&found, Paint::for_stdout()))?,
     }
     Ok(is_current && found.iter().all(|one| one.verdict == Verdict::Fine))
+}
+
+/// The explanations of the objects that are not as they should be, as problems.
+pub(crate) async fn findings(client: &Client, seen: &Seen) -> Vec<Finding> {
+    let explained = examine(client, seen, &subjects(&seen.manifests)).await.into_iter();
+    let problems = explained.filter(|one| one.verdict != Verdict::Fine).map(|one| {
+        let place = format!("{} {}", one.namespace, one.object);
+        Finding::problem(
+            place,
+            one.what,
+            one.evidence.join("\n"),
+            one.unblock.unwrap_or_default(),
+        )
+    });
+    problems.collect()
 }
 
 /// Looks around whatever is not as it should be.

@@ -1,5 +1,5 @@
-# An operator for one agency, in the agency's own namespace, with no right outside it. Copy this folder, change `namespace:`,
-# and nothing else has to be changed:
+# An operator for one agency: it runs in agency-a-operator, and has a Role in agency-a. Copy this folder, and replace agency-a in
+# all of its files by the namespace of your ledgers:
 #
 #   kubectl apply --server-side -f crds/manifests -f crds/policies   # once for the cluster, by who may
 #   kubectl apply -k deploy/kustomize/overlays/per-agency
@@ -11,21 +11,26 @@
 #     - {name: localhost/althing/node, newName: registry.example.com/althing/node}
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-namespace: agency-a
 resources:
-  # Leave it out where the namespace is made by somebody else.
+  # Leave these out where namespaces are made by somebody else.
   - namespace.yaml
+  - operator-namespace.yaml
   - ../../base
   - role.yaml
+# `namespace:` would move the Role as well.
+transformers:
+  - |
+    apiVersion: builtin
+    kind: NamespaceTransformer
+    metadata: {name: operator, namespace: agency-a-operator}
+    unsetOnly: true
+    setRoleBindingSubjects: allServiceAccounts
 patches:
   - target:
       kind: Deployment
       name: althing-operator
     patch: |
-      # The operator watches the namespace it is in, whichever that is.
       - {op: test, path: /spec/template/spec/containers/0/env/2/name, value: ALTHING_WATCH_NAMESPACES}
-      - op: replace
-        path: /spec/template/spec/containers/0/env/2
-        value: {name: ALTHING_WATCH_NAMESPACES, valueFrom: {fieldRef: {apiVersion: v1, fieldPath: metadata.namespace}}}
+      - {op: replace, path: /spec/template/spec/containers/0/env/2/value, value: agency-a}
       - {op: test, path: /spec/template/spec/containers/0/env/3/name, value: ALTHING_WATCH_MACHINES}
       - {op: replace, path: /spec/template/spec/containers/0/env/3/value, value: "false"}

@@ -3,6 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: althing-operator
+  namespace: agency-a
   labels:
     app.kubernetes.io/name: althing-operator
     app.kubernetes.io/instance: althing-operator
@@ -41,6 +42,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: althing-operator
+  namespace: agency-a
   labels:
     app.kubernetes.io/name: althing-operator
     app.kubernetes.io/instance: althing-operator

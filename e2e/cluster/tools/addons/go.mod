@@ -1,4 +1,4 @@
-// The cluster's name service and its volumes: one module, so that the client of Kubernetes is compiled once for both.
+// The cluster's name service, volumes and network policies: one module, so that the client of Kubernetes is compiled once.
 module althing.dev/e2e/cluster/tools/addons
 
 go 1.26.0

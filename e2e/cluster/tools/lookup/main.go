@@ -5,13 +5,25 @@
 //	lookup read FILE      prints what FILE holds
 //	lookup serve PORT     accepts connections until it is told to end
 //	lookup stay           stays until it is told to end
+//	lookup mutate NAME    prints a certificate for NAME, and serves an admission webhook on port 8443
+//	lookup post URL CA JSON   prints the answer of a server under the authority CA (PEM in base64), or why there is none
 //
 // Each prints one line; what ends well ends with 0, else with 1.
 package main
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
 	"fmt"
+	"io"
+	"math/big"
 	"net"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
@@ -51,8 +63,12 @@ func do(args []string) error {
 	case len(args) == 1 && args[0] == "stay":
 		stay()
 		return nil
+	case len(args) == 2 && args[0] == "mutate":
+		return mutate(args[1])
+	case len(args) == 4 && args[0] == "post":
+		return post(args[1], args[2], args[3])
 	default:
-		return fmt.Errorf("%q: accepted are write FILE, read FILE, name NAME, serve PORT, stay", args)
+		return fmt.Errorf("%q: accepted are write FILE, read FILE, name NAME, serve PORT, stay, mutate NAME, post URL CA JSON", args)
 	}
 }
 
@@ -104,4 +120,56 @@ func name(wanted string) error {
 		}
 		time.Sleep(250 * time.Millisecond)
 	}
+}
+
+func post(url, authority, body string) error {
+	text, err := base64.StdEncoding.DecodeString(authority)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(text)
+	dialer := net.Dialer{Timeout: 2 * time.Second}
+	transport := http.Transport{DialContext: dialer.DialContext, TLSClientConfig: &tls.Config{RootCAs: roots}}
+	answer, err := (&http.Client{Transport: &transport, Timeout: patience}).Post(url, "application/json", strings.NewReader(body))
+	if err != nil {
+		fmt.Println(err)
+		return nil
+	}
+	_, err = io.Copy(os.Stdout, answer.Body)
+	return err
+}
+
+func mutate(name string) error {
+	public, private, err := ed25519.GenerateKey(nil)
+	if err != nil {
+		return err
+	}
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotAfter: time.Now().Add(time.Hour)}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	if err != nil {
+		return err
+	}
+	listener, err := tls.Listen("tcp", ":8443", &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: private}}})
+	if err != nil {
+		return err
+	}
+	fmt.Println(base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
+	return http.Serve(listener, http.HandlerFunc(addNodeSelector))
+}
+
+// addNodeSelector answers the review of a StatefulSet as a policy engine does.
+func addNodeSelector(answer http.ResponseWriter, request *http.Request) {
+	var review struct{ Request struct{ UID string } }
+	if err := json.NewDecoder(request.Body).Decode(&review); err != nil {
+		http.Error(answer, err.Error(), http.StatusBadRequest)
+		return
+	}
+	patch := []byte(`[{"op": "add", "path": "/spec/template/spec/nodeSelector", "value": {"kubernetes.io/os": "linux"}}]`)
+	answer.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(answer).Encode(map[string]any{
+		"apiVersion": "admission.k8s.io/v1",
+		"kind":       "AdmissionReview",
+		"response":   map[string]any{"uid": review.Request.UID, "allowed": true, "patchType": "JSONPatch", "patch": patch},
+	})
 }

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use althing_e2e::cluster::Case;
-use althing_e2e::operator::{Audit, Operator, Options, Watchdog};
+use althing_e2e::operator::{Audit, Object, Operator, Options, Watchdog};
 use anyhow::{Context, ensure};
 use futures::future::try_join_all;
 
 use super::consortium::{CONVERGENCE, PROMISED, Running, ledger, manifests, uid, whole};
 
+const MARK: &str = "configmap/althing.operator";
 /// The agencies.
 const AGENCIES: [&str; 3] = ["one", "two", "three"];
 /// How long nothing may be written in the end.
@@ -177,8 +178,25 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         audit.check(ours, &[mine.namespace(), shared.namespace()])?;
         audit.check(theirs, &[shared.namespace()])?;
     }
-    // Whichever is left keeps what both kept.
-    second.stop().await?;
+    Object::of(&shared, "consortiums", "trade")
+        .is_told("OtherOperator")
+        .await?;
+    let mark = shared.get(MARK).await?.context("the mark")?;
+    let (holder, other, successor) = match mark["data"]["namespace"] == mine.namespace() {
+        true => (first, second, shared.namespace()),
+        false => (second, first, mine.namespace()),
+    };
+    if let Some(audit) = &audit {
+        for write in audit.writes_of(other.user())? {
+            let is_harmless = write.resource() == "events" || write.code() == 409;
+            ensure!(write.namespace() != shared.namespace() || is_harmless, "{write}");
+        }
+    }
+
+    holder.stop().await?;
+    shared
+        .patch(MARK, &serde_json::json!({"data": {"namespace": successor}}))
+        .await?;
     let service = "service/node-0";
     let before = uid(&shared, service).await?;
     shared.kubectl(&["delete", service]).await?;

@@ -8,7 +8,7 @@ use tokio::process::Command;
 
 use super::consortium::{CONVERGENCE, delete_kept, gone, ledger, manifests, node_id, whole};
 use super::kubectl::Plugin;
-use super::sovereign::{TWO_AGENCIES_NODES, form, group, two_agencies};
+use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
 
 pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> anyhow::Result<()> {
     let homes = two_agencies(&case).await?;
@@ -28,6 +28,7 @@ pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> a
         delete_kept(&b.case, &format!("ledgernode/{node}")).await?;
         gone(&b.case, &format!("pod/{node}-0"), CONVERGENCE).await?;
     }
+    doctor_says(a, "node-2 of agency-b, node-3 of agency-b").await?;
     let document = case
         .eventually("a signed recovery", CONVERGENCE, || succeeds(&a.plugin, &recover))
         .await?;
@@ -35,6 +36,51 @@ pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> a
         .await?;
     ledger.goes_on(CONVERGENCE).await?;
     ledger.holds(&[acknowledged], CONVERGENCE).await
+}
+
+pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::Result<()> {
+    let homes = two_agencies(&case).await?;
+    let [a, b] = homes.as_slice() else {
+        anyhow::bail!("two agencies")
+    };
+    let mut manifest = group(1, &["node-0", "node-1", "node-2"], &["agency-a", "agency-b"]);
+    manifest["spec"]["genesis"]["committee"]["seats"][0]["weight"] = json!(2);
+    form(&[a, b], &manifest).await?;
+    let removal = json!({"members": [{"node": "node-2", "role": "Free", "change": 1}]});
+    a.declare("group-1", &removal).await?;
+    a.agrees("group-1").await?;
+    // The report must outlast the node's part in the group.
+    case.eventually("the node to drop the group", CONVERGENCE, || async {
+        let status = b.plugin.run(&["status", "-o", "json"]).await?;
+        ensure!(
+            status.out.contains("VotedOut") && !status.out.contains("no member"),
+            "{status:?}"
+        );
+        Ok(())
+    })
+    .await?;
+    doctor_says(b, "has removed node-2").await?;
+    Object::group(&b.case, "group-1").is_told("VotedOut").await?;
+
+    b.declare("group-1", &removal).await?;
+    case.eventually("doctor to find no problem", CONVERGENCE, || {
+        succeeds(&b.plugin, &["doctor"])
+    })
+    .await?;
+    let denied = json!({"spec": {"p2p": {"deny": [node_id(&b.case, "node-2").await?]}}});
+    a.case.patch("ledgernode/node-0", &denied).await?;
+    doctor_says(a, "(blacklisted)").await?;
+    doctor_says(b, "Node/node-2: was refused by a peer").await
+}
+
+async fn doctor_says(home: &Home, words: &str) -> anyhow::Result<()> {
+    home.case
+        .eventually(&format!("doctor to say {words:?}"), CONVERGENCE, || async {
+            let found = home.plugin.run(&["doctor"]).await?;
+            ensure!(found.out.contains(words), "{found:?}");
+            Ok(())
+        })
+        .await
 }
 
 pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> anyhow::Result<()> {

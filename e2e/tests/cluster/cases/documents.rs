@@ -23,6 +23,7 @@ pub(crate) async fn a_consortium_is_started_joined_rotated_and_revoked_as_the_pa
     definitions(&case).await?;
     for namespace in NAMESPACES {
         case.own_namespace(namespace).await?;
+        case.own_namespace(&format!("{namespace}-operator")).await?;
     }
     let mut desk = Desk::new()?;
     case.lay_kubectl(&mut desk)?;

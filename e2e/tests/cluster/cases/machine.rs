@@ -2,35 +2,12 @@
 
 use std::time::Duration;
 
-use althing_e2e::cluster::{Case, LOOKUP};
+use althing_e2e::cluster::{Case, lookup_pod as pod};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod};
 
 /// How long a pod may take to start or to end on a busy machine.
 const POD: Duration = Duration::from_secs(60);
-
-/// A pod of the cases' own image that passes Pod Security `restricted`.
-fn pod(name: &str, args: &str, mounts: &str, volumes: &str) -> String {
-    format!(
-        r"apiVersion: v1
-kind: Pod
-metadata: {{name: {name}, labels: {{app: {name}}}}}
-spec:
-  restartPolicy: Never
-  terminationGracePeriodSeconds: 1
-  automountServiceAccountToken: false
-  securityContext: {{runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, seccompProfile: {{type: RuntimeDefault}}}}
-  containers:
-  - name: main
-    image: {LOOKUP}
-    imagePullPolicy: IfNotPresent
-    args: {args}
-    securityContext: {{allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {{drop: [ALL]}}}}
-    volumeMounts: [{mounts}]
-  volumes: [{volumes}]
-"
-    )
-}
 
 /// Waits until a pod has ended well; what it said.
 async fn outcome(case: &Case, name: &str) -> anyhow::Result<String> {

@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_secs(20);
 const CONSORTIUM: &str = "four-agencies";
 const NODES: &str = "deploy/samples/four-agencies/nodes.yaml";
 /// The overlay that is copied for an agency.
-const PER_AGENCY: &str = "deploy/kustomize/overlays/per-agency/kustomization.yaml";
+const PER_AGENCY: &str = "deploy/kustomize/overlays/per-agency";
 /// A node that takes part in group 2, and one that is in no group.
 const LIVE: &str = "node-4";
 const FREE: &str = "node-5";
@@ -45,9 +45,11 @@ pub(crate) async fn flux_syncs_and_repairs_with_an_operator_of_one_namespace(sit
     site.has_reference().await?;
     site.kubectl(&["create", "namespace", SAMPLE]).await?;
     let repository = Repository::new().await?;
-    repository.edit(PER_AGENCY, |text| {
-        text.replace("agency-a", SAMPLE).replace("  - namespace.yaml\n", "")
-    })?;
+    for file in ["kustomization", "operator-namespace", "role"] {
+        repository.edit(&format!("{PER_AGENCY}/{file}.yaml"), |text| {
+            text.replace("agency-a", SAMPLE).replace("  - namespace.yaml\n", "")
+        })?;
+    }
     repository.commit("An operator for the sample's namespace").await?;
     let flux = Flux::start(site).await?;
     sync(&flux, &repository).await?;

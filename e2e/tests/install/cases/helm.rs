@@ -5,7 +5,7 @@ use std::time::Duration;
 use althing_e2e::operator::Watchdog;
 use anyhow::ensure;
 
-use crate::site::{Form, Helm, Site};
+use crate::site::{Form, Helm, SAMPLE, Site};
 use crate::snapshot;
 
 /// How long a group of four may stand still while operators come and go: it should not notice.
@@ -28,6 +28,9 @@ pub(crate) async fn helm_3_does_the_same_with_an_operator_of_one_namespace(site:
 
 async fn life(site: &Site, helm: Helm) -> anyhow::Result<()> {
     site.has_reference().await?;
+    if site.form() == Form::Namespaced {
+        site.kubectl(&["create", "namespace", SAMPLE]).await?;
+    }
     install(site, helm).await?;
     site.apply_sample().await?;
     site.is_whole().await?;
@@ -93,7 +96,7 @@ async fn install(site: &Site, helm: Helm) -> anyhow::Result<()> {
     ];
     let scope: &[&str] = match site.form() {
         Form::Hosted => &["--set", "watch.allNamespaces=true"],
-        Form::Namespaced => &[],
+        Form::Namespaced => &["--set", "watch.namespaces={trade}"],
     };
     site.helm(helm, &[&arguments[..], scope].concat()).await.map(drop)
 }

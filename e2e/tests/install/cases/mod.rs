@@ -2,6 +2,7 @@
 
 mod git;
 mod helm;
+mod platform;
 mod sample;
 
 use althing_e2e::cluster::Named;
@@ -39,6 +40,10 @@ pub(crate) fn all() -> Vec<Named> {
             let mut cases = vec![round; sample::rounds()];
             cases.extend([
                 case!(sample::an_operator_of_one_namespace_does_the_same, Form::Namespaced),
+                case!(
+                    platform::sample_is_used_when_a_platform_enforces_rules,
+                    Form::Namespaced
+                ),
                 case!(helm::helm_4_installs_upgrades_rolls_back_and_uninstalls_without_touching_a_ledger),
             ]);
             cases

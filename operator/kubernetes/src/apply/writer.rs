@@ -258,6 +258,15 @@ impl Writer {
         }
     }
 
+    /// Reads an object that the watches may not show; none when there is none.
+    pub async fn get(&self, namespace: &str, target: &Target, name: &str) -> Result<Option<Value>, WriteError> {
+        let what = format!("read {} {name}", target.resource.kind);
+        let found = within(&what, self.api(namespace, target).get_opt(name)).await?;
+        Ok(found
+            .map_err(|error| WriteError::of(&what, &error))?
+            .map(|object| json!(object)))
+    }
+
     /// Reads a whole pod; the world keeps only some facts of it.
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");

@@ -8,7 +8,7 @@ use althing_operator::status::ObjectRef;
 use tracing::warn;
 
 use super::admission::DryRuns;
-use super::{Backoff, Queue};
+use super::{Backoff, Ceded, Queue};
 use crate::apply::Writer;
 use crate::ask::{Clients, Reports};
 use crate::diff::Withheld;
@@ -44,6 +44,8 @@ pub struct Context {
     pub leadership: Leadership,
     /// What failed lately, by namespace.
     pub backoffs: Backoffs,
+    /// The namespaces that other operators have claimed.
+    pub ceded: Ceded,
 }
 
 /// The failures of all namespaces.
@@ -87,13 +89,15 @@ impl Context {
             if let Some(entry) = shelf.values().find(|entry| entry.kind() == Kind::Consortium)
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
             {
-                self.events.over_budget(namespace, &entry.uid, &object, text).await;
+                self.events
+                    .not_reconciled(namespace, &entry.uid, &object, "OverBudget", text)
+                    .await;
             }
         }
         refusal.is_some()
     }
 
-    /// A namespace is empty: nothing of it is remembered.
+    /// Drops the answers and metrics of a namespace that is empty, or another operator's.
     pub fn forget(&self, namespace: &str) {
         self.reports.forget(namespace);
         self.clients.forget(namespace);

@@ -16,6 +16,7 @@ use jiff::Timestamp;
 use tracing::{debug, info, warn};
 
 use super::admission::DryRuns;
+use super::claim::claim;
 use super::context::Remembered;
 use super::failures::{Failures, told};
 use super::rounds::{doors, pace};
@@ -188,6 +189,12 @@ impl Look<'_> {
         let mut gathered = gather(self.namespace.clone(), &shelf);
         if gathered.manifests.is_empty() && gathered.unreadable.is_empty() {
             context.forget(namespace);
+            context.ceded.lock().remove(namespace);
+            return Ok(None);
+        }
+        if !claim(context, &shelf, &gathered.manifests).await? {
+            // A mark without labels is not watched.
+            context.queue.push_after(namespace, WAITING);
             return Ok(None);
         }
         let now = Timestamp::now();

@@ -2,6 +2,7 @@
 
 mod admission;
 mod backoff;
+mod claim;
 mod context;
 mod failures;
 mod keys;
@@ -15,6 +16,7 @@ mod votes;
 mod written;
 
 pub use backoff::Backoff;
+pub use claim::Ceded;
 pub use context::{Backoffs, Context};
 pub use look::look;
 pub use queue::Queue;

@@ -21,8 +21,6 @@ pub struct LiveFacts {
     pub volumes: BTreeMap<NodeName, Volume>,
     /// What the process of each node listens on: other ports are its manifest's after the next restart.
     pub ports: BTreeMap<NodeName, Ports>,
-    /// The namespaces of the operators that may reach each node.
-    pub operators: BTreeMap<NodeName, BTreeSet<String>>,
     /// The nodes that have a disruption budget.
     pub budgets: BTreeSet<NodeName>,
 }
@@ -62,9 +60,6 @@ impl LiveFacts {
                 }
                 ChildKind::PodDisruptionBudget if child.name == names::node(&node) => {
                     facts.budgets.insert(node);
-                }
-                ChildKind::NetworkPolicy if child.name == names::node(&node) => {
-                    facts.operators.insert(node, super::admitted_operators(child.body()));
                 }
                 _ => {}
             }

@@ -37,7 +37,6 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::{Desired, Identity, ObservedIdentity};
@@ -45,11 +44,10 @@ use althing_operator::status::ObjectRef;
 
 pub use certificate::leaf;
 pub use facts::{LiveFacts, Volume};
-pub use network::admitted_operators;
 pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 
-use crate::child::{Child, Family, Owner};
+use crate::child::{Child, Family};
 use crate::placement::Settings;
 use node::NodeParts;
 
@@ -105,16 +103,6 @@ pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
 impl<'a> Lowering<'a> {
     /// What the children of an object have in common; none when the object is not there.
     pub fn family(&self, object: &ObjectRef) -> Option<Family<'a>> {
-        let manifests = self.manifests;
-        Some(Family {
-            namespace: &manifests.namespace,
-            owner: Owner {
-                object: object.clone(),
-                // An object of an API server has a uid; one without owns nothing, and is refused there.
-                uid: manifests.metadata(object)?.uid.clone()?,
-            },
-            consortium: manifests.consortium_of(object),
-            template: template::inherited(manifests, object),
-        })
+        Family::of(self.manifests, object)
     }
 }

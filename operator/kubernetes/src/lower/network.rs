@@ -3,7 +3,7 @@
 //! Outgoing everything is allowed: peers are wherever other agencies have them, behind whatever ports and proxies. It is said here so that
 //! a namespace which denies everything by default lets the node dial them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use althing_operator::plan::Ports;
 use k8s_openapi::api::networking::v1::{
@@ -11,7 +11,6 @@ use k8s_openapi::api::networking::v1::{
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
-use serde_json::Value;
 
 use super::node::{NodeParts, spec};
 use crate::child::{Child, ChildKind, Fate};
@@ -71,24 +70,12 @@ fn clients() -> NetworkPolicyPeer {
 }
 
 /// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
-///
-/// Namespaces that the live policy admits stay in it: two operators that watch the node would otherwise undo each other's write for ever.
 fn operators(node: &NodeParts<'_>) -> NetworkPolicyPeer {
-    let admitted = node.lowering.live.operators.get(&node.process.node);
-    let mut namespaces = admitted.cloned().unwrap_or_default();
-    namespaces.insert(node.lowering.settings.operator_namespace.clone());
     NetworkPolicyPeer {
-        namespace_selector: Some(named(namespaces.into_iter().collect())),
+        namespace_selector: Some(named(vec![node.lowering.settings.operator_namespace.clone()])),
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),
         ..NetworkPolicyPeer::default()
     }
-}
-
-/// The namespaces of the operators that the NetworkPolicy of a node admits.
-pub fn admitted_operators(policy: &Value) -> BTreeSet<String> {
-    let names = policy.pointer("/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values");
-    let names = names.and_then(Value::as_array).into_iter().flatten();
-    names.filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 fn named(namespaces: Vec<String>) -> LabelSelector {

@@ -58,6 +58,7 @@ impl Report<'_> {
                 group_in_sync(group, scene, agreement),
                 self.quorum_at_risk(&object, scene),
             ]);
+            found.extend(self.voted_out(name, &facts));
         }
         self.status(object, found, facts)
     }
@@ -86,7 +87,7 @@ impl Report<'_> {
                 nodes.join(", ")
             ));
         }
-        let down = names(down(scene));
+        let down = self.names_with_agencies(down(scene));
         if !down.is_empty() {
             text.push_str(&format!("; down: {down}"));
         }
@@ -97,6 +98,18 @@ impl Report<'_> {
             text.push_str(&format!("; its owner lets it stand still until {until}"));
         }
         Finding::new(ConditionType::QuorumAtRisk, truth, reason, text)
+    }
+
+    /// As [`names`], with the agency to call for each sealer that runs elsewhere.
+    fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+        let names = sealers.into_iter().map(|sealer| {
+            let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
+            match node.filter(|_| !sealer.is_own) {
+                Some(node) => format!("{} of {}", name_of(sealer), node.spec.agency),
+                None => name_of(sealer),
+            }
+        });
+        join_sorted(names.collect())
     }
 
     /// Whether a quorum of the group has ever been live, which its status remembers: nodes that start first are no loss.
@@ -129,10 +142,10 @@ impl Report<'_> {
         };
         let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(|sealer| answer(sealer).is_some());
         match (absent.is_empty(), waiting.is_empty()) {
-            (_, true) => format!("bring back {}", names(absent)),
+            (_, true) => format!("bring back {}", self.names_with_agencies(absent)),
             (false, false) => format!(
                 "bring back {} (running, not in sync: {})",
-                names(absent),
+                self.names_with_agencies(absent),
                 names(waiting)
             ),
             (true, false) => format!(
@@ -230,9 +243,12 @@ fn unheard_quorum(scene: &GroupScene) -> Option<String> {
     (scene.apart.is_none() && is_short).then(|| names(silent))
 }
 
-/// Sorted, so that a status that says the same is written once.
 fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
-    let mut names: Vec<_> = sealers.into_iter().map(name_of).collect();
+    join_sorted(sealers.into_iter().map(name_of).collect())
+}
+
+/// Sorted, so that a status that says the same is written once.
+fn join_sorted(mut names: Vec<String>) -> String {
     names.sort();
     names.join(", ")
 }

@@ -2,6 +2,7 @@
 
 mod group;
 mod node;
+mod voted_out;
 
 use std::collections::BTreeMap;
 use std::iter;

@@ -1,0 +1,75 @@
+//! `kubectl althing doctor`: the answers of `why`, and the causes that only the nodes' metrics and logs show.
+
+use althing_cli::doctor::{Finding, Severity, examine_remote};
+use althing_cli::output::{self, Format};
+use althing_kubernetes::lower::CONTAINER;
+use althing_kubernetes::names;
+use anyhow::ensure;
+use futures::{StreamExt, stream};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::LogParams;
+use kube::{Api, Client};
+
+use crate::heard::{self, PATIENCE, SIDE_BY_SIDE};
+use crate::seen::{self, Seen};
+use crate::target::Target;
+use crate::{warnings, why};
+
+/// The end of a node's log that is searched for the peers that it refused.
+const LOG_LINES: i64 = 2_000;
+const LOG_BYTES_MAX: i64 = 4 << 20;
+
+/// Examines every namespace of the scope; false when a problem was found.
+pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool> {
+    let (client, scope) = target.connect().await?;
+    let all = seen::look(&client, &scope).await?;
+    ensure!(
+        !all.is_empty(),
+        "no consortium, agency, group or node in {scope}; name another namespace with -n"
+    );
+    let mut findings = vec![];
+    for seen in &all {
+        findings.extend(why::findings(&client, seen).await);
+        findings.extend(examine_nodes(&client, seen).await);
+    }
+    findings.sort_by_key(|finding| finding.severity);
+    let is_current = warnings::print(&client, &all).await;
+    match output {
+        Format::Json => output::json(&findings)?,
+        Format::Table if findings.is_empty() && is_current => {
+            output::text(&format!("{scope} examined; nothing is wrong\n"))?
+        }
+        Format::Table => output::text(&findings.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))?,
+    }
+    Ok(is_current && findings.iter().all(|finding| finding.severity != Severity::Problem))
+}
+
+async fn examine_nodes(client: &Client, seen: &Seen) -> Vec<Finding> {
+    let namespace = seen.manifests.namespace.as_str();
+    let pods = &Api::<Pod>::namespaced(client.clone(), namespace);
+    let examined = stream::iter(heard::ask(client, seen).await).map(|(node, answer)| async move {
+        let place = format!("{namespace} Node/{node}");
+        match answer {
+            Ok(answer) => examine_remote(&place, &answer.samples, &log(pods, &names::pod(&node)).await),
+            Err(why) => vec![Finding::warning(
+                place,
+                "its peers, clock and disk were not examined",
+                why,
+                "run doctor again when it can be asked",
+            )],
+        }
+    });
+    examined.buffered(SIDE_BY_SIDE).concat().await
+}
+
+/// Empty when it cannot be read: findings then lack the lines that name the peers.
+async fn log(pods: &Api<Pod>, pod: &str) -> String {
+    let end = LogParams {
+        container: Some(CONTAINER.to_owned()),
+        tail_lines: Some(LOG_LINES),
+        limit_bytes: Some(LOG_BYTES_MAX),
+        ..LogParams::default()
+    };
+    let read = tokio::time::timeout(PATIENCE, pods.logs(pod, &end)).await;
+    read.ok().and_then(Result::ok).unwrap_or_default()
+}

@@ -1,0 +1,65 @@
+//! Findings about a node whose folder cannot be read, such as one in a pod.
+
+use super::{Finding, group, network};
+use crate::metrics::{Sample, named};
+
+/// The free part of a volume below which `AlthingDiskFilling` fires.
+const FREE_MIN: f64 = 0.15;
+
+/// Examines the `metrics` of a node for refused peers, a wrong clock and a filling volume. Lines of its `log` name the peers.
+pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
+    let last_line = |words: &[&str]| {
+        let line = log.lines().rfind(|line| words.iter().all(|word| line.contains(word)));
+        // A peer chooses parts of the line, and must not steer the terminal.
+        line.unwrap_or_default().replace(char::is_control, " ")
+    };
+    let mut findings = network::refusals(node, metrics, last_line);
+    findings.extend(group::clock_off(node, metrics));
+    findings.extend(volume_filling(node, metrics));
+    findings
+}
+
+fn volume_filling(node: &str, metrics: &[Sample]) -> Option<Finding> {
+    let value = |name| named(metrics, name).next().map(|sample| sample.value);
+    let free = value("althing_data_free_bytes")? / value("althing_data_size_bytes")?;
+    (free < FREE_MIN).then(|| {
+        let why = format!("{:.0} % of it are free", free * 100.0);
+        Finding::warning(
+            node,
+            "its volume is almost full",
+            why,
+            "raise spec.storage.size of the Node",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::metrics::sample;
+
+    fn examine(metrics: &str, log: &str) -> Vec<Finding> {
+        examine_remote("node-0", &metrics.lines().filter_map(sample).collect::<Vec<_>>(), log)
+    }
+
+    #[test]
+    fn refusals_name_the_peer_in_both_directions() {
+        let metrics =
+            "althing_network_refused_total{reason=\"expired\"} 3\nalthing_network_dials_total{result=\"refused\"} 1";
+        let log = "peer refused 192.0.2.1 expired\u{9b}\nrefused by a peer 192.0.2.2 expired\n";
+        let [here, there] = examine(metrics, log).try_into().unwrap();
+        assert!(here.why.ends_with("192.0.2.1 expired "), "{here:?}");
+        assert!(there.why.contains("192.0.2.2"), "{there:?}");
+    }
+
+    #[test]
+    fn clock_and_volume_are_reported_only_beyond_their_limits() {
+        let metrics = |free, offset| {
+            format!(
+                "althing_data_size_bytes 100\nalthing_data_free_bytes {free}\nalthing_clock_offset_milliseconds {offset}"
+            )
+        };
+        assert_eq!(examine(&metrics(15, 5_000), ""), []);
+        assert_eq!(examine(&metrics(14, 5_001), "").len(), 2);
+    }
+}

@@ -1,0 +1,109 @@
+//! Claims a namespace for this operator, unless another one has its [`mark`] there.
+
+use std::collections::HashSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::status::ObjectRef;
+use serde_json::{Value, json};
+use tracing::warn;
+
+use super::Context;
+use crate::apply::{Made, Target, WriteError};
+use crate::child::Family;
+use crate::diff::metadata_patch;
+use crate::mark::{self, KEY, KIND, NAME};
+use crate::world::Shelf;
+
+/// The namespaces that had another operator's mark when they were last looked at.
+#[derive(Debug, Default)]
+pub struct Ceded(Mutex<HashSet<String>>);
+
+impl Ceded {
+    pub(super) fn lock(&self) -> MutexGuard<'_, HashSet<String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns whether this operator may reconcile the namespace.
+pub(super) async fn claim(
+    context: &Context,
+    shelf: &Shelf,
+    manifests: &NamespaceManifests,
+) -> Result<bool, WriteError> {
+    let namespace = manifests.namespace.as_str();
+    let Some(holder) = write_mark(context, shelf, manifests).await? else {
+        context.ceded.lock().remove(namespace);
+        return Ok(true);
+    };
+    context.forget(namespace);
+    if context.ceded.lock().insert(namespace.to_owned()) {
+        report(context, manifests, &holder).await;
+    }
+    Ok(false)
+}
+
+/// Creates the mark, or updates its labels. Returns the namespace of the operator that holds the mark, when that is another one.
+async fn write_mark(
+    context: &Context,
+    shelf: &Shelf,
+    manifests: &NamespaceManifests,
+) -> Result<Option<String>, WriteError> {
+    let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
+    let (writer, target) = (&context.writer, Target::of(KIND));
+    let other = |found: &Value| Some(mark::holder(found)).filter(|holder| holder != own);
+    let found = match mark::watched(shelf) {
+        Some(found) => Some(found),
+        None => writer.get(namespace, &target, NAME).await?,
+    };
+    if let Some(holder) = found.as_ref().and_then(other) {
+        return Ok(Some(holder));
+    }
+    let Some(consortium) = consortium(manifests) else {
+        return Ok(None);
+    };
+    let wanted = mark::render(&consortium, own).body;
+    let written = match found {
+        None => match writer.create(namespace, &target, &wanted).await {
+            Ok(Made::Existed) => return Ok(writer.get(namespace, &target, NAME).await?.as_ref().and_then(other)),
+            made => made.map(drop),
+        },
+        Some(found) => match metadata_patch(&wanted, &found) {
+            Some(mut patch) => {
+                patch["metadata"]["uid"] = found["metadata"]["uid"].clone();
+                writer.merge(namespace, &target, NAME, &patch).await
+            }
+            None => return Ok(None),
+        },
+    };
+    match written {
+        Ok(()) => context.metrics.wrote(),
+        // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
+        Err(error) => {
+            warn!(%namespace, "{error}");
+            context.metrics.failed("ConfigMap", error.reason());
+        }
+    }
+    Ok(None)
+}
+
+/// Logs that the namespace is left to `holder`, and publishes that as an event of its Consortium.
+async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str) {
+    let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
+    let text = format!(
+        "the operator in {own} leaves this namespace to the one in {holder:?}; to hand it over: kubectl -n {namespace} patch configmap {NAME} -p '{}'",
+        json!({"data": {KEY: own}})
+    );
+    warn!(%namespace, "{text}");
+    if let Some(Family { owner, .. }) = consortium(manifests) {
+        context
+            .events
+            .not_reconciled(namespace, &owner.uid, &owner.object, "OtherOperator", &text)
+            .await;
+    }
+}
+
+fn consortium(manifests: &NamespaceManifests) -> Option<Family<'_>> {
+    let first = manifests.consortiums.keys().next()?;
+    Family::of(manifests, &ObjectRef::Consortium(first.clone()))
+}

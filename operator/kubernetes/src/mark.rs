@@ -1,0 +1,39 @@
+//! The ConfigMap that names the one operator of a namespace (ADR 0044).
+//!
+//! An operator is known by the namespace that it runs in: all replicas there share one Lease.
+
+use serde_json::{Map, Value, json};
+
+use crate::child::{Child, ChildKind, Family, Fate};
+use crate::world::{Item, Kind, Shelf};
+
+/// The ConfigMap's name. The dot keeps it apart from the names of children.
+pub const NAME: &str = "althing.operator";
+/// Its key that holds the operator's namespace.
+pub const KEY: &str = "namespace";
+pub(crate) const KIND: Kind = Kind::Child(ChildKind::ConfigMap);
+
+/// The mark of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
+pub(crate) fn render(consortium: &Family<'_>, holder: &str) -> Child {
+    let content = Map::from_iter([("data".to_owned(), json!({KEY: holder}))]);
+    consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Fate::Stays, content)
+}
+
+/// The mark as the watch shows it. One that a person made without labels is not watched.
+pub(crate) fn watched(shelf: &Shelf) -> Option<Value> {
+    match &shelf.get(&(KIND, NAME.to_owned()))?.item {
+        Item::Child(_, text, _) => text.parse().ok(),
+        _ => None,
+    }
+}
+
+/// The namespace that a mark names, cut to one character more than a namespace may have: it is a tenant's text, and is logged.
+pub(crate) fn holder(mark: &Value) -> String {
+    mark["data"][KEY]
+        .as_str()
+        .unwrap_or_default()
+        .trim()
+        .chars()
+        .take(64)
+        .collect()
+}
