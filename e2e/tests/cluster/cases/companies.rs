@@ -49,7 +49,9 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     let removal = json!({"members": [{"node": "node-2", "role": "Free", "change": 1}]});
     a.declare("group-1", &removal).await?;
     a.agrees("group-1").await?;
-    // The report must outlast the node's part in the group.
+    Object::group(&b.case, "group-1").is_told("VotedOut").await?;
+    // After a restart the node no longer runs the group, and the report must outlast that.
+    b.case.kubectl(&["delete", "pod/node-2-0"]).await?;
     case.eventually("the node to drop the group", CONVERGENCE, || async {
         let status = b.plugin.run(&["status", "-o", "json"]).await?;
         ensure!(
@@ -60,7 +62,6 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     })
     .await?;
     doctor_says(b, "has removed node-2").await?;
-    Object::group(&b.case, "group-1").is_told("VotedOut").await?;
 
     b.declare("group-1", &removal).await?;
     case.eventually("doctor to find no problem", CONVERGENCE, || {
