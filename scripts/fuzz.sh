@@ -2,7 +2,7 @@
 # Random bytes for every decoder of bytes from outside: a panic, an input that takes over a second, or one that takes over 512 MiB ends
 # the run with the bytes that did it.
 #
-#   scripts/fuzz.sh SECONDS [DECODER]   fuzz/src/main.rs has the decoders; RUNS=N ends each after so many inputs
+#   scripts/fuzz.sh SECONDS [DECODER]   fuzz/src/main.rs has the decoders; RUNS=N ends each after so many inputs, BYTES=N bounds their length
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
 
@@ -20,8 +20,8 @@ build() {
 # New inputs that reach new code are kept in the cache; those of the checkout are where each run begins.
 run() {
   mkdir -p "$found/corpus/$1" "$found/failures"
-  "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout=1 -rss_limit_mb=512 -max_len=65536 \
-    -print_final_stats=1 -verbosity=0 -artifact_prefix="$found/failures/$1-" "$found/corpus/$1" "$root/fuzz/corpus/$1" 2>&1 | grep -v '^#'
+  "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout=1 -rss_limit_mb=512 -max_len="${BYTES:-65536}" \
+    -entropic_scale_per_exec_time=1 -print_final_stats=1 -verbosity=0 -artifact_prefix="$found/failures/$1-" "$found/corpus/$1" "$root/fuzz/corpus/$1" 2>&1 | grep -v '^#'
 }
 
 scripts/setup.sh build

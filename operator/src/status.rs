@@ -453,6 +453,9 @@ pub struct Facts {
     /// Group: the observers this namespace knows of.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub observers: Vec<NodeId>,
+    /// Group: the own nodes that it has removed against the manifest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub voted_out: Vec<NodeName>,
     /// Group: how many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerable: Option<u32>,

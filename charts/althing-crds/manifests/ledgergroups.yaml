@@ -558,6 +558,14 @@ spec:
                   type: string
                 maxItems: 256
                 type: array
+              votedOut:
+                description: >-
+                  The own Nodes that the group has removed although `spec.agreed.members` does
+                  not give them the role Free.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
               wishes:
                 description: >-
                   What own agencies without a seat ask for, as others take it into the external

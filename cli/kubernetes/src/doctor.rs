@@ -13,7 +13,8 @@ use kube::{Api, Client};
 use crate::heard::{self, PATIENCE, SIDE_BY_SIDE};
 use crate::seen::{self, Seen};
 use crate::target::Target;
-use crate::{warnings, why};
+use crate::warnings::{self, Operator};
+use crate::why;
 
 /// The end of a node's log that is searched for the peers that it refused.
 const LOG_LINES: i64 = 2_000;
@@ -29,19 +30,32 @@ pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool>
     );
     let mut findings = vec![];
     for seen in &all {
+        findings.extend(examine_namespace(&client, seen).await);
         findings.extend(why::findings(&client, seen).await);
         findings.extend(examine_nodes(&client, seen).await);
     }
     findings.sort_by_key(|finding| finding.severity);
-    let is_current = warnings::print(&client, &all).await;
     match output {
         Format::Json => output::json(&findings)?,
-        Format::Table if findings.is_empty() && is_current => {
-            output::text(&format!("{scope} examined; nothing is wrong\n"))?
-        }
+        Format::Table if findings.is_empty() => output::text(&format!("{scope} examined; nothing is wrong\n"))?,
         Format::Table => output::text(&findings.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))?,
     }
-    Ok(is_current && findings.iter().all(|finding| finding.severity != Severity::Problem))
+    Ok(findings.iter().all(|finding| finding.severity != Severity::Problem))
+}
+
+async fn examine_namespace(client: &Client, seen: &Seen) -> Vec<Finding> {
+    let namespace = seen.manifests.namespace.as_str();
+    let advice = warnings::advice(namespace);
+    let operator = match warnings::operator(client, namespace).await {
+        Operator::Leading => None,
+        Operator::Absent(why) => Some(Finding::problem(namespace, "has no operator", why, advice)),
+        Operator::Unknown(why) => Some(Finding::warning(namespace, "may have no operator", why, advice)),
+    };
+    let notes = warnings::notes(&seen.manifests).into_iter();
+    notes
+        .map(|note| Finding::warning(namespace, note, "", ""))
+        .chain(operator)
+        .collect()
 }
 
 async fn examine_nodes(client: &Client, seen: &Seen) -> Vec<Finding> {

@@ -12,12 +12,21 @@ use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
 use kube::{Api, Client};
 
 use crate::heard::{self, Heard};
-use crate::seen::Seen;
+use crate::seen::{Seen, sentence};
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
 const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
 
 const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
+
+/// The state of the operator that has claimed a namespace.
+pub(crate) enum Operator {
+    Leading,
+    /// With the evidence.
+    Absent(String),
+    /// With the reason.
+    Unknown(String),
+}
 
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
 pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
@@ -25,21 +34,13 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     for seen in all {
         let manifests = &seen.manifests;
         let namespace = manifests.namespace.as_str();
-        let outdated = match lease(client, namespace).await {
-            Some((home, Some(lease))) => Some(absence(&home, &lease, Timestamp::now()).into_iter().collect()),
-            // An operator without leader election has no Lease, so its absence proves nothing while its namespace exists.
-            Some((home, None)) => {
-                let is_gone = matches!(Api::<KubeNamespace>::all(client.clone()).get_opt(&home).await, Ok(None));
-                let text = format!(
-                    "the namespace of its operator is gone, and nothing is repaired; {}",
-                    advice(&home)
-                );
-                Some(is_gone.then_some(text).into_iter().collect())
-            }
+        let outdated = match operator(client, namespace).await {
+            Operator::Leading => Some(vec![]),
+            Operator::Absent(why) => Some(vec![format!("{why}; {}", advice(namespace))]),
             // Without the pods, no node can be asked.
-            None if !seen.gaps.is_empty() => None,
+            Operator::Unknown(_) if !seen.gaps.is_empty() => None,
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
-            None => contradictions(manifests, &heard::ask(client, seen).await),
+            Operator::Unknown(_) => contradictions(manifests, &heard::ask(client, seen).await),
         };
         is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
         let outdated = outdated.unwrap_or_else(|| vec![UNCHECKED.to_owned()]);
@@ -50,37 +51,51 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
     is_current
 }
 
-/// The namespace and the Lease of the operator that has claimed a namespace; none when they cannot be read.
-async fn lease(client: &Client, namespace: &str) -> Option<(String, Option<Lease>)> {
-    let found = Api::<ConfigMap>::namespaced(client.clone(), namespace)
+/// Reads the namespace's mark, and the Lease in the namespace that it names.
+pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
+    let named = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
         .get(mark::NAME)
         .await
-        .ok()?;
-    let home = Namespace::new(found.data?.get(mark::KEY)?.trim()).ok()?;
-    let lease = Api::namespaced(client.clone(), home.as_str())
-        .get_opt(LEASE)
-        .await
-        .ok()?;
-    Some((home.to_string(), lease))
+    {
+        Ok(found) => found.data.unwrap_or_default().remove(mark::KEY).unwrap_or_default(),
+        Err(error) => return Operator::Unknown(sentence(&error)),
+    };
+    let nowhere = Operator::Absent(format!(
+        "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
+        mark::NAME
+    ));
+    let Ok(home) = Namespace::new(named.trim()) else {
+        return nowhere;
+    };
+    match Api::namespaced(client.clone(), home.as_str()).get_opt(LEASE).await {
+        Ok(Some(lease)) => absence(&lease, Timestamp::now()).map_or(Operator::Leading, Operator::Absent),
+        Ok(None) => match Api::<KubeNamespace>::all(client.clone()).get_opt(home.as_str()).await {
+            Ok(None) => nowhere,
+            _ => Operator::Unknown(format!(
+                "{home} has no Lease {LEASE}: no operator runs there, or one without leader election"
+            )),
+        },
+        Err(error) => Operator::Unknown(sentence(&error)),
+    }
 }
 
 /// Says since when no operator has renewed the Lease.
-fn absence(home: &str, lease: &Lease, now: Timestamp) -> Option<String> {
+fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
     let since = match lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref()) {
         Some(last) if now.duration_since(last.0) < ABANDONED => return None,
         Some(last) => format!("{:.0}", last.0),
         None => "the last one was stopped".to_owned(),
     };
     Some(format!(
-        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired; {}",
-        advice(home)
+        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired"
     ))
 }
 
-fn advice(home: &str) -> String {
+/// The next step for a namespace that may lack its operator.
+pub(crate) fn advice(namespace: &str) -> String {
     format!(
-        "see kubectl -n {home} get pods. Another operator takes over only when ConfigMap {} is deleted",
-        mark::NAME
+        "see kubectl get pods -A -l app.kubernetes.io/name=althing-operator; if it has moved: {}",
+        mark::handover_command(namespace, "NAMESPACE")
     )
 }
 
@@ -105,7 +120,7 @@ fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<S
 }
 
 /// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
-fn notes(manifests: &NamespaceManifests) -> Vec<String> {
+pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<String> {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let mut conditions = node.status.as_ref()?.conditions.iter();
         let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
@@ -132,10 +147,10 @@ mod tests {
         let lease = |at: Option<&str>| serde_json::from_value::<Lease>(json!({"spec": {"renewTime": at}})).unwrap();
         let now = "2026-06-01T12:10:00Z".parse().unwrap();
         let [old, fresh] = ["2026-06-01T12:00:00.000000Z", "2026-06-01T12:09:55.000000Z"].map(Some);
-        let missed = absence("ops", &lease(old), now).unwrap();
+        let missed = absence(&lease(old), now).unwrap();
         assert!(missed.contains("since 2026-06-01T12:00:00Z"), "{missed}");
-        assert!(absence("ops", &lease(None), now).is_some());
-        assert_eq!(absence("ops", &lease(fresh), now), None);
+        assert!(absence(&lease(None), now).is_some());
+        assert_eq!(absence(&lease(fresh), now), None);
     }
 
     #[test]

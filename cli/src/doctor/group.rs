@@ -277,7 +277,7 @@ mod tests {
                 format!("althing_clock_offset_milliseconds{{group=\"2\"}} {of_2}"),
             ];
             let case = Case::new("", &[&samples[0], &samples[1]]);
-            clock_off(&case.patient()).map(|finding| finding.why)
+            clock_off("node-0", &case.patient().metrics).map(|finding| finding.why)
         };
         let behind = told("299800", "300100").unwrap();
         assert!(

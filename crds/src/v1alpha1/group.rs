@@ -380,6 +380,10 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub observers: Vec<String>,
+    /// The own Nodes that the group has removed although `spec.agreed.members` does not give them the role Free.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub voted_out: Vec<String>,
     /// How many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerable: Option<i32>,

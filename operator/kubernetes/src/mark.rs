@@ -5,6 +5,7 @@
 use serde_json::{Map, Value, json};
 
 use crate::child::{Child, ChildKind, Family, Fate};
+use crate::lower::admitted_operator;
 use crate::world::{Item, Kind, Shelf};
 
 /// The ConfigMap's name. The dot keeps it apart from the names of children.
@@ -12,6 +13,14 @@ pub const NAME: &str = "althing.operator";
 /// Its key that holds the operator's namespace.
 pub const KEY: &str = "namespace";
 pub(crate) const KIND: Kind = Kind::Child(ChildKind::ConfigMap);
+
+/// The command that hands a namespace to the operator that runs in `holder`.
+pub fn handover_command(namespace: &str, holder: &str) -> String {
+    format!(
+        "kubectl -n {namespace} patch configmap {NAME} -p '{}'",
+        json!({"data": {KEY: holder}})
+    )
+}
 
 /// The mark of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
 pub(crate) fn render(consortium: &Family<'_>, holder: &str) -> Child {
@@ -36,4 +45,12 @@ pub(crate) fn holder(mark: &Value) -> String {
         .chars()
         .take(64)
         .collect()
+}
+
+/// The operator that the first NetworkPolicy of a node admits. It counts as the holder while the mark cannot be created.
+pub(crate) fn last_writer(shelf: &Shelf) -> Option<String> {
+    shelf.values().find_map(|entry| match &entry.item {
+        Item::Child(ChildKind::NetworkPolicy, text, _) => admitted_operator(&text.parse().ok()?),
+        _ => None,
+    })
 }

@@ -596,6 +596,8 @@ fn group_reports_a_removal_unless_it_is_declared() {
     let is_reported = |scene: &mut Scene| status(&scene.plan()).is(ConditionType::VotedOut);
     scene.declare(member("node-5", "Sealer", 1));
     assert!(!is_reported(&mut scene), "it has yet to join");
+    // The votes are cast by others: this namespace sees only their result.
+    let unaware = scene.edge.observed.statuses.clone();
     scene.declare(member("node-2", "Free", 1));
     for _ in 0..6 {
         let acts = scene.plan().acts;
@@ -603,9 +605,14 @@ fn group_reports_a_removal_unless_it_is_declared() {
         scene.everybody_lives();
     }
     assert_eq!(scene.role("node-2"), Role::Free);
-    assert!(!is_reported(&mut scene));
-    for agreed in [member("node-2", "Sealer", 1), json!({})] {
-        scene.declare(agreed);
-        assert!(is_reported(&mut scene));
+    scene.edge.observed.statuses = unaware;
+    for (agreed, wanted) in [
+        (json!({}), true),
+        (member("node-2", "Sealer", 2), true),
+        (member("node-2", "Free", 1), false),
+        (json!({}), false),
+    ] {
+        scene.declare(agreed.clone());
+        assert_eq!(is_reported(&mut scene), wanted, "{agreed}");
     }
 }

@@ -193,9 +193,36 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         }
     }
 
-    holder.stop().await?;
+    // A quota that refuses the mark starts no fight.
     shared
-        .patch(MARK, &serde_json::json!({"data": {"namespace": successor}}))
+        .kubectl(&["create", "quota", "full", "--hard=configmaps=0"])
+        .await?;
+    shared
+        .kubectl(&["wait", "quota/full", "--for=jsonpath={.status.used.configmaps}"])
+        .await?;
+    let policy = shared.get("networkpolicy/node-0").await?;
+    shared.kubectl(&["delete", MARK]).await?;
+    for operator in [&holder, &other] {
+        operator
+            .shows(
+                r#"althing_reconcile_errors_total{kind="ConfigMap",reason="Refused"}"#,
+                CONVERGENCE,
+            )
+            .await?;
+        if let Some(audit) = &audit {
+            audit.settled(operator.user(), QUIET, CONVERGENCE).await?;
+        }
+    }
+    ensure!(
+        shared.get("networkpolicy/node-0").await? == policy,
+        "the policy was written"
+    );
+
+    holder.stop().await?;
+    shared.kubectl(&["delete", "quota/full"]).await?;
+    let handover = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "althing.operator"}, "data": {"namespace": successor}}).to_string();
+    shared
+        .eventually("the quota to be lifted", CONVERGENCE, || shared.apply(&handover))
         .await?;
     let service = "service/node-0";
     let before = uid(&shared, service).await?;

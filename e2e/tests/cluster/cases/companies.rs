@@ -52,6 +52,10 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     Object::group(&b.case, "group-1").is_told("VotedOut").await?;
     // After a restart the node no longer runs the group, and the report must outlast that.
     b.case.kubectl(&["delete", "pod/node-2-0"]).await?;
+    b.case.condition("v1/Pod", "node-2-0", "Ready", CONVERGENCE).await?;
+    b.case
+        .condition("althing.dev/v1alpha1/Node", "node-2", "InSync", CONVERGENCE)
+        .await?;
     case.eventually("the node to drop the group", CONVERGENCE, || async {
         let status = b.plugin.run(&["status", "-o", "json"]).await?;
         ensure!(

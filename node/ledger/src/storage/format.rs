@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{Column, Storage};
 use crate::{OpenError, keys};
 
-/// The format this program writes and reads. Blocks in format 1 were executed with the prices before ADR 0043, and no peer could fetch them.
+/// The format this program writes and reads. Blocks in format 1 were executed with lower gas prices, and no peer could fetch them.
 pub const FORMAT_VERSION: u32 = 2;
 
 /// What a folder holds.

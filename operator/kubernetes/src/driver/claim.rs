@@ -1,26 +1,26 @@
 //! Claims a namespace for this operator, unless another one has its [`mark`] there.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tracing::warn;
 
 use super::Context;
 use crate::apply::{Made, Target, WriteError};
 use crate::child::Family;
 use crate::diff::metadata_patch;
-use crate::mark::{self, KEY, KIND, NAME};
+use crate::mark::{self, KIND, NAME};
 use crate::world::Shelf;
 
-/// The namespaces that had another operator's mark when they were last looked at.
+/// The namespaces that had another operator's mark when they were last looked at, each with that operator's namespace.
 #[derive(Debug, Default)]
-pub struct Ceded(Mutex<HashSet<String>>);
+pub struct Ceded(Mutex<HashMap<String, String>>);
 
 impl Ceded {
-    pub(super) fn lock(&self) -> MutexGuard<'_, HashSet<String>> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, HashMap<String, String>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -37,7 +37,8 @@ pub(super) async fn claim(
         return Ok(true);
     };
     context.forget(namespace);
-    if context.ceded.lock().insert(namespace.to_owned()) {
+    let before = context.ceded.lock().insert(namespace.to_owned(), holder.clone());
+    if before.as_ref() != Some(&holder) {
         report(context, manifests, &holder).await;
     }
     Ok(false)
@@ -63,12 +64,12 @@ async fn write_mark(
         return Ok(None);
     };
     let wanted = mark::render(&consortium, own).body;
-    let written = match found {
+    let written = match &found {
         None => match writer.create(namespace, &target, &wanted).await {
             Ok(Made::Existed) => return Ok(writer.get(namespace, &target, NAME).await?.as_ref().and_then(other)),
             made => made.map(drop),
         },
-        Some(found) => match metadata_patch(&wanted, &found) {
+        Some(found) => match metadata_patch(&wanted, found) {
             Some(mut patch) => {
                 patch["metadata"]["uid"] = found["metadata"]["uid"].clone();
                 writer.merge(namespace, &target, NAME, &patch).await
@@ -79,10 +80,12 @@ async fn write_mark(
     match written {
         Ok(()) => context.metrics.wrote(),
         // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
-        Err(error) => {
+        Err(error @ (WriteError::Refused { .. } | WriteError::Forbidden { .. })) => {
             warn!(%namespace, "{error}");
             context.metrics.failed("ConfigMap", error.reason());
+            return Ok(mark::last_writer(shelf).filter(|holder| found.is_none() && holder != own));
         }
+        Err(error) => return Err(error),
     }
     Ok(None)
 }
@@ -91,8 +94,8 @@ async fn write_mark(
 async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str) {
     let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
     let text = format!(
-        "the operator in {own} leaves this namespace to the one in {holder:?}; to hand it over: kubectl -n {namespace} patch configmap {NAME} -p '{}'",
-        json!({"data": {KEY: own}})
+        "the operator in {own} leaves this namespace to the one in {holder:?}; to hand it over: {}",
+        mark::handover_command(namespace, own)
     );
     warn!(%namespace, "{text}");
     if let Some(Family { owner, .. }) = consortium(manifests) {

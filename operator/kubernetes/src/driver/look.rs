@@ -172,7 +172,7 @@ impl Look<'_> {
     /// The API server cannot be read: nothing is planned on half a picture.
     fn unseen(&mut self, error: &WriteError) -> Duration {
         warn!(namespace = %self.namespace, "{error}");
-        self.context.metrics.failed("Secret", error.reason());
+        self.context.metrics.failed("Namespace", error.reason());
         let now = Timestamp::now();
         self.backoff.failed("the picture", "", now, None);
         self.backoff.next(now).unwrap_or(UNWATCHED)

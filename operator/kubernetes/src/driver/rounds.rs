@@ -119,7 +119,7 @@ pub(super) async fn ask_now(context: &Context, namespace: &str) -> bool {
         return false;
     };
     let shelf = context.world.shelf(namespace);
-    if context.world.budget.refusal(&shelf).is_some() || context.ceded.lock().contains(namespace) {
+    if context.world.budget.refusal(&shelf).is_some() || context.ceded.lock().contains_key(namespace) {
         context.reports.forget(namespace);
         return false;
     }

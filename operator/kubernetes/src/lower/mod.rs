@@ -44,6 +44,7 @@ use althing_operator::status::ObjectRef;
 
 pub use certificate::leaf;
 pub use facts::{LiveFacts, Volume};
+pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 

@@ -11,6 +11,7 @@ use k8s_openapi::api::networking::v1::{
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::Value;
 
 use super::node::{NodeParts, spec};
 use crate::child::{Child, ChildKind, Fate};
@@ -76,6 +77,12 @@ fn operators(node: &NodeParts<'_>) -> NetworkPolicyPeer {
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),
         ..NetworkPolicyPeer::default()
     }
+}
+
+/// The namespace of the operator that the NetworkPolicy of a node admits.
+pub(crate) fn admitted_operator(policy: &Value) -> Option<String> {
+    let name = policy.pointer("/spec/ingress/1/from/1/namespaceSelector/matchExpressions/0/values/0");
+    Some(name?.as_str()?.to_owned())
 }
 
 fn named(namespaces: Vec<String>) -> LabelSelector {

@@ -55,6 +55,11 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
         genesis_hash: parsed(status.genesis_hash.as_ref()),
         sealers: members(&status.sealers),
         observers: members(&status.observers),
+        voted_out: status
+            .voted_out
+            .iter()
+            .filter_map(|name| name.clone().try_into().ok())
+            .collect(),
         faults_tolerable: status.faults_tolerable.and_then(|faults| u32::try_from(faults).ok()),
         changes: status.changes.iter().filter_map(change).collect(),
         attestations: status.attestations.iter().filter_map(signed).collect(),

@@ -57,6 +57,12 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             genesis_hash: facts.genesis_hash.map(|hash| hash.to_string()),
             sealers: members(&facts.sealers),
             observers: members(&facts.observers),
+            voted_out: facts
+                .voted_out
+                .iter()
+                .take(MEMBERS_MAX)
+                .map(ToString::to_string)
+                .collect(),
             faults_tolerable: facts.faults_tolerable.and_then(|faults| i32::try_from(faults).ok()),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),

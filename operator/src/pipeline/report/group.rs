@@ -5,7 +5,7 @@ use std::iter;
 
 use althing_types::sealers::faults_tolerable;
 
-use super::Report;
+use super::{Report, voted_out};
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
 use crate::governance::Agreement;
@@ -58,7 +58,8 @@ impl Report<'_> {
                 group_in_sync(group, scene, agreement),
                 self.quorum_at_risk(&object, scene),
             ]);
-            found.extend(self.voted_out(name, &facts));
+            facts.voted_out = self.voted_out(name, &facts);
+            found.extend(voted_out::condition(&facts.voted_out));
         }
         self.status(object, found, facts)
     }

@@ -1,45 +1,46 @@
-//! The condition `VotedOut` of a Group: its chain has removed an own node that the manifest has as a member.
+//! The own nodes that a group has removed against its manifest.
+//!
+//! The status remembers them, because nothing reports the chain once the last own member has left.
 
 use althing_crds::v1alpha1::MemberRole;
 
 use super::Report;
-use crate::governance::Stage;
 use crate::name::{GroupName, NodeName};
-use crate::status::{ConditionType, Facts, Finding, Reason, Truth};
+use crate::status::{ConditionType, Facts, Finding, ObjectRef, Reason, Truth};
 
 impl Report<'_> {
-    /// Reads the members from the group's `facts`, which keep the last known ones: without a member here nothing reports the chain.
-    pub(super) fn voted_out(&self, group: &GroupName, facts: &Facts) -> Option<Finding> {
+    /// Compares the members in `facts` with those of the last status.
+    pub(super) fn voted_out(&self, group: &GroupName, facts: &Facts) -> Vec<NodeName> {
         let manifests = self.ctx.manifests;
-        let spec = &manifests.groups.get(group)?.spec;
-        let was_member = |node: &NodeName| {
-            let mut entries = spec.agreed.iter().flat_map(|agreed| &agreed.members);
-            // A node that has yet to join is no member either, but the number of its entry is not used up.
-            let mut stale = facts
-                .changes
-                .iter()
-                .filter(|change| change.stage == Stage::StaleManifest);
-            match entries.find(|entry| entry.node == node.as_str()) {
-                Some(entry) => entry.role != MemberRole::Free && stale.any(|change| change.subject == node.as_str()),
-                None => spec.genesis.sealers.iter().any(|sealer| sealer == node.as_str()),
-            }
-        };
-        let is_own = |node: &NodeName| {
-            manifests
+        let before = self.known(&ObjectRef::Group(group.clone()));
+        let agreed = manifests.groups.get(group).and_then(|group| group.spec.agreed.as_ref());
+        // A node that has lost its ledger reports the founders until it has met a peer.
+        let is_genesis = self
+            .ctx
+            .observed
+            .chains
+            .get(group)
+            .is_some_and(|chain| chain.now.height == 0);
+        let removed = self.findings.node_ids.iter().filter(|(node, id)| {
+            let is_member = |facts: &Facts| facts.sealers.contains(id) || facts.observers.contains(id);
+            let mut entries = agreed.iter().flat_map(|agreed| &agreed.members);
+            let is_declared = entries.any(|entry| entry.node == node.as_str() && entry.role == MemberRole::Free);
+            let is_own = manifests
                 .nodes
-                .get(node)
-                .is_some_and(|node| node.spec.external.is_none())
-        };
-        let is_member = |id| facts.sealers.contains(id) || facts.observers.contains(id);
-        let nodes = self.findings.node_ids.iter();
-        let removed = nodes.filter(|(node, id)| is_own(node) && !is_member(id) && was_member(node));
-        let removed: Vec<_> = removed.map(|(node, _)| node.as_str()).collect();
-        (!removed.is_empty()).then(|| {
-            let text = format!(
-                "the committee has removed {} from the group, which the manifest does not declare",
-                removed.join(", ")
-            );
-            Finding::new(ConditionType::VotedOut, Truth::True, Reason::VotedOut, text)
-        })
+                .get(*node)
+                .is_some_and(|node| node.spec.external.is_none());
+            let was_member = before.voted_out.contains(node) || (is_member(&before) && !is_genesis);
+            is_own && was_member && !is_member(facts) && !is_declared
+        });
+        removed.map(|(node, _)| node.clone()).collect()
     }
+}
+
+pub(super) fn condition(removed: &[NodeName]) -> Option<Finding> {
+    let names: Vec<_> = removed.iter().map(NodeName::as_str).collect();
+    let text = format!(
+        "the committee has removed {}, and no entry here asks for that",
+        names.join(", ")
+    );
+    (!removed.is_empty()).then(|| Finding::new(ConditionType::VotedOut, Truth::True, Reason::VotedOut, text))
 }
