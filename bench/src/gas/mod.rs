@@ -72,6 +72,8 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     for state in states {
         let folder = tempfile::tempdir()?;
         let scene = Scene::new(folder.path(), state, &cases)?;
+        // Building the ledger frees some 400 MiB. The allocator would return them later, within the time of whichever case runs then.
+        mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
             let took = scene.fills_a_block(number).with_context(|| case.name.clone())?;
             let is_over = took.total() > BUDGET;

@@ -26,6 +26,8 @@ use crate::{Account, Edition, Rpc};
 const PORT: u16 = 8545;
 /// How long a receipt is waited for at one member.
 const RECEIPT_PATIENCE: Duration = Duration::from_secs(8);
+/// The address of a deleted pod does not answer at all, and a watchdog counts the wait as a pause of the group.
+const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
 
 /// One group.
 #[derive(Clone, Debug)]
@@ -244,7 +246,8 @@ async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Re
         while let Ok((mut client, _)) = listener.accept().await {
             let (connector, name) = (connector.clone(), name.clone());
             tokio::spawn(async move {
-                let connected = async { connector.connect(name, TcpStream::connect(node).await?).await };
+                let stream = tokio::time::timeout(CONNECT_PATIENCE, TcpStream::connect(node));
+                let connected = async { connector.connect(name, stream.await??).await };
                 // A node that is away is a connection that ends, as without the tunnel.
                 if let Ok(mut node) = connected.await {
                     let _ = tokio::io::copy_bidirectional(&mut client, &mut node).await;
