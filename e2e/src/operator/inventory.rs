@@ -24,7 +24,7 @@ const KINDS: [&str; 12] = [
     "poddisruptionbudgets",
     "networkpolicies",
 ];
-/// What the cluster itself and the case put into every namespace, and the mark that names the case's operator.
+/// The objects that the cluster and the case put into every namespace, and the mark that names the case's operator.
 const GIVEN: [&str; 4] = [
     "ConfigMap/althing.operator",
     "ConfigMap/kube-root-ca.crt",

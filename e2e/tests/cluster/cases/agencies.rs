@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::cluster::Case;
+use althing_e2e::cluster::{Case, documents};
 use althing_e2e::operator::{Audit, Object, Operator, Options, Watchdog};
 use anyhow::{Context, ensure};
 use futures::future::try_join_all;
@@ -162,6 +162,15 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
     };
     let first = Operator::start_with(&mine, both).await?;
     let second = Operator::start(&shared).await?;
+    // The mark comes with the Consortium: an operator whose watch shows another manifest first would write its status.
+    let mut objects = documents(&manifests(1))?.into_iter();
+    let consortium = objects.find(|object| object.metadata.name.as_deref() == Some("trade"));
+    shared
+        .apply(&serde_json::to_string(&consortium.context("the Consortium")?)?)
+        .await?;
+    Object::of(&shared, "consortiums", "trade")
+        .is_ready(CONVERGENCE)
+        .await?;
     for home in [&mine, &shared] {
         home.apply(&manifests(1)).await?;
     }
