@@ -62,7 +62,7 @@ packages() {
 # Values people use, rendered for the checks of schemas.
 rendered() {
   local everything=(
-    --set watch.allNamespaces=true --set replicas=2 --set podDisruptionBudget.enabled=true --set networkPolicy.enabled=true
+    --set watch.allNamespaces=true --set replicas=2 --set podDisruptionBudget.enabled=true --set networkPolicy.restrictEgress=true
     --set monitoring.serviceMonitor.enabled=true --set monitoring.podMonitor.enabled=true
     --set monitoring.prometheusRule.enabled=true --set monitoring.dashboards.enabled=true
   )

@@ -53,9 +53,6 @@ leaderElection:
 
 rbac:
   create: true
-  # ClusterRoles for people: view on the four kinds goes to `view`; write on Consortium, Agency and Node to `edit`; write on Group
-  # is a role of its own, bound by hand. Only where the operator watches all namespaces.
-  userRoles: true
 
 serviceAccount:
   create: true
@@ -118,9 +115,11 @@ podDisruptionBudget:
 
 networkPolicy:
   # For the operator's own pods; those of the nodes are the operator's work.
-  enabled: false
-  # Who may read /metrics: `from` of a NetworkPolicy rule. Empty: everybody in the cluster and the kubelet.
-  metricsFrom: []
+  enabled: true
+  # The readers of /metrics, which names the objects of all watched namespaces: `from` of a NetworkPolicy rule. Empty: everybody.
+  metricsFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
+  # Allow outgoing connections only to the ports below.
+  restrictEgress: false
   # Ports of API servers, wherever they are: NetworkPolicies cannot name them.
   apiServerPorts: [443, 6443]
   # RPC ports of nodes.

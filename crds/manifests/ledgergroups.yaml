@@ -357,6 +357,49 @@ spec:
                     format: date-time
                     nullable: true
                     type: string
+                  service:
+                    description: "One address for clients: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`."
+                    nullable: true
+                    properties:
+                      clientNamespaces:
+                        description: "Other namespaces from which pods with the label `althing.dev/client: \"true\"` may connect."
+                        items:
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        maxItems: 64
+                        type: array
+                      clientNetworks:
+                        description: >-
+                          Networks outside the cluster from which clients may connect, such as
+                          `192.0.2.0/24`.
+                        items:
+                          maxLength: 43
+                          pattern: ^[0-9a-f.:]+/[0-9]{1,3}$
+                          type: string
+                        maxItems: 64
+                        type: array
+                      dnsNames:
+                        description: >-
+                          Further names or IPv4 addresses of the Service, for the certificates of the
+                          nodes.
+                        items:
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          type: string
+                        maxItems: 4
+                        type: array
+                      type:
+                        description: The type of a Service.
+                        enum:
+                        - ClusterIP
+                        - NodePort
+                        - LoadBalancer
+                        nullable: true
+                        type: string
+                    type: object
                   settings:
                     additionalProperties:
                       type: string
@@ -562,6 +605,14 @@ spec:
                 description: >-
                   The own Nodes that the group has removed although `spec.agreed.members` does
                   not give them the role Free.
+                items:
+                  type: string
+                maxItems: 256
+                type: array
+              votedOutBy:
+                description: >-
+                  The agencies that voted for those removals; an account stands for an agency
+                  without a manifest here.
                 items:
                   type: string
                 maxItems: 256

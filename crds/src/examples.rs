@@ -143,7 +143,7 @@ pub fn group() -> Group {
         recovery: None,
         local: Some(GroupLocal {
             settings: BTreeMap::from([("tx_pool.limit".to_owned(), "150000".to_owned())]),
-            pause_until: None,
+            ..GroupLocal::default()
         }),
     };
     Group::new("group-1", spec)

@@ -45,8 +45,12 @@ fn manifests() -> Vec<(String, String)> {
         .iter()
         .flat_map(|(policy, binding)| [document(policy), document(binding)]);
     let policies = format!("{HEADER}{}", documents.collect::<Vec<_>>().join("---\n"));
+    let roles = crate::user_roles::roles().map(|role| document(&role)).join("---\n");
     definitions
-        .chain([("policies/validating-admission-policies.yaml".to_owned(), policies)])
+        .chain([
+            ("policies/validating-admission-policies.yaml".to_owned(), policies),
+            ("policies/user-roles.yaml".to_owned(), format!("{HEADER}{roles}")),
+        ])
         .collect()
 }
 

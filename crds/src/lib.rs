@@ -20,6 +20,7 @@ pub mod admission;
 pub mod examples;
 mod field_rights;
 pub mod generated;
+mod user_roles;
 pub mod v1alpha1;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;

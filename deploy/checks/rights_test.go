@@ -64,7 +64,7 @@ func TestPerAgencyHasOnlyItsRoleBesideTheLedgers(t *testing.T) {
 
 func TestGroupsAreWrittenByNobodyWhoWasNotBoundByHand(t *testing.T) {
 	writers := 0
-	for _, value := range kustomized(t, "deploy/kustomize/overlays/hosted") {
+	for _, value := range append(kustomized(t, "deploy/kustomize/overlays/hosted"), manifestsIn(t, inRoot("crds/policies"))...) {
 		for _, rule := range rulesOf(value) {
 			writes := slices.ContainsFunc(texts(rule["verbs"]), func(verb string) bool {
 				return !slices.Contains([]string{"get", "list", "watch"}, verb)

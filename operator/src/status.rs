@@ -456,6 +456,9 @@ pub struct Facts {
     /// Group: the own nodes that it has removed against the manifest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out: Vec<NodeName>,
+    /// Group: the agencies or accounts that voted for those removals.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub voted_out_by: Vec<String>,
     /// Group: how many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerable: Option<u32>,

@@ -24,6 +24,9 @@ spec:
     {{- toYaml . | nindent 4 }}
     {{- end }}
   egress:
+    {{- if not .restrictEgress }}
+    - {}
+    {{- else }}
     - ports:
         {{- range .apiServerPorts }}
         - port: {{ . }}
@@ -39,6 +42,7 @@ spec:
         - port: {{ . }}
           protocol: TCP
         {{- end }}
+    {{- end }}
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}

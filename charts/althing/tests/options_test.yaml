@@ -7,8 +7,6 @@ tests:
       - hasDocuments: {count: 0}
         template: poddisruptionbudget.yaml
       - hasDocuments: {count: 0}
-        template: networkpolicy.yaml
-      - hasDocuments: {count: 0}
         template: servicemonitor.yaml
       - hasDocuments: {count: 0}
         template: podmonitor.yaml
@@ -32,10 +30,10 @@ tests:
       - equal: {path: spec.maxUnavailable, value: 50%}
   - it: closes the pod but for metrics, DNS, API servers and nodes
     template: networkpolicy.yaml
-    set: {networkPolicy.enabled: true}
+    set: {networkPolicy.restrictEgress: true}
     asserts:
       - equal: {path: spec.policyTypes, value: [Ingress, Egress]}
-      - notExists: {path: "spec.ingress[0].from"}
+      - lengthEqual: {path: "spec.ingress[0].from", count: 1}
       - contains: {path: "spec.egress[0].ports", content: {port: 6443, protocol: TCP}}
       - contains: {path: "spec.egress[0].ports", content: {port: 8545, protocol: TCP}}
       - contains: {path: "spec.egress[0].ports", content: {port: 53, protocol: UDP}}
@@ -43,12 +41,12 @@ tests:
     template: networkpolicy.yaml
     set:
       networkPolicy:
-        enabled: true
-        metricsFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
+        restrictEgress: true
+        metricsFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: prometheus}}}]
         apiServerPorts: [8443]
         extraEgress: [{to: [{ipBlock: {cidr: 10.0.0.0/8}}]}]
     asserts:
-      - equal: {path: "spec.ingress[0].from[0].namespaceSelector.matchLabels", value: {kubernetes.io/metadata.name: monitoring}}
+      - equal: {path: "spec.ingress[0].from[0].namespaceSelector.matchLabels", value: {kubernetes.io/metadata.name: prometheus}}
       - contains: {path: "spec.egress[0].ports", content: {port: 8443, protocol: TCP}}
       - equal: {path: "spec.egress[1].to[0].ipBlock.cidr", value: 10.0.0.0/8}
   - it: is scraped without losing the namespaces its series name

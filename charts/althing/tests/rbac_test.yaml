@@ -54,7 +54,7 @@ tests:
     documentIndex: 0
     asserts:
       - equal: {path: "rules[0].verbs", value: [get, list, watch]}
-      - equal: {path: "rules[1].verbs", value: [get, patch]}
+      - equal: {path: "rules[1].verbs", value: [patch]}
   - it: reads events, and writes its own
     template: rbac.yaml
     set: {watch.namespaces: [agency-a]}

@@ -44,7 +44,12 @@ pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyh
         Ok(manifests) => manifests,
         Err(errors) => {
             let lines: Vec<_> = errors.iter().map(ToString::to_string).collect();
-            bail!("{}", lines.join("\n"));
+            // A field is never skipped: it may be part of a signed statement.
+            bail!(
+                "{}\nif a newer Althing than {} has exported this bundle, upgrade first",
+                lines.join("\n"),
+                env!("CARGO_PKG_VERSION")
+            );
         }
     };
     let is_empty = manifests.namespaces.values().all(|namespace| namespace.is_empty());
@@ -79,6 +84,16 @@ mod tests {
 
     fn read(text: &str) -> anyhow::Result<Manifests> {
         manifests("bundle", text.to_owned(), &Namespace::new("ours").unwrap())
+    }
+
+    #[test]
+    fn refusal_advises_an_upgrade_when_a_field_is_unknown() {
+        let agency = include_str!("../../../crds/examples/agency-external.yaml").replace("spec:", "spec:\n  newer: 1");
+        let refusal = read(&agency).unwrap_err().to_string();
+        assert!(
+            refusal.contains("spec.newer") && refusal.contains("upgrade first"),
+            "{refusal}"
+        );
     }
 
     #[test]

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::agency::SignedWishes;
 use super::common::Attestation;
+use super::node::ServiceType;
 
 /// Not recorded yet; or equal as a whole; or its hash is added and every other field is as it was, optional ones absent where they were
 /// absent. What differs from the record can be taken back. A test holds this list to the fields that exist.
@@ -80,6 +81,13 @@ pub struct GroupSpec {
     /// This namespace's own business; never travels to others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local: Option<GroupLocal>,
+}
+
+impl GroupSpec {
+    /// The value of `local.service`.
+    pub fn service(&self) -> Option<&GroupService> {
+        self.local.as_ref()?.service.as_ref()
+    }
 }
 
 /// The fixed config of a group.
@@ -354,6 +362,42 @@ pub struct GroupLocal {
         deserialize_with = "super::moment::optional"
     )]
     pub pause_until: Option<Time>,
+    /// One address for clients: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<GroupService>,
+}
+
+/// The Service of a group. A client that it admits reaches every group of the nodes behind it.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct GroupService {
+    /// The type of the Service; `ClusterIP` unless given.
+    #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
+    pub type_: Option<ServiceType>,
+    /// Further names or IPv4 addresses of the Service, for the certificates of the nodes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 4),
+        inner(
+            length(min = 1, max = 253),
+            regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")
+        )
+    )]
+    pub dns_names: Vec<String>,
+    /// Other namespaces from which pods with the label `althing.dev/client: "true"` may connect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 64),
+        inner(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))
+    )]
+    pub client_namespaces: Vec<String>,
+    /// Networks outside the cluster from which clients may connect, such as `192.0.2.0/24`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 64),
+        inner(length(max = 43), regex(pattern = "^[0-9a-f.:]+/[0-9]{1,3}$"))
+    )]
+    pub client_networks: Vec<String>,
 }
 
 /// What is known of a group.
@@ -384,6 +428,10 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out: Vec<String>,
+    /// The agencies that voted for those removals; an account stands for an agency without a manifest here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    pub voted_out_by: Vec<String>,
     /// How many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerable: Option<i32>,

@@ -22,8 +22,8 @@ pub use consortium::{
 };
 pub use group::{
     AgencyWishes, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
-    GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupSpec,
-    GroupStatus, MemberRole, Predeploy, StateType,
+    GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupService,
+    GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
 pub use moment::moment;
 pub use node::{

@@ -6,6 +6,7 @@ resources:
   - lease-role.yaml
   - deployment.yaml
   - service.yaml
+  - network-policy.yaml
 labels:
   - includeSelectors: true
     pairs:

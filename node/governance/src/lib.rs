@@ -14,6 +14,7 @@ mod change;
 mod config;
 mod encode;
 mod lease;
+pub mod logs;
 mod membership;
 mod moment;
 mod proof;

@@ -153,9 +153,10 @@ impl Group {
         let mut spawn = |name: &'static str, work: Box<dyn FnOnce() + Send>| -> std::io::Result<()> {
             let thread = std::thread::Builder::new().name(format!("{name}-{id}"));
             let halt = Arc::clone(&halt);
+            let chain = spec.chain_id;
             threads.push(thread.spawn(move || {
-                // Every line of its threads names the group.
-                let _span = tracing::error_span!("ledger", group = %id).entered();
+                // Every line of its threads names the consortium, by its chain id, and the group.
+                let _span = tracing::error_span!("ledger", chain, group = %id).entered();
                 guarded(name, &halt, work);
             })?);
             Ok(())

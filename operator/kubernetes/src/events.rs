@@ -111,6 +111,8 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
     let changed = |condition: &&Condition| {
         let old = before.and_then(|before| before.condition(condition.kind));
         match old {
+            // The voters are read after the removal is seen.
+            Some(old) if condition.kind == ConditionType::VotedOut => old.message != condition.message,
             Some(old) => old.status != condition.status || (is_bad(condition) && old.reason != condition.reason),
             // Of a new object only what is wrong with it is news, and that it is ready.
             None => {

@@ -38,6 +38,8 @@ pub mod label {
     pub const AGENCY: &str = "althing.dev/agency";
     /// On pods of nodes, with a group's name behind it: manifests make the node a sealer of the group.
     pub const SEALS: &str = "seals.althing.dev/";
+    /// On pods of nodes, with a group's name behind it: the group's Service leads to the pod.
+    pub const SERVES: &str = "serves.althing.dev/";
     /// On pods of applications: `true` lets them reach RPC, channel and metrics of the nodes of their namespace.
     pub const CLIENT: &str = "althing.dev/client";
     /// `true` on what cannot be made again: the API server asks before it is deleted.
@@ -133,6 +135,16 @@ pub fn p2p_service(node: &NodeName) -> String {
 /// The NodePort or LoadBalancer Service of a node's p2p port.
 pub fn external_service(node: &NodeName) -> String {
     format!("{node}-external")
+}
+
+/// The Service and the NetworkPolicy for the clients of a group.
+pub fn group_service(group: &GroupName) -> String {
+    format!("{group}-rpc")
+}
+
+/// The label of the pods behind a group's Service.
+pub fn serves(group: &GroupName) -> String {
+    format!("{}{group}", label::SERVES)
 }
 
 /// The ConfigMap with a node's public files.

@@ -1,10 +1,12 @@
 //! Where nodes stand in a cluster: every node alike, behind names of its own.
 
+use std::collections::BTreeMap;
+
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Node, Template};
 use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{Namespace, NodeName};
+use althing_operator::name::{GroupName, Namespace, NodeName};
 use althing_operator::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
 use althing_operator::status::ObjectRef;
 use serde_json::json;
@@ -14,6 +16,8 @@ use crate::names;
 
 /// All addresses of a pod.
 const EVERY_ADDRESS: &str = "0.0.0.0";
+/// With a node's own names, its chain of certificates then stays within the 16 KiB that statuses and peers accept.
+pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
 
 /// What the operator was started with, as far as children depend on it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -33,6 +37,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     let resources = serde_json::to_value(default_resources()).ok();
     let resources = resources.map(|resources| resources.to_string());
+    let of_groups = group_names(manifests, settings);
     let placed = own.map(|(name, node)| {
         let image = live.images.get(name).unwrap_or(&settings.node_image);
         let template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
@@ -41,10 +46,43 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
             image: Some(image.clone()),
             resources: resources.clone(),
         };
-        let endpoint = endpoint(&manifests.namespace, name, node, (settings, container));
+        let mut endpoint = endpoint(&manifests.namespace, name, node, (settings, container));
+        // Of every group, so that the certificate is in place before the node joins one.
+        let consortium = manifests.consortium_of(&ObjectRef::Node(name.clone()));
+        for (group, names) in &of_groups {
+            if manifests.consortium_of(&ObjectRef::Group((*group).clone())) == consortium {
+                endpoint.dns_names.extend_from_slice(names);
+            }
+        }
         (name.clone(), endpoint)
     });
     placed.collect()
+}
+
+/// The names of the groups' Services that the certificates of nodes hold. Older groups come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
+pub(crate) fn group_names<'a>(
+    manifests: &'a NamespaceManifests,
+    settings: &Settings,
+) -> BTreeMap<&'a GroupName, Vec<String>> {
+    let mut groups: Vec<_> = manifests.groups.iter().collect();
+    groups.sort_by_key(|(_, group)| &group.metadata.creation_timestamp);
+    let mut room = GROUP_NAMES_BYTES;
+    let named = groups.into_iter().filter_map(|(name, group)| {
+        let mut all = group.spec.service()?.dns_names.clone();
+        all.extend(forms(&names::group_service(name), &manifests.namespace, settings));
+        room = room.checked_sub(all.iter().map(String::len).sum())?;
+        Some((name, all))
+    });
+    named.collect()
+}
+
+fn forms(service: &str, namespace: &Namespace, settings: &Settings) -> [String; 4] {
+    [
+        service.to_owned(),
+        format!("{service}.{namespace}"),
+        format!("{service}.{namespace}.svc"),
+        format!("{service}.{namespace}.svc.{}", settings.cluster_domain),
+    ]
 }
 
 fn endpoint(
@@ -53,16 +91,8 @@ fn endpoint(
     node: &Node,
     (settings, container): (&Settings, Container),
 ) -> Endpoint {
-    let services = [names::node(name), names::p2p_service(name)];
+    let services = [names::node(name), names::p2p_service(name)].map(|service| forms(&service, namespace, settings));
     let domain = &settings.cluster_domain;
-    let forms = |service: &String| {
-        [
-            service.clone(),
-            format!("{service}.{namespace}"),
-            format!("{service}.{namespace}.svc"),
-            format!("{service}.{namespace}.svc.{domain}"),
-        ]
-    };
     let more_names = node.spec.rpc.iter().flat_map(|rpc| rpc.dns_names.clone());
     Endpoint {
         p2p_listen: EVERY_ADDRESS.to_owned(),
@@ -70,7 +100,7 @@ fn endpoint(
         advertise: format!("{}.{namespace}.svc.{domain}", names::p2p_service(name)),
         ports: ports(node),
         folders: Folders::in_container(),
-        dns_names: services.iter().flat_map(forms).chain(more_names).collect(),
+        dns_names: services.into_iter().flatten().chain(more_names).collect(),
         rpc_security: RpcSecurity::Tls,
         log: LogTarget::Console,
         container: Some(container),
@@ -94,7 +124,7 @@ pub(crate) fn ports(node: &Node) -> Ports {
 
 #[cfg(test)]
 mod tests {
-    use althing_crds::v1alpha1::{ExternalNode, NodeRpc, NodeSpec};
+    use althing_crds::v1alpha1::{ExternalNode, GroupService, NodeRpc, NodeSpec};
 
     use super::*;
 
@@ -147,6 +177,19 @@ mod tests {
             ]
         );
         assert!(first.container.is_some() && first.rpc_security == RpcSecurity::Tls);
+    }
+
+    #[test]
+    fn names_of_groups_are_bounded_when_many_have_a_service() {
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        let mut group = althing_crds::examples::group();
+        group.spec.local.get_or_insert_default().service = Some(GroupService::default());
+        for number in 100..300 {
+            manifests
+                .groups
+                .insert(GroupName::new(format!("group-{number}")).unwrap(), group.clone());
+        }
+        assert_eq!(group_names(&manifests, &settings()).len(), 44);
     }
 
     #[test]

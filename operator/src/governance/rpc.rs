@@ -1,8 +1,10 @@
 //! What is asked of a node at `/group/<id>`, as JSON-RPC, and what its answers say. An edge only carries both.
 
-use alloy_primitives::{Bytes, U64};
+use alloy_primitives::{Bytes, LogData, U64};
+use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{Moment, abi};
-use althing_types::B256;
+use althing_types::genesis::Cryptography;
+use althing_types::{B256, HashFn};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -11,6 +13,9 @@ use crate::transaction::Signed;
 
 /// How a node refuses a transaction that it has, or that is in a block.
 const HAS_IT: [&str; 2] = ["already known", "randomid already used"];
+
+/// The range that a node allows for one `eth_getLogs` by default.
+const LOG_BLOCKS: u64 = 10_000;
 
 /// Asks what holds after the newest block.
 pub fn ask_state() -> Value {
@@ -47,6 +52,28 @@ pub fn told_hash(answer: &Value) -> Result<B256, Answer> {
     serde_json::from_value(found.clone()).map_err(|_| Answer::Other {
         found: format!("a block whose hash is {found}"),
     })
+}
+
+/// Asks for the votes and removals of the blocks up to a height.
+pub fn ask_removals(height: u64) -> Value {
+    let filter = json!({
+        "address": abi::ADDRESS,
+        "topics": [hashes().map(removal_topics).concat()],
+        "fromBlock": U64::from(height.saturating_sub(LOG_BLOCKS - 1)),
+        "toBlock": U64::from(height),
+    });
+    batch(&[("eth_getLogs", json!([filter]))])
+}
+
+/// Reads the answer to [`ask_removals`].
+pub fn told_removals(answer: &Value) -> Result<Removals, Answer> {
+    let logs: Vec<LogData> = told(answer, 0)?;
+    Ok(hashes().into_iter().flat_map(|hash| removals(&logs, hash)).collect())
+}
+
+/// A group's topics are made by one of these.
+fn hashes() -> [HashFn; 2] {
+    [Cryptography::Standard, Cryptography::Sm].map(|edition| crate::suite::of(edition).hash_fn())
 }
 
 /// Brings transactions.

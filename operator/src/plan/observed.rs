@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_governance::logs::Removals;
 use althing_types::GroupId;
 use serde::{Deserialize, Serialize};
 
@@ -38,6 +39,8 @@ pub struct Observed {
     pub shown: BTreeMap<NodeName, Shown>,
     /// What holds on the chains, as own nodes that are in sync said; a group nobody told of is missing.
     pub chains: BTreeMap<GroupName, ChainView>,
+    /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
+    pub removals: BTreeMap<GroupName, Removals>,
     /// Nodes the edge has to disturb for its own reasons, such as a machine that is drained.
     pub wishes: BTreeMap<NodeName, DisruptionReason>,
     /// Nodes to be restarted, each in its turn, although nothing of them has changed.

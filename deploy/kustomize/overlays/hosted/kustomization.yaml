@@ -16,4 +16,3 @@ resources:
   - namespace.yaml
   - ../../base
   - cluster-role.yaml
-  - user-roles.yaml

@@ -10,6 +10,8 @@ use super::consortium::{CONVERGENCE, delete_kept, gone, ledger, manifests, node_
 use super::kubectl::Plugin;
 use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
 
+const REMOVED: &str = "has removed node-2 with the votes of agency-a,";
+
 pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> anyhow::Result<()> {
     let homes = two_agencies(&case).await?;
     let [a, b] = homes.as_slice() else {
@@ -50,6 +52,7 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     a.declare("group-1", &removal).await?;
     a.agrees("group-1").await?;
     Object::group(&b.case, "group-1").is_told("VotedOut").await?;
+    doctor_says(b, REMOVED).await?;
     // After a restart the node no longer runs the group, and the report must outlast that.
     b.case.kubectl(&["delete", "pod/node-2-0"]).await?;
     b.case.condition("v1/Pod", "node-2-0", "Ready", CONVERGENCE).await?;
@@ -65,7 +68,7 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
         Ok(())
     })
     .await?;
-    doctor_says(b, "has removed node-2").await?;
+    doctor_says(b, REMOVED).await?;
 
     b.declare("group-1", &removal).await?;
     case.eventually("doctor to find no problem", CONVERGENCE, || {

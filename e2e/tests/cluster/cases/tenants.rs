@@ -139,7 +139,15 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     }
     let deleted = case.kubectl(&["--as=writer", "delete", "agency/agency-a"]).await;
     ensure!(format!("{deleted:?}").contains("governance role"), "{deleted:?}");
-    grant("governance", "ledgergroups").await?;
+    case.kubectl(&["delete", "rolebinding/edit"]).await?;
+    case.kubectl(&[
+        "create",
+        "rolebinding",
+        "governance",
+        "--clusterrole=althing-governance",
+        "--user=writer",
+    ])
+    .await?;
     for (object, spec) in decisions {
         answers(object, spec, "patched").await?;
     }

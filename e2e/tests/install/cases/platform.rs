@@ -73,8 +73,8 @@ async fn connect_application(case: &Case, shop: &Case) -> anyhow::Result<()> {
     let trust = case
         .kubectl(&["get", "secret/agency-a-sdk", r"--output=jsonpath={.data.ca\.crt}"])
         .await?;
-    let gets = async |host: &str, words: &str| {
-        let url = format!("https://{host}.trade:8545/group/1");
+    let gets = async |host: &str, group: u8, words: &str| {
+        let url = format!("https://{host}.trade:8545/group/{group}");
         shop.eventually(&format!("{words} from {url}"), CONVERGENCE, || async {
             let answer = shop
                 .kubectl(&["exec", "application", "--", "/lookup", "post", &url, &trust, BLOCK_2])
@@ -93,17 +93,26 @@ async fn connect_application(case: &Case, shop: &Case) -> anyhow::Result<()> {
         "app.kubernetes.io/name=althing-operator",
     ])
     .await?;
-    gets("node-0", dropped).await?;
+    gets("node-0", 1, dropped).await?;
 
     let mut desk = Desk::new()?;
     case.lay_kubectl(&mut desk)?;
     let commands = Page::read("operations/applications.md")?.commands()?;
     desk.types(&commands, CONVERGENCE).await?;
-    for host in ["node-0", "ledger"] {
-        gets(host, block).await?;
-    }
-    gets("node-3", dropped).await?;
+    gets("node-0", 1, block).await?;
+    gets("group-2-rpc", 2, r#""result""#).await?;
+    let behind = ["get", "pods", "--selector=serves.althing.dev/group-2", "--output=name"];
+    ensure!(
+        case.kubectl(&behind)
+            .await?
+            .lines()
+            .eq(["pod/node-3-0", "pod/node-4-0"])
+    );
+    gets("node-5", 1, dropped).await?;
+    case.patch("ledgergroup/group-2", &json!({"spec": {"local": null}}))
+        .await?;
+    gets("node-3", 2, dropped).await?;
     shop.kubectl(&["label", "pod/application", "althing.dev/client-"])
         .await?;
-    gets("node-0", dropped).await
+    gets("node-0", 1, dropped).await
 }

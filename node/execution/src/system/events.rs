@@ -1,23 +1,12 @@
 //! What happened, as events of the contract of our own, so that clients and operators can follow it.
 
 use alloy_primitives::{LogData, hex};
-use alloy_sol_types::{SolEvent, sol};
+use alloy_sol_types::SolEvent;
+use althing_governance::logs::{Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn};
 use althing_governance::{Event, Lapse, Subject};
 use althing_types::{HashFn, Log};
 
 use super::GOVERNANCE;
-
-sol! {
-    event Voted(address indexed account, bytes32 indexed id);
-    event Withdrawn(address indexed account, string subject);
-    event Passed(bytes32 indexed id);
-    event Stepped(bytes32 indexed id, string node, uint8 from, uint8 to);
-    event Done(bytes32 indexed id);
-    event Lapsed(bytes32 indexed id, string why);
-    event Recovered(bytes32 indexed id, uint64 height);
-    event LeaseGranted(string node, uint64 untilMs);
-    event LeaseEnded(string node);
-}
 
 /// The event with its topic by this hash, as contracts of the group have theirs.
 pub(super) fn log(event: &Event, hash: HashFn) -> Log {

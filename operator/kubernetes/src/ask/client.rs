@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use althing_governance::logs::Removals;
 use althing_operator::governance::{Answer, ChainView, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::PrivateKey;
@@ -114,6 +115,17 @@ pub async fn ask_chain(tls: Arc<ClientConfig>, door: &Door, group: GroupId) -> R
     Ok(rpc::told_state(
         &post_group(tls, door, group, &rpc::ask_state()).await?,
     )?)
+}
+
+/// Asks one node for the removals in its newest blocks.
+pub async fn ask_removals(
+    tls: Arc<ClientConfig>,
+    door: &Door,
+    group: GroupId,
+    height: u64,
+) -> Result<Removals, AskError> {
+    let answer = post_group(tls, door, group, &rpc::ask_removals(height)).await?;
+    Ok(rpc::told_removals(&answer)?)
 }
 
 /// Brings transactions to one node.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use althing_governance::Moment;
+use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
@@ -15,6 +16,8 @@ pub struct Heard {
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// What holds on each chain.
     pub chains: BTreeMap<GroupName, ChainView>,
+    /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
+    pub removals: BTreeMap<GroupName, Removals>,
     /// The uid of the pod that answered last for each node, in this round or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
     /// Nodes that were asked and did not answer in this round.
@@ -117,6 +120,7 @@ fn gist(heard: &Heard) -> Heard {
     Heard {
         reports: reports.map(|(node, found)| (node.clone(), report(found))).collect(),
         chains: chains.map(|(group, chain)| (group.clone(), at_rest(chain))).collect(),
+        removals: heard.removals.clone(),
         pods: heard.pods.clone(),
         unanswered: BTreeSet::new(),
         silent: heard.silent.clone(),

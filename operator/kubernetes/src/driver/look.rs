@@ -21,7 +21,7 @@ use super::context::Remembered;
 use super::failures::{Failures, told};
 use super::rounds::{doors, pace};
 use super::written::Written;
-use super::{Backoff, Context, keys, pods, statuses, votes};
+use super::{Backoff, Context, endpoints, keys, pods, statuses, votes};
 use crate::apply::{Steps, Target, WriteError, object_of};
 use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
@@ -161,6 +161,7 @@ impl Look<'_> {
                 was_refused = true;
                 continue;
             }
+            endpoints::label(self, &picture).await;
             votes::cast(self, &picture).await;
             return Some(self.conclude(&picture).await);
         }

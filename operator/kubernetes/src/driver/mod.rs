@@ -4,6 +4,7 @@ mod admission;
 mod backoff;
 mod claim;
 mod context;
+mod endpoints;
 mod failures;
 mod keys;
 mod look;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use althing_governance::logs::Removals;
 use althing_operator::governance::{ChainView, teller};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -20,7 +21,7 @@ use tracing::debug;
 
 use super::Context;
 use super::look::Picture;
-use crate::ask::{AskError, Door, Heard, Pace, ask, ask_chain};
+use crate::ask::{AskError, Door, Heard, Pace, ask, ask_chain, ask_removals};
 use crate::lower::PodProcess;
 use crate::names;
 use crate::observe::gather;
@@ -157,6 +158,7 @@ async fn answers(context: &Context, manifests: &NamespaceManifests, shelf: &Shel
     let pod = |node: &NodeName| Some((node.clone(), shelf.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
     Some(Heard {
         pods: reports.keys().filter_map(pod).collect(),
+        removals: asking.removals(manifests, &reports).await,
         reports,
         chains,
         unanswered,
@@ -259,6 +261,31 @@ impl<'a> Asking<'a> {
                 Err(error) => Err(error),
             };
             self.heard(node, answer).map(|chain| (name.clone(), chain))
+        });
+        side_by_side(asked).await
+    }
+
+    /// A removed node keeps its ledger open until it restarts, and its last blocks hold the votes.
+    async fn removals(
+        self,
+        manifests: &NamespaceManifests,
+        reports: &BTreeMap<NodeName, NodeReport>,
+    ) -> BTreeMap<GroupName, Removals> {
+        let asked = manifests.groups.iter().map(|(name, object)| async move {
+            let status = object.status.as_ref().filter(|status| status.voted_out_by.is_empty())?;
+            let id = GroupId::try_from(u32::try_from(object.spec.group_id).ok()?).ok()?;
+            let removed = status
+                .voted_out
+                .iter()
+                .filter_map(|node| reports.get_key_value(node.as_str()));
+            let (height, node) = removed
+                .filter_map(|(node, report)| Some((report.groups.get(&id)?.height, node)))
+                .max()?;
+            let (tls, door) = self.heard(node, self.entrance(node).await)?;
+            Some((
+                name.clone(),
+                self.heard(node, ask_removals(tls, door, id, height).await)?,
+            ))
         });
         side_by_side(asked).await
     }

@@ -21,6 +21,7 @@ mod certificate;
 mod config;
 mod facts;
 mod genesis;
+mod group_service;
 mod identity;
 mod network;
 mod node;
@@ -77,13 +78,13 @@ pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
     let mut children = lowering.certificates();
     children.extend(lowering.records());
     children.extend(lowering.accepted());
-    children.extend(
-        lowering
-            .desired
-            .genesis
-            .iter()
-            .filter_map(|record| genesis::config_map(lowering, record)),
-    );
+    for record in &lowering.desired.genesis {
+        children.extend(genesis::config_map(lowering, record));
+    }
+    // Also for a group that is held: its nodes run on.
+    for group in lowering.manifests.groups.keys() {
+        children.extend(group_service::children(lowering, group).into_iter().flatten());
+    }
     let mut texts = node::texts(&lowering.desired.files);
     for process in &lowering.desired.processes {
         let texts = texts.remove(&process.node).unwrap_or_default();

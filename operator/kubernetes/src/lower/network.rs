@@ -28,16 +28,15 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
         all.extend(running.into_iter().filter(|port| !of(wanted).contains(port)));
         Some(all.into_iter().map(tcp).collect())
     };
-    let elsewhere = node.spec.rpc.as_ref().map(|rpc| rpc.client_namespaces.clone());
-    let elsewhere = elsewhere
-        .filter(|names| !names.is_empty())
-        .map(|names| NetworkPolicyIngressRule {
-            ports: ports(|it| vec![it.rpc]),
-            from: Some(vec![NetworkPolicyPeer {
-                namespace_selector: Some(named(names)),
-                ..clients()
-            }]),
-        });
+    let elsewhere = node
+        .spec
+        .rpc
+        .as_ref()
+        .and_then(|rpc| clients_in(&rpc.client_namespaces));
+    let elsewhere = elsewhere.map(|clients| NetworkPolicyIngressRule {
+        ports: ports(|it| vec![it.rpc]),
+        from: Some(vec![clients]),
+    });
     let mut policy = NetworkPolicySpec {
         pod_selector: Some(matching(names::pod_selector(&node.process.node))),
         policy_types: Some(vec!["Ingress".to_owned(), "Egress".to_owned()]),
@@ -63,11 +62,19 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
 }
 
 /// Pods of the same namespace that are labelled as clients.
-fn clients() -> NetworkPolicyPeer {
+pub(super) fn clients() -> NetworkPolicyPeer {
     NetworkPolicyPeer {
         pod_selector: Some(matching(one(label::CLIENT, "true"))),
         ..NetworkPolicyPeer::default()
     }
+}
+
+/// Pods of other namespaces that are labelled as clients.
+pub(super) fn clients_in(namespaces: &[String]) -> Option<NetworkPolicyPeer> {
+    (!namespaces.is_empty()).then(|| NetworkPolicyPeer {
+        namespace_selector: Some(named(namespaces.to_vec())),
+        ..clients()
+    })
 }
 
 /// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
@@ -100,7 +107,7 @@ fn one(key: &str, value: &str) -> BTreeMap<String, String> {
     BTreeMap::from([(key.to_owned(), value.to_owned())])
 }
 
-fn matching(labels: BTreeMap<String, String>) -> LabelSelector {
+pub(super) fn matching(labels: BTreeMap<String, String>) -> LabelSelector {
     LabelSelector {
         match_labels: Some(labels),
         match_expressions: None,

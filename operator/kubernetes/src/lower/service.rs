@@ -68,7 +68,7 @@ fn common(node: &NodeParts<'_>, kind: &str) -> ServiceSpec {
 }
 
 /// The pod's port is found by its name: a pod that still waits for its restart listens where its own template says.
-fn service_port(name: &str, number: u16) -> ServicePort {
+pub(super) fn service_port(name: &str, number: u16) -> ServicePort {
     ServicePort {
         name: Some(name.to_owned()),
         port: i32::from(number),

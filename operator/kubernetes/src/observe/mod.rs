@@ -64,6 +64,7 @@ pub fn observe(seen: &Seen<'_>) -> Observed {
         reports: seen.heard.reports.clone(),
         shown: shown(seen),
         chains: seen.heard.chains.clone(),
+        removals: seen.heard.removals.clone(),
         wishes: pods.wishes(),
         opened: opened(seen.shelf),
         obstructed: pods.obstructed(),

@@ -1,6 +1,6 @@
 //! One watched object, cut down to what is asked of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
@@ -254,6 +254,8 @@ fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
 pub struct PodFacts {
     /// The labels that its StatefulSet and its Services find it by.
     pub selected_by: BTreeMap<String, String>,
+    /// The keys of the labels by which the Services of groups select it.
+    pub serves: BTreeSet<String>,
     /// The restart that it was made after ([`StatefulSetFacts::restarted_at`]).
     pub restarted_at: Option<String>,
     /// When it was made.
@@ -310,6 +312,12 @@ impl PodFacts {
         let scheduled = condition("PodScheduled").filter(|scheduled| scheduled.status == "False");
         Self {
             selected_by: selecting_labels(&pod.metadata),
+            serves: labels
+                .into_iter()
+                .flatten()
+                .filter(|(key, value)| key.starts_with(names::label::SERVES) && *value == "true")
+                .map(|(key, _)| key.clone())
+                .collect(),
             restarted_at: restarted_at(&pod.metadata),
             made: pod.metadata.creation_timestamp.as_ref().map(|made| made.0),
             started: status.start_time.as_ref().map(|started| started.0),

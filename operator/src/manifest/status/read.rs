@@ -55,6 +55,7 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
         genesis_hash: parsed(status.genesis_hash.as_ref()),
         sealers: members(&status.sealers),
         observers: members(&status.observers),
+        voted_out_by: status.voted_out_by.clone(),
         voted_out: status
             .voted_out
             .iter()

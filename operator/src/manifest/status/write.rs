@@ -57,6 +57,7 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             genesis_hash: facts.genesis_hash.map(|hash| hash.to_string()),
             sealers: members(&facts.sealers),
             observers: members(&facts.observers),
+            voted_out_by: facts.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
             voted_out: facts
                 .voted_out
                 .iter()

@@ -59,7 +59,8 @@ impl Report<'_> {
                 self.quorum_at_risk(&object, scene),
             ]);
             facts.voted_out = self.voted_out(name, &facts);
-            found.extend(voted_out::condition(&facts.voted_out));
+            facts.voted_out_by = self.voted_out_by(name, &facts.voted_out);
+            found.extend(voted_out::condition(&facts.voted_out, &facts.voted_out_by));
         }
         self.status(object, found, facts)
     }

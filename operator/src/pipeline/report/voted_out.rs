@@ -2,6 +2,8 @@
 //!
 //! The status remembers them, because nothing reports the chain once the last own member has left.
 
+use std::collections::BTreeSet;
+
 use althing_crds::v1alpha1::MemberRole;
 
 use super::Report;
@@ -34,12 +36,35 @@ impl Report<'_> {
         });
         removed.map(|(node, _)| node.clone()).collect()
     }
+
+    /// Empty whenever the removed nodes change, which makes the edge read the votes again.
+    pub(super) fn voted_out_by(&self, group: &GroupName, removed: &[NodeName]) -> Vec<String> {
+        let before = self.known(&ObjectRef::Group(group.clone()));
+        if before.voted_out != removed {
+            return vec![];
+        }
+        let Some(removals) = self.ctx.observed.removals.get(group) else {
+            return before.voted_out_by;
+        };
+        let voters = removed
+            .iter()
+            .filter_map(|node| removals.get(self.findings.node_ids.get(node)?));
+        let names = voters.flatten().map(|voter| {
+            let agency = self.findings.accounts.iter().find(|(_, account)| *account == voter);
+            agency.map_or_else(|| voter.to_string(), |(name, _)| name.to_string())
+        });
+        names.collect::<BTreeSet<_>>().into_iter().collect()
+    }
 }
 
-pub(super) fn condition(removed: &[NodeName]) -> Option<Finding> {
+pub(super) fn condition(removed: &[NodeName], voters: &[String]) -> Option<Finding> {
     let names: Vec<_> = removed.iter().map(NodeName::as_str).collect();
+    let votes = match voters {
+        [] => String::new(),
+        voters => format!(" with the votes of {}", voters.join(", ")),
+    };
     let text = format!(
-        "the committee has removed {}, and no entry here asks for that",
+        "the committee has removed {}{votes}, and no entry here asks for that",
         names.join(", ")
     );
     (!removed.is_empty()).then(|| Finding::new(ConditionType::VotedOut, Truth::True, Reason::VotedOut, text))

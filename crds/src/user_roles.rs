@@ -1,0 +1,36 @@
+//! ClusterRoles for people. They are installed with the definitions, because a cluster may have many operators.
+
+use serde_json::{Value, json};
+
+use crate::GROUP;
+
+const READ: [&str; 3] = ["get", "list", "watch"];
+const WRITE: [&str; 5] = ["create", "delete", "deletecollection", "patch", "update"];
+
+pub(crate) fn roles() -> [Value; 3] {
+    let all = ["agencies", "consortiums", "ledgergroups", "ledgernodes"];
+    [
+        aggregated("view", &all, &READ),
+        aggregated("edit", &["agencies", "consortiums", "ledgernodes"], &WRITE),
+        // Writing a Group is voting in the agency's name, so this one is bound by hand.
+        role("governance", &all, &[READ.as_slice(), &WRITE].concat()),
+    ]
+}
+
+fn aggregated(name: &str, resources: &[&str], verbs: &[&str]) -> Value {
+    let mut role = role(name, resources, verbs);
+    if let Some(Value::Object(metadata)) = role.get_mut("metadata") {
+        let label = format!("rbac.authorization.k8s.io/aggregate-to-{name}");
+        metadata.insert("labels".to_owned(), json!({label: "true"}));
+    }
+    role
+}
+
+fn role(name: &str, resources: &[&str], verbs: &[&str]) -> Value {
+    json!({
+        "apiVersion": "rbac.authorization.k8s.io/v1",
+        "kind": "ClusterRole",
+        "metadata": {"name": format!("althing-{name}")},
+        "rules": [{"apiGroups": [GROUP], "resources": resources, "verbs": verbs}],
+    })
+}

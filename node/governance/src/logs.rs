@@ -1,0 +1,108 @@
+//! The events of the contract at 0x1100 as they stand in receipts. [`crate::Event`] explains each.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use alloy_primitives::{LogData, hex};
+use alloy_sol_types::{SolEvent, sol};
+use althing_types::{Address, B256, HashFn, NodeId};
+
+use crate::Role;
+
+sol! {
+    event Voted(address indexed account, bytes32 indexed id);
+    event Withdrawn(address indexed account, string subject);
+    event Passed(bytes32 indexed id);
+    event Stepped(bytes32 indexed id, string node, uint8 from, uint8 to);
+    event Done(bytes32 indexed id);
+    event Lapsed(bytes32 indexed id, string why);
+    event Recovered(bytes32 indexed id, uint64 height);
+    event LeaseGranted(string node, uint64 untilMs);
+    event LeaseEnded(string node);
+}
+
+/// The accounts that voted for each removed node.
+pub type Removals = BTreeMap<NodeId, BTreeSet<Address>>;
+
+/// The first topics of the logs that [`removals`] reads.
+pub fn removal_topics(hash: HashFn) -> [B256; 3] {
+    [Voted::SIGNATURE, Withdrawn::SIGNATURE, Stepped::SIGNATURE].map(|signature| hash(signature.as_bytes()))
+}
+
+/// Reads removals from logs in the order of their blocks. Votes before the first log are missing.
+pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
+    let [voted, withdrawn, stepped] = removal_topics(hash);
+    let mut votes: BTreeMap<B256, BTreeMap<B256, usize>> = BTreeMap::new();
+    let (mut withdrawals, mut removals) = (BTreeMap::new(), Removals::new());
+    for (position, log) in logs.iter().enumerate() {
+        match *log.topics() {
+            [kind, account, change] if kind == voted => {
+                votes.entry(change).or_default().insert(account, position);
+            }
+            [kind, account] if kind == withdrawn => {
+                withdrawals
+                    .extend(Withdrawn::abi_decode_data(&log.data).map(|(subject,)| ((account, subject), position)));
+            }
+            [kind, change] if kind == stepped => {
+                let Some(node) = removed_node(log) else { continue };
+                let subject = format!("node {}", hex::encode(node.as_bytes()));
+                let mut voters = votes.remove(&change).unwrap_or_default();
+                voters.retain(|account, voted_at| withdrawals.get(&(*account, subject.clone())) < Some(voted_at));
+                removals.insert(node, voters.into_keys().map(Address::from_word).collect());
+            }
+            _ => {}
+        }
+    }
+    removals
+}
+
+fn removed_node(log: &LogData) -> Option<NodeId> {
+    let (node, _, to) = Stepped::abi_decode_data(&log.data).ok()?;
+    node.parse().ok().filter(|_| to == Role::Free as u8)
+}
+
+#[cfg(test)]
+mod tests {
+    use alloy_primitives::keccak256;
+
+    use super::*;
+
+    #[test]
+    fn removal_omits_withdrawn_votes_and_other_changes() {
+        let (node, id, account) = ("07".repeat(64), B256::ZERO, Address::repeat_byte);
+        let voted = |byte, id| {
+            Voted {
+                account: account(byte),
+                id,
+            }
+            .encode_log_data()
+        };
+        let withdrawn = |byte| {
+            Withdrawn {
+                account: account(byte),
+                subject: format!("node {node}"),
+            }
+            .encode_log_data()
+        };
+        let stepped = |from, to| {
+            Stepped {
+                id,
+                node: node.clone(),
+                from,
+                to,
+            }
+            .encode_log_data()
+        };
+        let logs = [
+            voted(1, id),
+            withdrawn(1),
+            withdrawn(2),
+            voted(2, id),
+            voted(3, !id),
+            voted(4, id),
+            stepped(2, 1),
+            stepped(1, 0),
+        ];
+        let expected = Removals::from([(node.parse().unwrap(), [account(2), account(4)].into())]);
+        assert_eq!(removals(&logs, |bytes| keccak256(bytes)), expected);
+    }
+}

@@ -1,0 +1,99 @@
+//! The labels that put a pod behind the Service of a group (ADR 0045). They are patched onto the pod, because a node joins and leaves
+//! groups without a restart.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use althing_operator::name::NodeName;
+use althing_operator::plan::report::{GroupReport, GroupRole};
+use althing_operator::status::{ObjectRef, Reason};
+use althing_types::GroupId;
+use serde_json::{Map, Value, json};
+use tracing::warn;
+
+use super::look::{Look, Picture};
+use crate::apply::Target;
+use crate::names;
+use crate::placement::{GROUP_NAMES_BYTES, group_names};
+use crate::world::{Item, Kind};
+
+const RETRY: Duration = Duration::from_secs(5);
+
+/// Patches the pods of nodes that have answered; the others keep their labels.
+pub(super) async fn label(look: &mut Look<'_>, picture: &Picture) {
+    let (context, namespace) = (look.context, look.namespace.as_str());
+    let manifests = &picture.gathered.manifests;
+    let named = group_names(manifests, &context.settings);
+    for (name, group) in &manifests.groups {
+        if group.spec.service().is_some() && !named.contains_key(name) {
+            let text = format!(
+                "spec.local.service: the certificates of nodes hold at most {GROUP_NAMES_BYTES} bytes of the names of groups; remove the Service of this group or of another"
+            );
+            look.failures
+                .stalled(&ObjectRef::Group(name.clone()), Reason::InvalidSpec, text);
+        }
+    }
+    let observed = &picture.sight.observed;
+    for node in observed
+        .reports
+        .keys()
+        .filter(|node| !observed.unconfirmed.contains(*node))
+    {
+        let Some(patch) = patch(picture, node) else { continue };
+        let (target, pod) = (Target::of(Kind::Pod), names::pod(node));
+        match context.writer.merge(namespace, &target, &pod, &patch).await {
+            Ok(()) => context.metrics.wrote(),
+            Err(error) => {
+                warn!(%namespace, %node, "{error}");
+                context.metrics.failed("Pod", error.reason());
+                context.queue.push_after(namespace, RETRY);
+            }
+        }
+    }
+}
+
+fn patch(picture: &Picture, node: &NodeName) -> Option<Value> {
+    let entry = picture.shelf.get(&(Kind::Pod, names::pod(node)))?;
+    let Item::Pod(pod) = &entry.item else { return None };
+    let report = picture.sight.observed.reports.get(node)?;
+    let wanted = picture.gathered.manifests.groups.iter().filter_map(|(name, group)| {
+        group.spec.service()?;
+        let id = GroupId::try_from(u32::try_from(group.spec.group_id).ok()?).ok()?;
+        let (report, label) = (report.groups.get(&id)?, names::serves(name));
+        // Another consortium of the namespace may use the same number.
+        let is_same = Some(report.genesis_hash?.to_string()) == group.status.as_ref()?.genesis_hash;
+        (is_same && serves(report, pod.serves.contains(&label))).then_some(label)
+    });
+    let wanted: BTreeSet<_> = wanted.collect();
+    let changed = wanted.symmetric_difference(&pod.serves);
+    let labels: Map<_, _> = changed
+        .map(|label| (label.clone(), json!(wanted.contains(label).then_some("true"))))
+        .collect();
+    (!labels.is_empty()).then(|| json!({"metadata": {"uid": entry.uid, "labels": labels}}))
+}
+
+/// A node that has caught up once stays: under load every node lags at times, and its clients would lose their filters.
+const fn serves(report: &GroupReport, has_served: bool) -> bool {
+    let is_member = matches!(report.role, Some(GroupRole::Sealer | GroupRole::Observer));
+    is_member && report.halted.is_none() && (has_served || report.takes_part())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn node_serves_from_catching_up_until_halt_or_removal() {
+        let report = |role, in_sync, halted: Option<&str>| GroupReport {
+            role: Some(role),
+            in_sync,
+            halted: halted.map(str::to_owned),
+            ..GroupReport::default()
+        };
+        assert!(!serves(&report(GroupRole::Sealer, false, None), false));
+        assert!(serves(&report(GroupRole::Observer, true, None), false));
+        assert!(serves(&report(GroupRole::Sealer, false, None), true));
+        assert!(!serves(&report(GroupRole::Sealer, true, Some("disk full")), true));
+        assert!(!serves(&report(GroupRole::Other, true, None), true));
+    }
+}

@@ -1,0 +1,88 @@
+//! Service and NetworkPolicy of a group: one address for its clients (ADR 0045). `driver/endpoints` labels the pods behind it.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{GroupService, ServiceType};
+use althing_operator::name::GroupName;
+use althing_operator::plan::Ports;
+use althing_operator::status::ObjectRef;
+use k8s_openapi::api::core::v1::{ClientIPConfig, ServiceSpec, SessionAffinityConfig};
+use k8s_openapi::api::networking::v1::{
+    IPBlock, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,
+};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+
+use super::node::spec;
+use super::pod::port;
+use super::{Lowering, network, service};
+use crate::child::{Child, ChildKind, Fate};
+use crate::names::{self, label};
+
+/// Kubernetes' default, written out so that the comparison with the live Service covers it.
+const AFFINITY_SECONDS: i32 = 3 * 3600;
+
+/// None unless the manifest asks for the Service.
+pub(super) fn children(lowering: &Lowering<'_>, group: &GroupName) -> Option<[Child; 2]> {
+    let wanted = lowering.manifests.groups.get(group)?.spec.service()?;
+    let family = lowering.family(&ObjectRef::Group(group.clone()))?;
+    let selector = BTreeMap::from([
+        (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
+        (names::serves(group), "true".to_owned()),
+    ]);
+    let child = |kind, content| family.child(kind, names::group_service(group), Fate::Goes, content);
+    Some([
+        child(ChildKind::Service, spec(&service(wanted, selector.clone()))),
+        child(ChildKind::NetworkPolicy, spec(&policy(wanted, selector))),
+    ])
+}
+
+fn service(wanted: &GroupService, selector: BTreeMap<String, String>) -> ServiceSpec {
+    // `Local` keeps a client's address, by which the policy admits it and the node gives it a share.
+    let (kind, traffic) = match wanted.type_ {
+        None | Some(ServiceType::ClusterIP) => ("ClusterIP", None),
+        Some(ServiceType::NodePort) => ("NodePort", Some("Local")),
+        Some(ServiceType::LoadBalancer) => ("LoadBalancer", Some("Local")),
+    };
+    ServiceSpec {
+        type_: Some(kind.to_owned()),
+        external_traffic_policy: traffic.map(str::to_owned),
+        selector: Some(selector),
+        // A filter exists only on the node that installed it.
+        session_affinity: Some("ClientIP".to_owned()),
+        session_affinity_config: Some(SessionAffinityConfig {
+            client_ip: Some(ClientIPConfig {
+                timeout_seconds: Some(AFFINITY_SECONDS),
+            }),
+        }),
+        ports: Some(vec![service::service_port(port::RPC, Ports::FIRST.rpc)]),
+        ..ServiceSpec::default()
+    }
+}
+
+fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkPolicySpec {
+    // Never empty: a rule without peers would admit everybody.
+    let mut from = vec![network::clients()];
+    from.extend(network::clients_in(&wanted.client_namespaces));
+    from.extend(wanted.client_networks.iter().map(|cidr| NetworkPolicyPeer {
+        ip_block: Some(IPBlock {
+            cidr: cidr.clone(),
+            except: None,
+        }),
+        ..NetworkPolicyPeer::default()
+    }));
+    // By name, because each node may have another number.
+    let rpc = NetworkPolicyPort {
+        port: Some(IntOrString::String(port::RPC.to_owned())),
+        protocol: Some("TCP".to_owned()),
+        end_port: None,
+    };
+    NetworkPolicySpec {
+        pod_selector: Some(network::matching(selector)),
+        policy_types: Some(vec!["Ingress".to_owned()]),
+        ingress: Some(vec![NetworkPolicyIngressRule {
+            ports: Some(vec![rpc]),
+            from: Some(from),
+        }]),
+        egress: None,
+    }
+}
