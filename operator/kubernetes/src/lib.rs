@@ -17,6 +17,7 @@ pub mod cli;
 pub mod diff;
 pub mod driver;
 pub mod events;
+mod json;
 pub mod leader;
 pub mod lower;
 pub mod mark;

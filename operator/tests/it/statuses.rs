@@ -336,6 +336,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 sealers: ids.1,
                 observers: ids.2,
                 voted_out: vec![node("node-1")],
+                voted_out_by: vec!["agency-b".to_owned()],
                 faults_tolerable: faults,
                 changes,
                 groups: groups.into_iter().map(|name| GroupName::new(name).unwrap()).collect(),

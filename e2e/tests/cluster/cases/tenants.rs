@@ -189,6 +189,17 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
     // The other one was dropped, and no event of a watch brings it again.
     tenant.delete("configmap/junk-0").await?;
     whole(&tenant, CONVERGENCE).await?;
+
+    // The API server stores this time, and the operator's parser refuses it.
+    let late = json!([{"op": "replace", "path": "/metadata/managedFields/0/time", "value": "9999-12-31T23:59:59Z"}]);
+    tenant
+        .kubectl(&["patch", "configmap/junk-1", "--type=json", "-p", &late.to_string()])
+        .await?;
+    let refused = format!(
+        "althing_namespace_over_budget{{namespace=\"{}\"}} 1",
+        tenant.namespace()
+    );
+    operator.shows(&refused, CONVERGENCE).await?;
     operator.stop().await
 }
 

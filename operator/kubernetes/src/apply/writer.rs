@@ -6,14 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret};
-use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
-use kube::core::{ApiResource, DynamicObject};
-use kube::{Api, Client};
+use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
+use kube::core::{ApiResource, DynamicObject, PartialObjectMeta, Request};
+use kube::{Api, Client, Resource};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::WriteError;
 use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, Standing, remedy, standing};
+use crate::json::{self, Unparsed};
 use crate::names::MANAGER;
 use crate::world::{Entry, Item, Kind, PodFacts, SecretFacts, StatefulSetFacts, World};
 
@@ -92,12 +94,12 @@ impl Writer {
         &self.client
     }
 
-    fn api(&self, namespace: &str, target: &Target) -> Api<DynamicObject> {
+    fn api(&self, namespace: &str, target: &Target) -> Api<Unparsed<DynamicObject>> {
         Api::namespaced_with(self.client.clone(), namespace, &target.resource)
     }
 
-    fn learn(&self, namespace: &str, target: &Target, object: DynamicObject) {
-        if let Some(entry) = entry_of(target.kind, object) {
+    fn learn(&self, namespace: &str, target: &Target, object: &Unparsed<DynamicObject>) {
+        if let Some(entry) = object.parse().ok().and_then(|object| entry_of(target.kind, object)) {
             self.world.learn(namespace, entry);
         }
     }
@@ -107,7 +109,7 @@ impl Writer {
         let Some(made) = self.post(namespace, target, body, PostParams::default()).await? else {
             return Ok(Made::Existed);
         };
-        self.learn(namespace, target, made);
+        self.learn(namespace, target, &made);
         Ok(Made::New)
     }
 
@@ -129,9 +131,9 @@ impl Writer {
         target: &Target,
         body: &Value,
         parameters: PostParams,
-    ) -> Result<Option<DynamicObject>, WriteError> {
+    ) -> Result<Option<Unparsed<DynamicObject>>, WriteError> {
         let what = describe("create", target, body);
-        let object: DynamicObject = serde_json::from_value(body.clone()).map_err(|error| WriteError::Refused {
+        let object = serde_json::from_str(&body.to_string()).map_err(|error| WriteError::Refused {
             what: what.clone(),
             why: error.to_string(),
         })?;
@@ -156,7 +158,7 @@ impl Writer {
         self.learn(
             namespace,
             target,
-            applied.map_err(|error| WriteError::of(&what, &error))?,
+            &applied.map_err(|error| WriteError::of(&what, &error))?,
         );
         Ok(())
     }
@@ -189,10 +191,9 @@ impl Writer {
 
     /// The object that has the name of a child, without its content; none when there is no such object.
     async fn metadata(&self, namespace: &str, target: &Target, child: &Child) -> Result<Option<LiveChild>, WriteError> {
-        let what = format!("read {} {}", target.resource.kind, child.name);
-        let api = self.api(namespace, target);
-        let found = within(&what, api.get_metadata_opt(&child.name)).await?;
-        let found = found.map_err(|error| WriteError::of(&what, &error))?;
+        let found = self
+            .read::<PartialObjectMeta>(namespace, &target.resource, &child.name)
+            .await?;
         Ok(found.map(|object| LiveChild::new(child.kind, &child.name, json!({ "metadata": object.metadata }))))
     }
 
@@ -208,7 +209,7 @@ impl Writer {
         self.learn(
             namespace,
             target,
-            merged.map_err(|error| WriteError::of(&what, &error))?,
+            &merged.map_err(|error| WriteError::of(&what, &error))?,
         );
         Ok(())
     }
@@ -222,7 +223,7 @@ impl Writer {
         self.learn(
             namespace,
             target,
-            written.map_err(|error| WriteError::of(&what, &error))?,
+            &written.map_err(|error| WriteError::of(&what, &error))?,
         );
         Ok(())
     }
@@ -246,7 +247,7 @@ impl Writer {
             Ok(answer) => {
                 // What leaves slowly is known to be leaving from now on, whenever the watch says so.
                 if let Some(leaving) = answer.left() {
-                    self.learn(namespace, target, leaving);
+                    self.learn(namespace, target, &leaving);
                 }
                 Ok(())
             }
@@ -260,20 +261,36 @@ impl Writer {
 
     /// Reads an object that the watches may not show; none when there is none.
     pub async fn get(&self, namespace: &str, target: &Target, name: &str) -> Result<Option<Value>, WriteError> {
-        let what = format!("read {} {name}", target.resource.kind);
-        let found = within(&what, self.api(namespace, target).get_opt(name)).await?;
-        Ok(found
-            .map_err(|error| WriteError::of(&what, &error))?
-            .map(|object| json!(object)))
+        let found = self.read::<DynamicObject>(namespace, &target.resource, name).await?;
+        Ok(found.map(|object| json!(object)))
+    }
+
+    async fn read<K>(&self, namespace: &str, kind: &K::DynamicType, name: &str) -> Result<Option<K>, WriteError>
+    where
+        K: Resource + DeserializeOwned,
+    {
+        let what = format!("read {} {name}", K::kind(kind));
+        let request = Request::new(K::url_path(kind, Some(namespace)));
+        let request = match K::metadata_api() {
+            true => request.get_metadata(name, &GetParams::default()),
+            false => request.get(name, &GetParams::default()),
+        };
+        let request = request.map_err(|error| WriteError::of(&what, &kube::Error::BuildRequest(error)))?;
+        match within(&what, self.client.request_text(request)).await? {
+            Ok(text) => json::parse(&text, json::COST_MAX).map_err(|why| WriteError::Refused { what, why }),
+            Err(kube::Error::Api(status)) if status.is_not_found() => Ok(None),
+            Err(error) => Err(WriteError::of(&what, &error)),
+        }
     }
 
     /// Reads a whole pod; the world keeps only some facts of it.
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
-        let api: Api<Pod> = Api::namespaced(self.client.clone(), namespace);
-        within(&what, api.get(name))
+        let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
+        let pod = within(&what, api.get(name))
             .await?
-            .map_err(|error| WriteError::of(&what, &error))
+            .map_err(|error| WriteError::of(&what, &error))?;
+        pod.parse().map_err(|why| WriteError::Refused { what, why })
     }
 
     /// Lists the quotas of a namespace.
@@ -286,11 +303,7 @@ impl Writer {
 
     /// Reads a Secret; none when there is none. What is read goes into the world as metadata when it is the operator's.
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
-        let what = format!("read Secret {name}");
-        let api: Api<Secret> = Api::namespaced(self.client.clone(), namespace);
-        within(&what, api.get_opt(name))
-            .await?
-            .map_err(|error| WriteError::of(&what, &error))
+        self.read(namespace, &(), name).await
     }
 }
 
@@ -313,10 +326,11 @@ pub(super) async fn within<T>(what: &(impl Display + ?Sized), call: impl Future<
 }
 
 /// An answer of the API server as the world keeps it.
-fn entry_of(kind: Kind, object: DynamicObject) -> Option<Entry> {
+fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
     fn typed<T: serde::de::DeserializeOwned>(object: &DynamicObject) -> Option<T> {
         serde_json::from_value(serde_json::to_value(object).ok()?).ok()
     }
+    object.metadata.managed_fields = None;
     let metadata = object.metadata.clone();
     let item = match kind {
         Kind::Consortium => Item::Consortium(Ok(Box::new(typed(&object)?))),

@@ -30,13 +30,11 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
 use crate::apply::{WriteError, Writer};
-use crate::names;
 use crate::secrets::PublicFiles;
+use crate::{json, names};
 
 /// How long a node may take to answer.
 const PATIENCE: Duration = Duration::from_secs(3);
-/// Bytes of an answer: a hundred groups of a hundred sealers.
-const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 /// Why a node was not asked, or did not answer.
 #[derive(Debug, thiserror::Error)]
@@ -91,6 +89,8 @@ pub struct Door {
     pub address: IpAddr,
     /// Its RPC port.
     pub port: u16,
+    /// The bytes of memory that an answer may take: a tenant can answer in the place of its nodes.
+    pub share: usize,
 }
 
 #[derive(Deserialize)]
@@ -161,7 +161,7 @@ async fn exchange<T: DeserializeOwned>(
     question: &Value,
 ) -> Result<T, AskError> {
     let tcp = TcpStream::connect(SocketAddr::new(door.address, door.port)).await?;
-    converse(tcp, tls, &door.host, path, question).await
+    converse(tcp, tls, &door.host, path, question, door.share).await
 }
 
 /// The credentials of an agency's administrators.
@@ -190,7 +190,15 @@ where
         None => trusting(trust).map(|builder| builder.with_no_client_auth()),
         Some(admin) => tls(&admin.chain, &admin.key.to_pem(), trust),
     };
-    converse(stream, Arc::new(tls.map_err(AskError::Answer)?), host, path, question).await
+    converse(
+        stream,
+        Arc::new(tls.map_err(AskError::Answer)?),
+        host,
+        path,
+        question,
+        json::COST_MAX,
+    )
+    .await
 }
 
 async fn converse<S, T>(
@@ -199,6 +207,7 @@ async fn converse<S, T>(
     host: &str,
     path: &str,
     question: &Value,
+    limit: usize,
 ) -> Result<T, AskError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
@@ -216,7 +225,7 @@ where
         .map_err(|error| answer(&error))?;
     let exchange = async {
         let response = sender.send_request(request).await?;
-        let body = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await;
+        let body = Limited::new(response.into_body(), limit).collect().await;
         Ok::<_, AskError>(body.map_err(|error| answer(&error))?.to_bytes())
     };
     // The connection moves the bytes; it ends with the answer, or tells why there is none.
@@ -230,7 +239,7 @@ where
             Err(error) => return Err(ended.err().map_or(error, AskError::from)),
         },
     };
-    serde_json::from_slice(&bytes).map_err(|error| answer(&error))
+    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(AskError::Answer)
 }
 
 impl Clients {

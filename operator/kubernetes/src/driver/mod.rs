@@ -23,10 +23,13 @@ pub use look::look;
 pub use queue::Queue;
 pub use rounds::ask_in_rounds;
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::sync::Semaphore;
+use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -46,7 +49,9 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
         let context = Arc::clone(&context);
         tasks.spawn(async move {
             let started = Instant::now();
-            let next = look(&context, &namespace).await;
+            // A large namespace computes for seconds between two awaits, while watches and the Lease need the runtime's workers.
+            let mut looking = pin!(look(&context, &namespace));
+            let next = poll_fn(|waker| block_in_place(|| looking.as_mut().poll(waker))).await;
             context.metrics.reconciled(started.elapsed().as_secs_f64());
             context.queue.charge(&namespace, started.elapsed());
             context.queue.done(&namespace);

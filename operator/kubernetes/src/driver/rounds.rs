@@ -23,11 +23,11 @@ use super::Context;
 use super::look::Picture;
 use crate::ask::{AskError, Door, Heard, Pace, ask, ask_chain, ask_removals};
 use crate::lower::PodProcess;
-use crate::names;
 use crate::observe::gather;
 use crate::placement::ports;
 use crate::secrets::{Contents, key_places};
 use crate::world::{Item, Kind, Shelf};
+use crate::{json, names};
 
 /// The pause between two rounds.
 const BETWEEN: Duration = Duration::from_millis(200);
@@ -41,6 +41,8 @@ const STARTING: SignedDuration = SignedDuration::from_secs(15);
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
 const NODES: usize = 32;
+/// Bytes of memory for the answers of one namespace, divided among its own nodes and its groups.
+const ANSWERS_BYTES: usize = 24 << 20;
 
 /// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`Pace`].
 pub async fn ask_in_rounds(context: Arc<Context>, stop: CancellationToken) {
@@ -109,9 +111,13 @@ pub(super) fn pace(picture: &Picture) -> Pace {
 }
 
 async fn ask_and_push(context: Arc<Context>, namespace: String) {
-    if ask_now(&context, &namespace).await {
-        context.queue.push(&namespace);
-    }
+    // A task of its own, so that long answers delay no other namespace.
+    let asked = tokio::spawn(async move {
+        if ask_now(&context, &namespace).await {
+            context.queue.push(&namespace);
+        }
+    });
+    let _ = asked.await;
 }
 
 /// Asks every running node of a namespace; true when the answers are news.
@@ -195,6 +201,7 @@ pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
         .nodes
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
+    let share = (ANSWERS_BYTES / (own.clone().count() + manifests.groups.len()).max(1)).min(json::COST_MAX);
     let own = own.filter_map(|(node, object)| {
         let Item::Pod(pod) = &shelf.get(&(Kind::Pod, names::pod(node)))?.item else {
             return None;
@@ -205,6 +212,7 @@ pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
         let door = Door {
             host: format!("{}.{namespace}.svc", names::node(node)),
             address,
+            share,
             // The port that it was started with; the manifest may have another one by now.
             port: running.map_or_else(|| ports(object), |process| process.ports).rpc,
         };

@@ -3,7 +3,8 @@
 
 use serde::Serialize;
 
-use super::{Item, Manifest, Shelf};
+use super::{Item, Kind, Manifest, Shelf};
+use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
 const OBJECT_BYTES: usize = 1 << 10;
@@ -28,6 +29,18 @@ impl Budget {
 
     /// The reason for which a namespace cannot be planned, if there is one.
     pub fn refusal(self, shelf: &Shelf) -> Option<String> {
+        for entry in shelf.values() {
+            if let Item::Unreadable(kind, why) = &entry.item {
+                let kind = match kind {
+                    Kind::Child(kind) => kind.to_string(),
+                    kind => format!("{kind:?}"),
+                };
+                return Some(format!(
+                    "the namespace is not reconciled until {kind} {} is corrected or deleted: {why}",
+                    entry.name
+                ));
+            }
+        }
         shelf.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
         let largest = shelf.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
@@ -41,11 +54,16 @@ impl Budget {
     }
 }
 
-/// The size of an object as text.
+/// Children are kept as text and parsed only for a look, so a part of that cost counts.
+fn of_text(text: &str) -> usize {
+    text.len().max(json::cost(text) / 4)
+}
+
+/// The part of the budget that an object takes.
 pub(super) fn bytes_of(item: &Item) -> usize {
     fn of(manifest: &Manifest<impl Serialize>) -> usize {
-        serde_json::to_vec(manifest)
-            .map_or(0, |text| text.len())
+        serde_json::to_string(manifest)
+            .map_or(0, |text| of_text(&text))
             .max(MANIFEST_BYTES)
     }
     let bytes = match item {
@@ -53,8 +71,10 @@ pub(super) fn bytes_of(item: &Item) -> usize {
         Item::Agency(manifest) => of(manifest),
         Item::Group(manifest) => of(manifest),
         Item::Node(manifest) => of(manifest),
-        Item::Child(_, text, _) => text.len(),
-        Item::Secret(_) | Item::Pod(_) | Item::Warning(..) | Item::Dropped(_) => format!("{item:?}").len(),
+        Item::Child(_, text, _) => of_text(text),
+        Item::Secret(_) | Item::Pod(_) | Item::Warning(..) | Item::Dropped(_) | Item::Unreadable(..) => {
+            of_text(&format!("{item:?}"))
+        }
     };
     bytes.max(OBJECT_BYTES)
 }

@@ -89,6 +89,22 @@ pub enum Item {
     Warning(WarningKind, WarningFacts),
     /// An object beyond its namespace's budget.
     Dropped(Kind),
+    /// A child or pod that cannot be parsed, and why.
+    Unreadable(Kind, String),
+}
+
+impl Item {
+    /// None for an event: no plan needs it.
+    pub(super) fn unreadable(kind: Kind, why: String) -> Option<Self> {
+        Some(match kind {
+            Kind::Consortium => Self::Consortium(Err(why)),
+            Kind::Agency => Self::Agency(Err(why)),
+            Kind::Group => Self::Group(Err(why)),
+            Kind::Node => Self::Node(Err(why)),
+            Kind::Child(_) | Kind::Secret | Kind::Pod => Self::Unreadable(kind, why),
+            Kind::Warning(_) => return None,
+        })
+    }
 }
 
 /// The order in which the world takes things in.
@@ -136,7 +152,7 @@ impl Entry {
             Item::Secret(_) => Kind::Secret,
             Item::Pod(_) => Kind::Pod,
             Item::Warning(kind, _) => Kind::Warning(*kind),
-            Item::Dropped(kind) => *kind,
+            Item::Dropped(kind) | Item::Unreadable(kind, _) => *kind,
         }
     }
 

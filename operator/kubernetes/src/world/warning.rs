@@ -10,6 +10,8 @@ use super::item::{Entry, Item, Kind, PodFacts};
 use crate::events::shortened;
 use crate::names;
 
+const NAME_BYTES_MAX: usize = 63;
+
 /// What is listened for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WarningKind {
@@ -57,8 +59,10 @@ pub struct WarningFacts {
 /// The entry of an event; none of one that says nothing, or is about a pod that cannot be a node's.
 pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let regarding = event.regarding.as_ref()?;
+    // The API server does not bound this name, and it is kept even beyond the budget.
+    let name = regarding.name.as_ref().filter(|name| name.len() <= NAME_BYTES_MAX)?;
     if kind.events().1 == "Pod" {
-        names::node_of_pod(regarding.name.as_deref()?)?;
+        names::node_of_pod(name)?;
     }
     let note = event.note.as_deref().filter(|note| !note.is_empty())?;
     // "create Pod p in StatefulSet s failed error: " is known from where it is said; what follows is the API server's.
@@ -73,7 +77,7 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
         message: shortened(message),
     };
     let mut entry = Entry::of(&event.metadata, Item::Warning(kind, facts));
-    entry.name = regarding.name.clone()?;
+    entry.name.clone_from(name);
     Some(entry)
 }
 

@@ -1,4 +1,4 @@
-//! The watches: label-selected, Secrets as metadata, manifests guarded so that one that cannot be read stalls no other.
+//! The watches: label-selected, Secrets as metadata, each object parsed by itself, so that one that cannot be read stalls no other namespace.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -14,7 +14,7 @@ use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::{ClusterResourceScope, NamespaceResourceScope};
-use kube::core::{DeserializeGuard, PartialObjectMeta};
+use kube::core::PartialObjectMeta;
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::Serialize;
@@ -30,6 +30,7 @@ use super::machine::MachineFacts;
 use super::warning::{WarningKind, warning};
 use crate::child::ChildKind;
 use crate::driver::Queue;
+use crate::json::Unparsed;
 use crate::names::label;
 
 /// Objects in one page of a list. A page is in memory before any budget applies, and an object may have 1.5 MiB.
@@ -158,7 +159,7 @@ impl Starter {
         self.all().labels(&format!("{}={}", label::MANAGED_BY, label::ALTHING))
     }
 
-    fn api<K>(&self, scope: Option<&str>) -> Api<K>
+    fn api<K>(&self, scope: Option<&str>) -> Api<Unparsed<K>>
     where
         K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
     {
@@ -178,11 +179,12 @@ impl Starter {
             + Sync
             + 'static,
     {
-        let api = self.api::<DeserializeGuard<K>>(scope);
+        let api = self.api::<K>(scope);
         let config = self.all();
-        self.watch(scope, kind, api, config, move |object: &DeserializeGuard<K>| {
-            let manifest = object.0.clone().map(Box::new).map_err(|error| error.error);
-            Some(Entry::of(object.meta(), item(manifest)))
+        self.watch(scope, kind, api, config, move |object: &K| {
+            let mut manifest = Box::new(object.clone());
+            manifest.meta_mut().managed_fields = None;
+            Some(Entry::of(object.meta(), item(Ok(manifest))))
         });
     }
 
@@ -209,12 +211,16 @@ impl Starter {
         &mut self,
         scope: Option<&str>,
         kind: Kind,
-        api: Api<K>,
+        api: Api<Unparsed<K>>,
         config: watcher::Config,
         read: impl Fn(&K) -> Option<Entry> + Send + 'static,
     ) where
         K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
     {
+        let read = move |object: &Unparsed<K>| match object.parse() {
+            Ok(object) => read(&object),
+            Err(why) => Some(Entry::of(object.meta(), Item::unreadable(kind, why)?)),
+        };
         let mut first = Some(FirstList::of(&self.watching));
         let (world, queue) = (Arc::clone(&self.world), Arc::clone(&self.queue));
         let scope = scope.map(str::to_owned);

@@ -1,0 +1,169 @@
+//! JSON that tenants wrote. Its cost is estimated before it is parsed: a megabyte of small objects takes a hundred in memory.
+
+use std::borrow::Cow;
+use std::marker::PhantomData;
+
+use kube::Resource;
+use kube::core::ObjectMeta;
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+use crate::events::shortened;
+
+/// The highest [`cost`] of one text.
+pub(crate) const COST_MAX: usize = 8 << 20;
+/// Texts of a higher cost are parsed without blocking other tasks.
+const QUICK: usize = 512 << 10;
+
+/// Estimates the bytes that a text takes as a `serde_json::Value`. Marks inside strings count too: records hold JSON there.
+pub(crate) fn cost(text: &str) -> usize {
+    let marks = [('{', 512), ('[', 128), (',', 64)];
+    text.len()
+        + marks
+            .map(|(mark, bytes)| text.matches(mark).count() * bytes)
+            .iter()
+            .sum::<usize>()
+}
+
+/// Parses a text whose [`cost`] is within `limit`.
+pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, String> {
+    let cost = cost(text);
+    if cost > limit {
+        return Err(format!(
+            "it would take {} KiB of memory, and {} are allowed",
+            cost >> 10,
+            limit >> 10
+        ));
+    }
+    let parse = || serde_json::from_str(text).map_err(|error| shortened(&error.to_string()));
+    let has_workers = || Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread);
+    match cost > QUICK && has_workers() {
+        true => tokio::task::block_in_place(parse),
+        false => parse(),
+    }
+}
+
+/// An object as the API server sent it, of which only name, namespace, uid and version are read.
+///
+/// The API server stores values that `k8s_openapi` refuses, also in metadata, where kube's `DeserializeGuard` does not help. One such
+/// object would fail the list of all namespaces.
+#[derive(Clone, Debug)]
+pub(crate) struct Unparsed<K> {
+    metadata: ObjectMeta,
+    text: Box<RawValue>,
+    kind: PhantomData<K>,
+}
+
+impl<K: DeserializeOwned> Unparsed<K> {
+    pub(crate) fn parse(&self) -> Result<K, String> {
+        parse(self.text.get(), COST_MAX)
+    }
+}
+
+#[derive(Deserialize)]
+struct Head {
+    metadata: Names,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Names {
+    name: Option<String>,
+    namespace: Option<String>,
+    uid: Option<String>,
+    resource_version: Option<String>,
+}
+
+impl<'de, K> Deserialize<'de> for Unparsed<K> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = Box::<RawValue>::deserialize(deserializer)?;
+        let names = serde_json::from_str::<Head>(text.get())
+            .map_err(D::Error::custom)?
+            .metadata;
+        let metadata = ObjectMeta {
+            name: names.name,
+            namespace: names.namespace,
+            uid: names.uid,
+            resource_version: names.resource_version,
+            ..ObjectMeta::default()
+        };
+        Ok(Self {
+            metadata,
+            text,
+            kind: PhantomData,
+        })
+    }
+}
+
+impl<K> Serialize for Unparsed<K> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.text.serialize(serializer)
+    }
+}
+
+impl<K: Resource> Resource for Unparsed<K> {
+    type DynamicType = K::DynamicType;
+    type Scope = K::Scope;
+
+    fn kind(of: &Self::DynamicType) -> Cow<'_, str> {
+        K::kind(of)
+    }
+
+    fn group(of: &Self::DynamicType) -> Cow<'_, str> {
+        K::group(of)
+    }
+
+    fn version(of: &Self::DynamicType) -> Cow<'_, str> {
+        K::version(of)
+    }
+
+    fn plural(of: &Self::DynamicType) -> Cow<'_, str> {
+        K::plural(of)
+    }
+
+    fn metadata_api() -> bool {
+        K::metadata_api()
+    }
+
+    fn meta(&self) -> &ObjectMeta {
+        &self.metadata
+    }
+
+    fn meta_mut(&mut self) -> &mut ObjectMeta {
+        &mut self.metadata
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use kube::ResourceExt;
+    use kube::core::WatchEvent;
+
+    use super::*;
+
+    #[test]
+    fn watch_event_is_read_when_its_object_cannot_be_parsed() {
+        let deep = format!("{}0{}", r#"{"f:a":"#.repeat(200), "}".repeat(200));
+        for (fields, why) in [
+            (r#""time":"9999-12-31T23:59:59Z""#.to_owned(), "line 1"),
+            (format!(r#""fieldsV1":{deep}"#), "recursion limit"),
+            (
+                format!(r#""fieldsV1":[{}0]"#, r#"{"a":0},"#.repeat(20_000)),
+                "KiB of memory",
+            ),
+        ] {
+            let text = format!(
+                r#"{{"type":"ADDED","object":{{"metadata":{{"name":"odd","managedFields":[{{{fields}}}]}}}}}}"#
+            );
+            let WatchEvent::<Unparsed<ConfigMap>>::Added(object) = serde_json::from_str(&text).unwrap() else {
+                panic!("another event");
+            };
+            assert_eq!(object.name_any(), "odd");
+            let error = object.parse().unwrap_err();
+            assert!(error.contains(why), "{error}");
+        }
+    }
+}
