@@ -49,6 +49,12 @@ async fn examine_namespace(client: &Client, seen: &Seen) -> Vec<Finding> {
     let operator = match warnings::operator(client, namespace).await {
         Operator::Leading => None,
         Operator::Absent(why) => Some(Finding::problem(namespace, "has no operator", why, advice)),
+        Operator::Refusing(why) => Some(Finding::problem(
+            namespace,
+            "nothing is repaired",
+            why,
+            "see docs/operations/platform.md",
+        )),
         Operator::Unknown(why) => Some(Finding::warning(namespace, "may have no operator", why, advice)),
     };
     let notes = warnings::notes(&seen.manifests).into_iter();

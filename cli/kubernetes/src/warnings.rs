@@ -24,6 +24,8 @@ pub(crate) enum Operator {
     Leading,
     /// With the evidence.
     Absent(String),
+    /// It runs and leaves the namespace alone, for this reason.
+    Refusing(String),
     /// With the reason.
     Unknown(String),
 }
@@ -37,6 +39,7 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
         let outdated = match operator(client, namespace).await {
             Operator::Leading => Some(vec![]),
             Operator::Absent(why) => Some(vec![format!("{why}; {}", advice(namespace))]),
+            Operator::Refusing(why) => Some(vec![why]),
             // Without the pods, no node can be asked.
             Operator::Unknown(_) if !seen.gaps.is_empty() => None,
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
@@ -53,13 +56,18 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
 
 /// Reads the namespace's mark, and the Lease in the namespace that it names.
 pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
-    let named = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
+    let mut data = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
         .get(mark::NAME)
         .await
     {
-        Ok(found) => found.data.unwrap_or_default().remove(mark::KEY).unwrap_or_default(),
+        Ok(found) => found.data.unwrap_or_default(),
         Err(error) => return Operator::Unknown(sentence(&error)),
     };
+    let named = data.remove(mark::KEY).unwrap_or_default();
+    let refusal = data.get(mark::REFUSAL).map(|why| why.replace(char::is_control, " "));
+    if let Some(why) = refusal {
+        return Operator::Refusing(why);
+    }
     let nowhere = Operator::Absent(format!(
         "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
         mark::NAME

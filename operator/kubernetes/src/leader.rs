@@ -90,6 +90,7 @@ impl Leadership {
             namespace.to_owned(),
             identity.to_owned(),
             held.clone(),
+            renewal.clone(),
         ));
         Ok(Self::Elected {
             client: client.clone(),
@@ -226,11 +227,22 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
 }
 
 /// Makes the Lease again when somebody deletes it while this replica leads: whoever renews it only knows how to change one.
-async fn keep(client: Client, namespace: String, identity: String, held: watch::Receiver<bool>) {
+///
+/// Ends the election when the right to the Lease is gone, which the renewal only logs. An unreachable API server accepts no write either.
+async fn keep(client: Client, namespace: String, identity: String, held: watch::Receiver<bool>, renewal: AbortHandle) {
     let api: Api<Lease> = Api::namespaced(client, &namespace);
+    let mut refusals = 0;
     while *held.borrow() {
         tokio::time::sleep(GLANCE).await;
-        if !matches!(api.get_metadata_opt(LEASE).await, Ok(None)) || !*held.borrow() {
+        let found = api.get_metadata_opt(LEASE).await;
+        let is_refused = matches!(&found, Err(kube::Error::Api(status)) if status.is_forbidden());
+        refusals = if is_refused { refusals + 1 } else { 0 };
+        // An API server that is starting refuses for a moment too.
+        if GLANCE * refusals >= Duration::from_secs(DURATION_SECONDS) {
+            warn!("Lease {LEASE} may no longer be read; install the operator's Role in {namespace} again");
+            return renewal.abort();
+        }
+        if !matches!(found, Ok(None)) || !*held.borrow() {
             continue;
         }
         let now = MicroTime(Timestamp::now());

@@ -12,6 +12,8 @@ use crate::world::{Item, Kind, Shelf};
 pub const NAME: &str = "althing.operator";
 /// Its key that holds the operator's namespace.
 pub const KEY: &str = "namespace";
+/// Its key that says why the namespace is not reconciled. Statuses cannot: they follow from a plan.
+pub const REFUSAL: &str = "refusal";
 pub(crate) const KIND: Kind = Kind::Child(ChildKind::ConfigMap);
 
 /// The command that hands a namespace to the operator that runs in `holder`.

@@ -69,7 +69,9 @@ impl Item {
         let is_record = [names::GENESIS_FILE, names::ATTESTATIONS_FILE]
             .iter()
             .any(|file| self.data.contains_key(*file));
-        self.metadata.labels.contains_key(label::OWNER) && (self.kind == Kind::Secret || is_record)
+        // Kubernetes fills Secrets of other types, for example with a token.
+        let is_plain = matches!(self.r#type.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"));
+        is_plain && self.metadata.labels.contains_key(label::OWNER) && (self.kind == Kind::Secret || is_record)
     }
 }
 
@@ -107,6 +109,15 @@ impl Archive {
         })
     }
 
+    /// Whether a namespace has keys, and none of them is in this backup.
+    pub(super) fn is_foreign_to(&self, live: &[Item]) -> bool {
+        let mut keys = live
+            .iter()
+            .filter(|item| item.kind == Kind::Secret && item.is_irreplaceable())
+            .peekable();
+        keys.peek().is_some() && keys.all(|key| self.items.iter().all(|item| item.title() != key.title()))
+    }
+
     pub(super) fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
         // The parser's own message may quote a key.
         let archive: Self =
@@ -132,6 +143,28 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    fn archive(name: &str, kind: &str) -> anyhow::Result<Archive> {
+        let metadata = json!({"name": name, "labels": {label::OWNER: "a", label::KEEP: "true"}});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "type": kind, "metadata": metadata});
+        Archive::parse(
+            json!({"apiVersion": "v1", "kind": "List", "items": [secret]})
+                .to_string()
+                .as_bytes(),
+        )
+    }
+
+    #[test]
+    fn backup_is_refused_when_it_asks_for_a_token() {
+        assert!(archive("a-key", "kubernetes.io/service-account-token").is_err());
+    }
+
+    #[test]
+    fn backup_is_foreign_when_it_has_none_of_the_live_keys() {
+        let [a, b] = ["a-key", "b-key"].map(|name| archive(name, "Opaque").unwrap());
+        assert!(a.is_foreign_to(&b.items));
+        assert!(!a.is_foreign_to(&a.items) && !a.is_foreign_to(&[]));
+    }
 
     #[test]
     fn bought_pair_conflicts_only_when_its_key_differs() {

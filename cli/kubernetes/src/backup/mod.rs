@@ -78,6 +78,11 @@ pub(crate) async fn restore(target: &Target, options: &Restore, format: Format) 
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
     let archive = read().with_context(|| format!("read {}", options.file.display()))?;
     let store = Store::connect(target).await?;
+    ensure!(
+        !archive.is_foreign_to(&store.all().await?),
+        "nothing was restored: the file holds none of the keys that namespace {} has. Check the namespace and the file",
+        store.namespace
+    );
     let (mut missing, mut kept, mut conflicts) = (vec![], vec![], vec![]);
     for item in &archive.items {
         match store.get(item).await? {

@@ -7,6 +7,7 @@ use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
 use super::consortium::{API, CONVERGENCE, bare, manifests, node, uid, whole};
+use super::kubectl::Plugin;
 
 /// A Consortium and an Agency without nodes.
 fn registrar(registrar: &str) -> String {
@@ -195,11 +196,14 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
     tenant
         .kubectl(&["patch", "configmap/junk-1", "--type=json", "-p", &late.to_string()])
         .await?;
-    let refused = format!(
-        "althing_namespace_over_budget{{namespace=\"{}\"}} 1",
-        tenant.namespace()
-    );
-    operator.shows(&refused, CONVERGENCE).await?;
+    let plugin = Plugin::new(&tenant)?;
+    tenant
+        .eventually("why to name the object", CONVERGENCE, || async {
+            let said = plugin.run(&["why"]).await?;
+            ensure!(said.err.contains("until ConfigMap junk-1 is corrected"), "{said:?}");
+            Ok(())
+        })
+        .await?;
     operator.stop().await
 }
 
@@ -227,4 +231,18 @@ pub(crate) async fn neighbour_is_served_when_a_role_is_missing(case: Case) -> an
     }
     whole(&tenant, CONVERGENCE).await?;
     operator.stop().await
+}
+
+pub(crate) async fn leader_ends_when_it_may_not_renew_the_lease(case: Case) -> anyhow::Result<()> {
+    let options = Options {
+        replica: Some("only".to_owned()),
+        ..Options::default()
+    };
+    let mut operator = Operator::start_with(&case, options).await?;
+    operator.shows("althing_leader 1", CONVERGENCE).await?;
+    case.delete("rolebinding/althing-operator-lease").await?;
+    case.eventually("the leader to end", CONVERGENCE, || {
+        std::future::ready((!operator.is_running()).then_some(()).context("it runs"))
+    })
+    .await
 }

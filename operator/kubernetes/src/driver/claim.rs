@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tracing::warn;
 
 use super::Context;
@@ -69,6 +69,11 @@ async fn write_mark(
             Ok(Made::Existed) => return Ok(writer.get(namespace, &target, NAME).await?.as_ref().and_then(other)),
             made => made.map(drop),
         },
+        Some(found) if found["data"].get(mark::REFUSAL).is_some() => {
+            writer
+                .merge(namespace, &target, NAME, &json!({"data": {mark::REFUSAL: null}}))
+                .await
+        }
         Some(found) => match metadata_patch(&wanted, found) {
             Some(mut patch) => {
                 patch["metadata"]["uid"] = found["metadata"]["uid"].clone();

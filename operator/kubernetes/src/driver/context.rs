@@ -5,15 +5,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
+use serde_json::json;
 use tracing::warn;
 
 use super::admission::DryRuns;
 use super::{Backoff, Ceded, Queue};
-use crate::apply::Writer;
+use crate::apply::{Target, Writer};
 use crate::ask::{Clients, Reports};
 use crate::diff::Withheld;
 use crate::events::Events;
 use crate::leader::Leadership;
+use crate::mark;
 use crate::metrics::Metrics;
 use crate::placement::Settings;
 use crate::secrets::Secrets;
@@ -80,12 +82,16 @@ impl Backoffs {
 }
 
 impl Context {
-    /// Whether objects of a namespace were dropped. The first time it is logged, and told in an event of its Consortium.
+    /// Whether objects of a namespace were dropped. The first time it is logged, noted in the mark, and told in an event of its Consortium.
     pub(super) async fn is_over_budget(&self, namespace: &str, shelf: &Shelf) -> bool {
         let refusal = self.world.budget.refusal(shelf);
         let is_news = self.metrics.set_over_budget(namespace, refusal.is_some());
         if let Some(text) = refusal.as_ref().filter(|_| is_news) {
             warn!(%namespace, "{text}");
+            let (target, patch) = (Target::of(mark::KIND), json!({"data": {mark::REFUSAL: text}}));
+            if let Err(error) = self.writer.merge(namespace, &target, mark::NAME, &patch).await {
+                warn!(%namespace, "{error}");
+            }
             if let Some(entry) = shelf.values().find(|entry| entry.kind() == Kind::Consortium)
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
             {

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 
-use super::{Item, Kind, Manifest, Shelf};
+use super::{Item, Manifest, Shelf};
 use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
@@ -31,10 +31,6 @@ impl Budget {
     pub fn refusal(self, shelf: &Shelf) -> Option<String> {
         for entry in shelf.values() {
             if let Item::Unreadable(kind, why) = &entry.item {
-                let kind = match kind {
-                    Kind::Child(kind) => kind.to_string(),
-                    kind => format!("{kind:?}"),
-                };
                 return Some(format!(
                     "the namespace is not reconciled until {kind} {} is corrected or deleted: {why}",
                     entry.name
@@ -44,10 +40,11 @@ impl Budget {
         shelf.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
         let largest = shelf.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
-            "the namespace is not reconciled: its objects have exceeded {} MiB. There are {}; the largest is {} with {} KiB. Delete those that \
+            "the namespace is not reconciled: its objects have exceeded {} MiB. There are {}; the largest is {} {} with {} KiB. Delete those that \
              are not needed, or have the operator's ALTHING_NAMESPACE_MIB raised",
             self.0 >> 20,
             shelf.len(),
+            largest.kind(),
             largest.name,
             largest.bytes >> 10
         ))

@@ -44,6 +44,16 @@ pub enum Kind {
     Warning(WarningKind),
 }
 
+impl std::fmt::Display for Kind {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Child(kind) => write!(f, "{kind}"),
+            Self::Warning(_) => f.write_str("an Event of"),
+            kind => write!(f, "{kind:?}"),
+        }
+    }
+}
+
 impl From<ChildKind> for Kind {
     fn from(kind: ChildKind) -> Self {
         match kind {

@@ -123,9 +123,7 @@ impl Report<'_> {
             return troubled(trouble);
         }
         if let Some((group, why)) = self.halted(name) {
-            let text = format!(
-                "group {group} has halted on this node: {why}; the node's log and kubectl althing why say what to do"
-            );
+            let text = format!("group {group} has halted on this node: {why}");
             return Progress::Reconciling(Obstacle::new(Reason::Halted, text));
         }
         if state == Some(ProcessState::Running) && self.ctx.observed.silent.contains(name) {
