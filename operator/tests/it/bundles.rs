@@ -427,6 +427,18 @@ fn a_group_whose_hash_another_agency_did_not_sign_is_held_and_the_field_is_named
 }
 
 #[test]
+fn advice_names_the_consortium_when_the_chain_id_differs() {
+    let scene = small_scene();
+    let all = reader(&scene.chain, &with_group(&scene, |_| {}));
+    let other = changed(&all, "reader", |namespace| {
+        namespace.consortiums.get_mut("trade").unwrap().spec.chain_id = 7;
+    });
+    let (_, plan) = MemoryEdge::default().converge(&other, "reader", now());
+    let (_, message) = says(&plan, &group_1());
+    assert!(message.contains("the Consortium's spec.chainId"), "{message}");
+}
+
+#[test]
 fn two_agencies_that_claim_one_name_are_told_apart() {
     let (first, mut edge) = (scene(), MemoryEdge::default());
     first.read_by(&mut edge, &first.bundle);

@@ -322,3 +322,12 @@ fn siblings_keep_the_inside_address_when_one_is_advertised() {
     });
     assert_eq!(edge.plan(&advertised, "trade", now()).desired.network, before);
 }
+
+#[test]
+fn consortium_stalls_alone_when_a_revoked_name_is_malformed() {
+    let (all, mut edge) = running_in_cluster();
+    holds(&all, &mut edge, "Consortium/trade", |namespace| {
+        let list = serde_json::json!({"sequence": 1, "agencies": ["nobody\n[rpc]"]});
+        namespace.consortiums.get_mut("trade").unwrap().spec.revocations = serde_json::from_value(list).unwrap();
+    });
+}

@@ -141,7 +141,7 @@ fn of(reason: Reason) -> Advice {
             Others,
         ),
         Reason::GenesisHashDiffers => (
-            "compare spec.genesis with the other agencies' field by field",
+            "compare spec.genesis and the Consortium's spec.chainId with the other agencies' field by field",
             AfterPerson,
         ),
         Reason::GenesisUnconfirmed => (

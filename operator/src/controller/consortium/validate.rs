@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::{Consortium, ManagedRegistrar, Registrar, Revocations};
 use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
+use althing_types::ini_file::is_plain_value;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::certificate::Certificate;
@@ -216,6 +217,14 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
 
 /// Own lists are the registrar's word; anybody else's must carry its signature.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
+    // Each name is written into every node's config.ini.
+    if let Some(name) = list.agencies.iter().find(|name| !is_plain_value(name)) {
+        return Err(Hold::field(
+            "spec.revocations.agencies",
+            format!("{name:?}"),
+            "the common name of an agency's certificate",
+        ));
+    }
     let node_ids = list.node_ids.iter().map(|id| {
         id.parse::<NodeId>()
             .map_err(|error| Hold::field("spec.revocations.nodeIds", error, "128 hex digits each"))

@@ -31,6 +31,7 @@ pub(super) fn contradiction(
         return Ok(None);
     };
     let document = other.document.as_deref().map(GenesisDocument::recorded);
+    let is_other_chain = matches!(&document, Some(Ok(theirs)) if theirs.genesis.chain_id != genesis.genesis.chain_id);
     let fields = match document {
         Some(Ok(document)) => genesis.compared("here", &document.genesis, agency),
         _ => None,
@@ -39,9 +40,15 @@ pub(super) fn contradiction(
         || "compare spec.genesis with theirs, field by field".to_owned(),
         |fields| format!("differing fields: {fields}"),
     );
+    let cause = match is_other_chain {
+        true => {
+            "The chain id is the Consortium's spec.chainId, which is immutable: delete the wrong Consortium too, and apply it corrected. "
+        }
+        false => "",
+    };
     let name = &group.name;
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. Whoever of you corrects the manifest first deletes Group {name} (annotated althing.dev/allow-delete) and then the recorded genesis (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}Whoever of you corrects the manifest first deletes Group {name} (annotated althing.dev/allow-delete) and then the recorded genesis (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
         other.hash
     );
     let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
