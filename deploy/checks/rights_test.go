@@ -85,3 +85,40 @@ func TestGroupsAreWrittenByNobodyWhoWasNotBoundByHand(t *testing.T) {
 		t.Errorf("one role writes groups, found %d", writers)
 	}
 }
+
+func TestOperatorCannotGetAStatus(t *testing.T) {
+	for _, overlay := range []string{"hosted", "per-agency"} {
+		for _, value := range kustomized(t, "deploy/kustomize/overlays/"+overlay) {
+			for _, rule := range rulesOf(value) {
+				if slices.Contains(texts(rule["resources"]), "agencies/status") && slices.Contains(texts(rule["verbs"]), "get") {
+					t.Errorf("%s %s: %v", overlay, identity(value), rule)
+				}
+			}
+		}
+	}
+}
+
+func TestOperatorAdmitsOnlyMonitoringWhenNothingIsSet(t *testing.T) {
+	for way, objects := range map[string][]object{
+		"hosted":     kustomized(t, "deploy/kustomize/overlays/hosted"),
+		"per-agency": kustomized(t, "deploy/kustomize/overlays/per-agency"),
+		"chart":      rendered(t, "althing", "charts/althing"),
+	} {
+		var admitted []string
+		for _, value := range objects {
+			rules, _ := at(value, "spec", "ingress").([]any)
+			for _, rule := range rules {
+				peers, _ := at(rule, "from").([]any)
+				if len(peers) == 0 {
+					admitted = append(admitted, "everybody")
+				}
+				for _, peer := range peers {
+					admitted = append(admitted, textAt(peer, "namespaceSelector", "matchLabels", "kubernetes.io/metadata.name"))
+				}
+			}
+		}
+		if !slices.Equal(admitted, []string{"monitoring"}) {
+			t.Errorf("%s: wanted a NetworkPolicy that admits monitoring, found rules for %q", way, admitted)
+		}
+	}
+}

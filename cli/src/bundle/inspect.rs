@@ -309,6 +309,9 @@ mod tests {
             text.contains("account       0x9d8a62f656a8d1615c1294fd71e9cfb3e4855a4f\n"),
             "{text}"
         );
+        for word in ["subject", "phrase", "telephone"] {
+            assert!(text.contains(word), "{text}");
+        }
         assert!(
             found[0].problems[0].contains("spec.external.attestation: found none"),
             "{text}"

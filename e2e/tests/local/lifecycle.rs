@@ -23,6 +23,10 @@ async fn the_sample_comes_up_with_its_table_again_in_seconds_and_down_without_a_
             .await
             .unwrap();
         assert!(height > 1, "group {group} is at height {height}");
+        let log = consortium.member(number).unwrap().log();
+        assert!(!log.contains("block committed"), "each block has a line:\n{log}");
+        let summary = format!("ledger{{chain=20260 group={group}}}: blocks committed");
+        assert!(log.contains(&summary), "no line names the ledger:\n{log}");
     }
 
     let again = Instant::now();

@@ -88,7 +88,10 @@ pub(crate) async fn group_goes_on_when_an_allow_list_omits_a_sealer(case: Case) 
     Object::node(&case, "node-0").change(&allow).await?;
     // The list is in force once it has shut out a node that seals nothing.
     is_logged(&case, &["were reloaded", free]).await?;
-    running.ledger.goes_on(UNHINDERED).await.map(drop)
+    running.ledger.goes_on(UNHINDERED).await?;
+    // The message is at the top, as in the operator's log, and the line names its ledger.
+    let summary = r#""level":"INFO","message":"blocks committed"#;
+    is_logged(&case, &[summary, r#""chain":"#, r#""group":"1""#]).await
 }
 
 /// Waits for a line of node-0's log that has all these parts.

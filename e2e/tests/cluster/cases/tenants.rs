@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
-use super::consortium::{API, CONVERGENCE, bare, manifests, node, uid, whole};
+use super::consortium::{API, CONVERGENCE, PROMISED, bare, manifests, node, uid, whole};
 use super::kubectl::Plugin;
 
 /// A Consortium and an Agency without nodes.
@@ -77,7 +77,19 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
         ensure!(uid(&tenant, &format!("statefulset/{name}")).await?.is_none());
     }
     ensure!(tenant.get("secret/payments-key").await? == foreign, "it was adopted");
+    key_is_noticed_when_a_vault_corrects_it(&case).await?;
     operator.stop().await
+}
+
+/// A vault's refresh drops the labels, so that no watch reports the correction.
+async fn key_is_noticed_when_a_vault_corrects_it(case: &Case) -> anyhow::Result<()> {
+    let key = read_secret(case, "agency-a-ca-key", "key.pem").await?;
+    let refresh = |key: &str| json!({"metadata": {"labels": null}, "stringData": {"key.pem": key}});
+    let agency = Object::of(case, "agencies", "agency-a");
+    case.patch("secret/agency-a-ca-key", &refresh("no key")).await?;
+    agency.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
+    case.patch("secret/agency-a-ca-key", &refresh(&key)).await?;
+    agency.is_ready(2 * PROMISED).await.map(drop)
 }
 
 pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Result<()> {
