@@ -1,6 +1,7 @@
 //! What the nodes of this machine say about themselves.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use althing_operator::edge::local::{LocalNode, LocalView};
 use althing_operator::name::Namespace;
@@ -102,6 +103,26 @@ impl Facts {
     ) -> impl Iterator<Item = (&'a NodeFacts, &'a MemberFacts)> {
         let nodes = self.nodes.iter().filter(move |node| node.namespace == namespace);
         nodes.filter_map(move |node| Some((node, node.groups.iter().find(|member| member.group == id)?)))
+    }
+
+    /// Whether the chain lists none of the nodes here, so that they get no block before a vote.
+    pub(crate) fn is_outside(&self, group: &GroupFacts) -> bool {
+        self.members(&group.namespace, group.id)
+            .all(|(_, member)| member.role == "free")
+    }
+
+    /// The sealers that can vote, at most. Those elsewhere count unless a sealer here shows that they are not connected.
+    pub(crate) fn possible_voters(&self, group: &GroupFacts) -> usize {
+        let members = || self.members(&group.namespace, group.id);
+        if members().any(|(_, member)| member.role == "sealer" && member.can_vote()) {
+            return group.live_sealers;
+        }
+        let own = self
+            .nodes
+            .iter()
+            .filter(|node| members().any(|(_, member)| member.is_sealed_by(&node.node_id)));
+        let down = own.filter(|node| !node.groups.iter().any(|it| it.group == group.id && it.can_vote()));
+        group.sealers.saturating_sub(down.count())
     }
 
     /// Whether a member says that transactions wait and no block comes.
@@ -217,11 +238,21 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
         pid: node.pid,
         peers,
         certificate_not_after: None,
-        p2p: format!("127.0.0.1:{}", process.ports.p2p),
+        p2p: SocketAddr::new(p2p_ip(&node).unwrap_or(Ipv4Addr::LOCALHOST.into()), process.ports.p2p).to_string(),
         rpc: format!("http://127.0.0.1:{}", process.ports.rpc),
         metrics: format!("http://127.0.0.1:{}/metrics", process.ports.metrics),
         groups,
     })
+}
+
+fn p2p_ip(node: &LocalNode) -> Option<IpAddr> {
+    let text = std::fs::read_to_string(node.folder.join("config.ini")).ok()?;
+    Some(
+        althing_types::config::parse_node_config("config.ini", &text)
+            .ok()?
+            .p2p
+            .listen_ip,
+    )
 }
 
 fn add_expiry(view: &LocalView, namespace: &Namespace, nodes: &mut [NodeFacts]) -> anyhow::Result<()> {
@@ -374,6 +405,20 @@ mod tests {
             (2, 1, 0, Some(7))
         );
         assert_eq!(group.endpoint.as_deref(), Some("http://127.0.0.1:1/group/1"));
+    }
+
+    #[test]
+    fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
+        for (name, is_outside, voters) in [("a", false, 1), ("c", false, 2), ("joiner", true, 2)] {
+            let mut nodes = vec![node(name, Some(0), &["a", "elsewhere"])];
+            compare(&mut nodes);
+            let facts = Facts {
+                groups: groups(&nodes),
+                nodes,
+            };
+            assert_eq!(facts.is_outside(&facts.groups[0]), is_outside, "{name}");
+            assert_eq!(facts.possible_voters(&facts.groups[0]), voters, "{name}");
+        }
     }
 
     #[test]

@@ -35,14 +35,7 @@ pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
 
 fn without_quorum(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
     let needed = althing_types::quorum(group.sealers);
-    let members = || facts.members(&group.namespace, group.id);
-    let own = facts
-        .nodes
-        .iter()
-        .filter(|node| members().any(|(_, member)| member.is_sealed_by(&node.node_id)));
-    let down = own.filter(|node| !node.groups.iter().any(|it| it.group == group.id && it.can_vote()));
-    // Sealers elsewhere may make up the rest, which cannot be seen from here.
-    let possible = group.sealers.saturating_sub(down.count());
+    let possible = facts.possible_voters(group);
     (group.sealers > 0 && possible < needed).then(|| {
         Finding::problem(
             format!("group {}", group.id),

@@ -67,7 +67,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
         ),
         "blacklisted" => (
             "the peer is on this node's blacklist",
-            "if it should be let in, take it off the deny list (or the revocations) in the manifests",
+            "if it should be let in, take it off the deny list in the manifests; a revoked node needs a new key",
         ),
         "not_whitelisted" => (
             "this node has a whitelist and the peer is not on it",

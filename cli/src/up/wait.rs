@@ -32,6 +32,8 @@ pub(super) async fn for_first_blocks(
         let mut facts = facts::gather(view).await?;
         // A group that no manifest declares is not waited for, and is sent nothing.
         facts.groups.retain(|group| group.declared);
+        let (outside, inside): (Vec<_>, _) = facts.groups.iter().cloned().partition(|group| facts.is_outside(group));
+        facts.groups = inside;
         for group in &facts.groups {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {
@@ -50,6 +52,11 @@ pub(super) async fn for_first_blocks(
         if missing.is_empty() {
             let mut members = facts.nodes.iter().flat_map(|node| &node.groups);
             if members.all(|member| member.height.is_some() || member.role == "free") || started.elapsed() > TAKE_UP {
+                for GroupFacts { name, .. } in outside {
+                    progress.done(&format!(
+                        "no node here is a member of {name}; to ask for the votes: althing bundle export --group {name}"
+                    ));
+                }
                 return Ok(());
             }
             tokio::time::sleep(PAUSE).await;

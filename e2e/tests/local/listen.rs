@@ -23,5 +23,7 @@ async fn only_the_peers_port_moves_when_listen_is_given() -> anyhow::Result<()> 
     TcpStream::connect(("127.0.0.9", config.p2p.listen_port)).await?;
     let rpc = reqwest::Url::parse(&node.web_socket(1))?.port().unwrap();
     assert!(TcpStream::connect(("127.0.0.9", rpc)).await.is_err());
+    let status = consortium.althing()?.args(["status", "-o", "json"]).output().await?;
+    assert!(String::from_utf8(status.stdout)?.contains("127.0.0.9:"));
     Ok(())
 }
