@@ -252,7 +252,7 @@ pub(crate) async fn leader_ends_when_it_may_not_renew_the_lease(case: Case) -> a
     };
     let mut operator = Operator::start_with(&case, options).await?;
     operator.shows("althing_leader 1", CONVERGENCE).await?;
-    case.delete("rolebinding/althing-operator-lease").await?;
+    case.kubectl(&["delete", "rolebinding/althing-operator-lease"]).await?;
     case.eventually("the leader to end", CONVERGENCE, || {
         std::future::ready((!operator.is_running()).then_some(()).context("it runs"))
     })
