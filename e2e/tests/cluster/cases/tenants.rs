@@ -81,14 +81,14 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
     operator.stop().await
 }
 
-/// A vault's refresh drops the labels, so that no watch reports the correction.
+/// A vault's Secret lacks the operator's labels, so that no watch reports the correction.
 async fn key_is_noticed_when_a_vault_corrects_it(case: &Case) -> anyhow::Result<()> {
     let key = read_secret(case, "agency-a-ca-key", "key.pem").await?;
-    let refresh = |key: &str| json!({"metadata": {"labels": null}, "stringData": {"key.pem": key}});
     let agency = Object::of(case, "agencies", "agency-a");
-    case.patch("secret/agency-a-ca-key", &refresh("no key")).await?;
+    case.delete("secret/agency-a-ca-key").await?;
+    put_secret(case, "agency-a-ca-key", json!({"key.pem": "no key"})).await?;
     agency.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
-    case.patch("secret/agency-a-ca-key", &refresh(&key)).await?;
+    put_secret(case, "agency-a-ca-key", json!({"key.pem": key})).await?;
     agency.is_ready(2 * PROMISED).await.map(drop)
 }
 
