@@ -6,7 +6,7 @@ use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::{Value, json};
 
-use super::consortium::{API, CONVERGENCE, PROMISED, bare, manifests, node, uid, whole};
+use super::consortium::{API, CONVERGENCE, PROMISED, bare, delete_kept, manifests, node, uid, whole};
 use super::kubectl::Plugin;
 
 /// A Consortium and an Agency without nodes.
@@ -85,7 +85,7 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
 async fn key_is_noticed_when_a_vault_corrects_it(case: &Case) -> anyhow::Result<()> {
     let key = read_secret(case, "agency-a-ca-key", "key.pem").await?;
     let agency = Object::of(case, "agencies", "agency-a");
-    case.delete("secret/agency-a-ca-key").await?;
+    delete_kept(case, "secret/agency-a-ca-key").await?;
     put_secret(case, "agency-a-ca-key", json!({"key.pem": "no key"})).await?;
     agency.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
     put_secret(case, "agency-a-ca-key", json!({"key.pem": key})).await?;
