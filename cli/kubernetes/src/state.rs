@@ -115,7 +115,7 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     if let Some(stalled) = holding("Stalled") {
         return State::of(Word::Stalled, stalled);
     }
-    if let Some(removed) = holding("VotedOut").filter(|_| ready.reason != "NoQuorum") {
+    if let Some(removed) = holding("VotedOut") {
         return State::of(Word::NotInSync, removed);
     }
     if ready.status != "True" {

@@ -203,8 +203,11 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
     tenant.delete("configmap/junk-0").await?;
     whole(&tenant, CONVERGENCE).await?;
 
-    // The API server stores this time, and the operator's parser refuses it.
-    let late = json!([{"op": "replace", "path": "/metadata/managedFields/0/time", "value": "9999-12-31T23:59:59Z"}]);
+    // The API server stores this time, and the operator's parser refuses it. A change of the time alone is ignored.
+    let late = json!([
+        {"op": "replace", "path": "/metadata/managedFields/0/time", "value": "9999-12-31T23:59:59Z"},
+        {"op": "replace", "path": "/metadata/managedFields/0/manager", "value": "late"},
+    ]);
     tenant
         .kubectl(&["patch", "configmap/junk-1", "--type=json", "-p", &late.to_string()])
         .await?;
