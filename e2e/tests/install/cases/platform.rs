@@ -1,6 +1,6 @@
 //! The sample under a platform team's rules, used from another namespace (docs/operations/platform.md and applications.md).
 
-use althing_e2e::cluster::{Case, documents, lookup_pod};
+use althing_e2e::cluster::{Case, LOOKUP, documents, lookup_pod};
 use althing_e2e::operator::four_agencies;
 use althing_e2e::{Desk, Page};
 use anyhow::{Context, ensure};
@@ -46,7 +46,21 @@ pub(crate) async fn sample_is_used_when_a_platform_enforces_rules(site: &Site) -
     let traces = site.traces().await?;
     connect_application(case, &shop).await?;
     site.is_whole().await?;
-    site.is_untouched(&traces, "connecting an application").await
+    site.is_untouched(&traces, "connecting an application").await?;
+    node_resolves_a_peer_when_its_pod_is_isolated(case).await
+}
+
+/// Nodes dial before the test cluster isolates their new pods, so only a later connection shows that egress is allowed.
+async fn node_resolves_a_peer_when_its_pod_is_isolated(case: &Case) -> anyhow::Result<()> {
+    let probe =
+        format!("debug node-0-0 --container=probe --profile=restricted --image={LOOKUP} -- /lookup name node-1-p2p");
+    case.kubectl(&probe.split(' ').collect::<Vec<_>>()).await?;
+    case.eventually("node-0 to reach the name server", CONVERGENCE, || async {
+        let log = case.kubectl(&["logs", "node-0-0", "--container=probe"]).await?;
+        ensure!(log.starts_with("node-1-p2p is "), "{log}");
+        Ok(())
+    })
+    .await
 }
 
 async fn enforce_rules(case: &Case, shop: &Case) -> anyhow::Result<()> {
