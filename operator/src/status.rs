@@ -456,6 +456,9 @@ pub struct Facts {
     /// Group: the own nodes that it has removed against the manifest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out: Vec<NodeName>,
+    /// Agency of a partner: the newest accepted sequence of each of its Nodes, also of deleted ones.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub node_sequences: BTreeMap<String, i64>,
     /// Group: the agencies or accounts that voted for those removals.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voted_out_by: Vec<String>,

@@ -1,5 +1,7 @@
 //! Agency: a member organisation.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -187,6 +189,10 @@ pub struct AgencyStatus {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
+    /// Of a partner: the newest accepted attestation sequence of each of its Nodes. It outlives the Node, so that an older bundle stays refused.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 256))]
+    pub node_sequences: BTreeMap<String, i64>,
     /// What the registrar is to sign, in PEM, when the chain key is elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]

@@ -180,7 +180,17 @@ async fn dial_name(shared: &Arc<Shared>, peer: &PeerAddress, lane: Lane) -> Roun
 
 async fn resolve(shared: &Shared, name: &str) -> std::io::Result<Vec<SocketAddr>> {
     let resolved = tokio::time::timeout(shared.config.timing.handshake, tokio::net::lookup_host(name)).await??;
-    Ok(resolved.take(MAX_ADDRESSES).collect())
+    resolved.take(MAX_ADDRESSES).map(check_address).collect()
+}
+
+/// A partner chooses its address, and clouds serve the credentials of a machine at link-local ones.
+fn check_address(address: SocketAddr) -> std::io::Result<SocketAddr> {
+    match address.ip().to_canonical() {
+        std::net::IpAddr::V4(ip) if ip.is_link_local() => Err(std::io::Error::other(format!(
+            "{ip} is link-local, and is never dialled"
+        ))),
+        _ => Ok(address),
+    }
 }
 
 fn is_ourselves(shared: &Shared, refusal: &Refusal) -> bool {
@@ -231,5 +241,16 @@ mod tests {
         }
         backoff.reset();
         assert!(backoff.pause() <= min);
+    }
+
+    #[test]
+    fn metadata_address_is_refused_in_both_families() {
+        for (address, is_allowed) in [
+            ("169.254.169.254:80", false),
+            ("[::ffff:169.254.169.254]:80", false),
+            ("10.0.0.1:30300", true),
+        ] {
+            assert_eq!(check_address(address.parse().unwrap()).is_ok(), is_allowed, "{address}");
+        }
     }
 }

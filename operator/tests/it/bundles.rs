@@ -279,6 +279,20 @@ fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
 }
 
 #[test]
+fn older_bundle_stays_refused_when_its_node_was_deleted() {
+    let mut scene = scene();
+    let (old, mut edge) = (scene.bundle.clone(), MemoryEdge::default());
+    let new = scene.moved();
+    scene.read_by(&mut edge, &new);
+    scene.read_by(&mut edge, &new[..1]);
+    assert_eq!(
+        says(&scene.read_by(&mut edge, &old), &node_0()).0,
+        Reason::AttestationInvalid
+    );
+    assert!(is_ready(&scene.read_by(&mut edge, &new), &node_0()));
+}
+
+#[test]
 fn documents_of_a_bundle_may_come_in_any_order() {
     let scene = scene();
     let mut reversed = scene.bundle.clone();

@@ -274,7 +274,8 @@ impl Look<'_> {
             return None;
         }
         for node in picture.gathered.manifests.nodes.keys() {
-            let differences = lowering.volume_differences(node);
+            let mut differences = lowering.volume_differences(node);
+            differences.extend(lowering.node_port_difference(node));
             self.failures.note(ObjectRef::Node(node.clone()), differences);
         }
         let mut children = lower(&lowering);

@@ -21,6 +21,8 @@ pub struct LiveFacts {
     pub volumes: BTreeMap<NodeName, Volume>,
     /// What the process of each node listens on: other ports are its manifest's after the next restart.
     pub ports: BTreeMap<NodeName, Ports>,
+    /// The port of the machines that Kubernetes has chosen for each node's external Service.
+    pub node_ports: BTreeMap<NodeName, u64>,
     /// The nodes that have a disruption budget.
     pub budgets: BTreeSet<NodeName>,
 }
@@ -57,6 +59,10 @@ impl LiveFacts {
                 }
                 ChildKind::PersistentVolumeClaim if child.name == names::data(&node) => {
                     facts.volumes.extend(volume(child).map(|volume| (node, volume)));
+                }
+                ChildKind::Service if child.name == names::external_service(&node) => {
+                    let port = child.body()["spec"]["ports"][0]["nodePort"].as_u64();
+                    facts.node_ports.extend(port.map(|port| (node, port)));
                 }
                 ChildKind::PodDisruptionBudget if child.name == names::node(&node) => {
                     facts.budgets.insert(node);

@@ -4,9 +4,11 @@
 //! one family, do not answer.
 
 use althing_crds::v1alpha1::ServiceType;
+use althing_operator::name::NodeName;
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
+use super::Lowering;
 use super::node::{NodeParts, spec};
 use super::pod::port;
 use crate::child::{Child, ChildKind, Fate};
@@ -56,6 +58,20 @@ pub(super) fn external(node: &NodeParts<'_>) -> Option<Child> {
         ..common(node, kind)
     };
     Some(child(node, names::external_service(&node.process.node), &service))
+}
+
+impl Lowering<'_> {
+    /// A note and no refusal, because a firewall may forward the advertised port.
+    pub fn node_port_difference(&self, node: &NodeName) -> Option<String> {
+        let p2p = self.manifests.nodes.get(node)?.spec.p2p.as_ref()?;
+        let (advertised, port) = (p2p.advertise.as_ref()?, self.live.node_ports.get(node)?);
+        (p2p.service == Some(ServiceType::NodePort) && !advertised.ends_with(&format!(":{port}"))).then(|| {
+            format!(
+                "spec.p2p.advertise is {advertised}, and Service {} has the node port {port}: advertise that port, or forward to it",
+                names::external_service(node)
+            )
+        })
+    }
 }
 
 fn common(node: &NodeParts<'_>, kind: &str) -> ServiceSpec {

@@ -76,7 +76,21 @@ fn check(
         newest: known.and_then(|facts| facts.attestation.as_ref()),
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
-    attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)
+    attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
+    let of_agency = ctx.facts(&ObjectRef::Agency(node.agency.clone()));
+    let newest = of_agency.and_then(|facts| facts.node_sequences.get(node.name.as_str()));
+    match external.attestation.as_ref().zip(newest) {
+        Some((found, newest)) if found.sequence < *newest => {
+            let text = format!(
+                "{}.sequence: found {}, and a deleted Node of this name had {newest}; import a newer bundle of {}",
+                attestation::FIELD,
+                found.sequence,
+                node.agency
+            );
+            Err(Hold::wrong(Reason::AttestationInvalid, text))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// The node as its agency gave it last.

@@ -35,6 +35,7 @@ pub fn read_agency(object: &Agency) -> Option<ObjectStatus> {
     let facts = Facts {
         governance_account: parsed(status.governance_account.as_ref()),
         certificate: status.certificate.clone(),
+        node_sequences: status.node_sequences.clone(),
         client_authority: status.client_authority.clone(),
         certificate_not_after: time(status.certificate_not_after.as_ref()),
         certificate_signing_request: status.certificate_signing_request.clone(),

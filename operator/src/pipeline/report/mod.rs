@@ -42,15 +42,41 @@ pub(crate) struct Report<'a> {
     pub(crate) steps: &'a [Step],
 }
 
+/// The bound of the schema.
+const NODE_SEQUENCES_MAX: usize = 256;
+
 impl Report<'_> {
     /// The statuses of all objects of the namespace.
     pub(crate) fn statuses(&self) -> Vec<ObjectStatus> {
         let findings = self.findings;
         let consortiums = findings.chains.iter().map(|(name, chain)| self.consortium(name, chain));
-        let agencies = findings.agencies.iter().map(|(name, agency)| self.agency(name, agency));
+        let nodes: Vec<_> = findings
+            .nodes
+            .iter()
+            .map(|(name, node)| self.node(name, node))
+            .collect();
+        let agencies = findings.agencies.iter().map(|(name, agency)| {
+            let mut status = self.agency(name, agency);
+            status.facts.node_sequences = self.node_sequences(&status.object, &nodes);
+            status
+        });
+        let agencies: Vec<_> = agencies.collect();
         let groups = findings.groups.iter().map(|(name, group)| self.group(name, group));
-        let nodes = findings.nodes.iter().map(|(name, node)| self.node(name, node));
         consortiums.chain(agencies).chain(groups).chain(nodes).collect()
+    }
+
+    fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
+        let accepted = nodes.iter().filter_map(|status| {
+            let spec = &self.ctx.manifests.nodes.get(status.object.name())?.spec;
+            spec.external.as_ref().filter(|_| spec.agency == agency.name())?;
+            Some((
+                status.object.name().to_owned(),
+                status.facts.attestation.as_ref()?.sequence,
+            ))
+        });
+        let mut sequences = self.known(agency).node_sequences;
+        sequences.extend(accepted);
+        sequences.into_iter().take(NODE_SEQUENCES_MAX).collect()
     }
 
     pub(super) fn status(&self, object: ObjectRef, mut found: Vec<Finding>, facts: Facts) -> ObjectStatus {

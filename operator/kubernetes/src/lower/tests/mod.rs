@@ -453,6 +453,23 @@ fn a_node_for_other_clusters_has_a_service_more() {
 }
 
 #[test]
+fn node_port_is_reported_when_another_one_is_advertised() {
+    let (mut town, name) = (Town::four_agencies(), node("node-0"));
+    town.manifests.nodes.get_mut(&name).unwrap().spec.p2p = Some(NodeP2p {
+        service: Some(ServiceType::NodePort),
+        advertise: Some("a.example:30300".to_owned()),
+        ..NodeP2p::default()
+    });
+    let mut service = town.child(ChildKind::Service, "node-0-external");
+    for (port, differs) in [(31_234, true), (30_300, false)] {
+        service.body["spec"]["ports"][0]["nodePort"] = port.into();
+        let live = crate::diff::LiveChild::new(service.kind, &service.name, service.body.clone());
+        town.facts = crate::lower::LiveFacts::of(&[((service.kind, service.name.clone()), live)].into());
+        assert_eq!(town.lowering().node_port_difference(&name).is_some(), differs);
+    }
+}
+
+#[test]
 fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
     let mut town = Town::four_agencies();
     let mut external = ExternalNode {
