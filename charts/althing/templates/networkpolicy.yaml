@@ -11,7 +11,7 @@ spec:
   podSelector:
     matchLabels:
       {{- include "althing.selectorLabels" $ | nindent 6 }}
-  policyTypes: [Ingress, Egress]
+  policyTypes: [Ingress{{ if .restrictEgress }}, Egress{{ end }}]
   ingress:
     - ports:
         - port: http
@@ -23,10 +23,8 @@ spec:
     {{- with .extraIngress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+  {{- if .restrictEgress }}
   egress:
-    {{- if not .restrictEgress }}
-    - {}
-    {{- else }}
     - ports:
         {{- range .apiServerPorts }}
         - port: {{ . }}
@@ -42,9 +40,9 @@ spec:
         - port: {{ . }}
           protocol: TCP
         {{- end }}
-    {{- end }}
     {{- with .extraEgress }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
+  {{- end }}
 {{- end }}
 {{- end }}

@@ -65,9 +65,6 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
     };
     let named = data.remove(mark::KEY).unwrap_or_default();
     let refusal = data.get(mark::REFUSAL).map(|why| why.replace(char::is_control, " "));
-    if let Some(why) = refusal {
-        return Operator::Refusing(why);
-    }
     let nowhere = Operator::Absent(format!(
         "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
         mark::NAME
@@ -75,7 +72,7 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
     let Ok(home) = Namespace::new(named.trim()) else {
         return nowhere;
     };
-    match Api::namespaced(client.clone(), home.as_str()).get_opt(LEASE).await {
+    let found = match Api::namespaced(client.clone(), home.as_str()).get_opt(LEASE).await {
         Ok(Some(lease)) => absence(&lease, Timestamp::now()).map_or(Operator::Leading, Operator::Absent),
         Ok(None) => match Api::<KubeNamespace>::all(client.clone()).get_opt(home.as_str()).await {
             Ok(None) => nowhere,
@@ -84,6 +81,10 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
             )),
         },
         Err(error) => Operator::Unknown(sentence(&error)),
+    };
+    match found {
+        Operator::Absent(_) => found,
+        _ => refusal.map_or(found, Operator::Refusing),
     }
 }
 

@@ -75,8 +75,11 @@ fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
         };
         Some(format!("{} {step}\n", node.name))
     });
-    steps.collect::<String>()
-        + "Where too many are lost for ever, the committee lets the group go on with the others: althing recover"
+    let mut steps: String = steps.collect();
+    if steps.is_empty() {
+        steps.push_str("check the addresses and firewalls between this machine and the other sealers\n");
+    }
+    steps + "Where too many are lost for ever, the committee lets the group go on with the others: althing recover"
 }
 
 /// What a node says about its groups, and what its files do.

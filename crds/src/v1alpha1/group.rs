@@ -395,7 +395,12 @@ pub struct GroupService {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
-        inner(length(max = 43), regex(pattern = "^[0-9a-f.:]+/[0-9]{1,3}$"))
+        inner(
+            length(max = 43),
+            regex(
+                pattern = "^(((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])\\.){3}(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])/(3[0-2]|[12]?[0-9])|[0-9a-f]*:[0-9a-f:]+/[0-9]{1,3})$"
+            )
+        )
     )]
     pub client_networks: Vec<String>,
 }

@@ -7,7 +7,7 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: althing-operator
-  policyTypes: [Ingress, Egress]
+  policyTypes: [Ingress]
   ingress:
     - ports:
         - port: http
@@ -16,5 +16,3 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
-  egress:
-    - {}

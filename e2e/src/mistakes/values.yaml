@@ -149,7 +149,7 @@ values:
     groupId: {usual: 78, others: 1}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.clientNamespaces: {usual: [shop]}
-    local.service.clientNetworks: {usual: [192.0.2.0/24], wrong: [192.0.2/99]}
+    local.service.clientNetworks: {usual: [192.0.2.0/24]}
     local.service.dnsNames: {usual: [ledger.bank.example]}
     local.service.type: {usual: NodePort}
     local.settings: {usual: {tx_pool.limit: "100000"}, wrong: {moons.count: "1"}, small: {tx_pool.limit: "0"}, large: {tx_pool.limit: "99999999999999999999"}}

@@ -37,7 +37,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     let resources = serde_json::to_value(default_resources()).ok();
     let resources = resources.map(|resources| resources.to_string());
-    let of_groups = group_names(manifests, settings);
+    let of_groups = group_names(manifests, settings, live);
     let placed = own.map(|(name, node)| {
         let image = live.images.get(name).unwrap_or(&settings.node_image);
         let template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
@@ -59,13 +59,14 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     placed.collect()
 }
 
-/// The names of the groups' Services that the certificates of nodes hold. Older groups come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
+/// The names of the groups' Services that the certificates of nodes hold. Services that exist come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
 pub(crate) fn group_names<'a>(
     manifests: &'a NamespaceManifests,
     settings: &Settings,
+    live: &LiveFacts,
 ) -> BTreeMap<&'a GroupName, Vec<String>> {
     let mut groups: Vec<_> = manifests.groups.iter().collect();
-    groups.sort_by_key(|(_, group)| &group.metadata.creation_timestamp);
+    groups.sort_by_key(|(name, _)| !live.group_services.contains(*name));
     let mut room = GROUP_NAMES_BYTES;
     let named = groups.into_iter().filter_map(|(name, group)| {
         let mut all = group.spec.service()?.dns_names.clone();
@@ -189,7 +190,7 @@ mod tests {
                 .groups
                 .insert(GroupName::new(format!("group-{number}")).unwrap(), group.clone());
         }
-        assert_eq!(group_names(&manifests, &settings()).len(), 44);
+        assert_eq!(group_names(&manifests, &settings(), &LiveFacts::default()).len(), 44);
     }
 
     #[test]

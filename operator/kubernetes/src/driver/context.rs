@@ -10,7 +10,7 @@ use tracing::warn;
 
 use super::admission::DryRuns;
 use super::{Backoff, Ceded, Queue};
-use crate::apply::{Target, Writer};
+use crate::apply::{Target, WriteError, Writer};
 use crate::ask::{Clients, Reports};
 use crate::diff::Withheld;
 use crate::events::Events;
@@ -82,16 +82,12 @@ impl Backoffs {
 }
 
 impl Context {
-    /// Whether objects of a namespace were dropped. The first time it is logged, noted in the mark, and told in an event of its Consortium.
+    /// Whether objects of a namespace were dropped. The first time it is logged, and told in an event of its Consortium.
     pub(super) async fn is_over_budget(&self, namespace: &str, shelf: &Shelf) -> bool {
         let refusal = self.world.budget.refusal(shelf);
         let is_news = self.metrics.set_over_budget(namespace, refusal.is_some());
         if let Some(text) = refusal.as_ref().filter(|_| is_news) {
             warn!(%namespace, "{text}");
-            let (target, patch) = (Target::of(mark::KIND), json!({"data": {mark::REFUSAL: text}}));
-            if let Err(error) = self.writer.merge(namespace, &target, mark::NAME, &patch).await {
-                warn!(%namespace, "{error}");
-            }
             if let Some(entry) = shelf.values().find(|entry| entry.kind() == Kind::Consortium)
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
             {
@@ -100,7 +96,24 @@ impl Context {
                     .await;
             }
         }
+        if let Some(text) = &refusal
+            && let Err(error) = self.note_refusal(namespace, text).await
+        {
+            warn!(%namespace, "{error}");
+        }
         refusal.is_some()
+    }
+
+    /// Reads the mark anew, because it may be among the dropped objects.
+    async fn note_refusal(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
+        let target = Target::of(mark::KIND);
+        let found = self.writer.get(namespace, &target, mark::NAME).await?;
+        let own = found.filter(|found| mark::holder(found) == self.settings.operator_namespace);
+        if own.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
+            return Ok(());
+        }
+        let patch = json!({"data": {mark::REFUSAL: text}});
+        self.writer.merge(namespace, &target, mark::NAME, &patch).await
     }
 
     /// Drops the answers and metrics of a namespace that is empty, or another operator's.

@@ -23,7 +23,7 @@ const RETRY: Duration = Duration::from_secs(5);
 pub(super) async fn label(look: &mut Look<'_>, picture: &Picture) {
     let (context, namespace) = (look.context, look.namespace.as_str());
     let manifests = &picture.gathered.manifests;
-    let named = group_names(manifests, &context.settings);
+    let named = group_names(manifests, &context.settings, &picture.sight.facts);
     for (name, group) in &manifests.groups {
         if group.spec.service().is_some() && !named.contains_key(name) {
             let text = format!(

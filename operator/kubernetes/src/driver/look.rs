@@ -64,7 +64,7 @@ pub(super) struct Sight {
     pub(super) places: BTreeMap<Identity, KeyPlace>,
     pub(super) observed: Observed,
     live: LiveChildren,
-    facts: LiveFacts,
+    pub(super) facts: LiveFacts,
     placement: Placement,
 }
 

@@ -41,7 +41,7 @@ const STARTING: SignedDuration = SignedDuration::from_secs(15);
 const PATIENCE: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
 const NODES: usize = 32;
-/// Bytes of memory for the answers of one namespace, divided among its own nodes and its groups.
+/// Bytes of memory for the answers of one namespace, divided among its own nodes.
 const ANSWERS_BYTES: usize = 24 << 20;
 
 /// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`Pace`].
@@ -201,7 +201,7 @@ pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
         .nodes
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
-    let share = (ANSWERS_BYTES / (own.clone().count() + manifests.groups.len()).max(1)).min(json::COST_MAX);
+    let share = (ANSWERS_BYTES / own.clone().count().max(1)).min(json::COST_MAX);
     let own = own.filter_map(|(node, object)| {
         let Item::Pod(pod) = &shelf.get(&(Kind::Pod, names::pod(node)))?.item else {
             return None;
@@ -281,6 +281,12 @@ impl<'a> Asking<'a> {
     ) -> BTreeMap<GroupName, Removals> {
         let asked = manifests.groups.iter().map(|(name, object)| async move {
             let status = object.status.as_ref().filter(|status| status.voted_out_by.is_empty())?;
+            // A ledger without the votes is searched once.
+            if !status.voted_out.is_empty()
+                && let Some(known) = self.context.reports.of(self.namespace).removals.remove_entry(name)
+            {
+                return Some(known);
+            }
             let id = GroupId::try_from(u32::try_from(object.spec.group_id).ok()?).ok()?;
             let removed = status
                 .voted_out

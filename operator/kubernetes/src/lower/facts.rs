@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_operator::name::NodeName;
+use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::Ports;
 use althing_operator::status::ObjectRef;
 
@@ -23,6 +23,8 @@ pub struct LiveFacts {
     pub ports: BTreeMap<NodeName, Ports>,
     /// The port of the machines that Kubernetes has chosen for each node's external Service.
     pub node_ports: BTreeMap<NodeName, u64>,
+    /// The groups that have their Service.
+    pub group_services: BTreeSet<GroupName>,
     /// The nodes that have a disruption budget.
     pub budgets: BTreeSet<NodeName>,
 }
@@ -43,6 +45,11 @@ impl LiveFacts {
     pub fn of(live: &LiveChildren) -> Self {
         let mut facts = Self::default();
         for child in live.values() {
+            if child.kind == ChildKind::Service
+                && let Some(ObjectRef::Group(group)) = child.owner()
+            {
+                facts.group_services.insert(group);
+            }
             let Some(ObjectRef::Node(node)) = child.owner() else {
                 continue;
             };

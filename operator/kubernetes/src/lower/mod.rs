@@ -50,7 +50,7 @@ pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 
 use crate::child::{Child, Family};
-use crate::placement::Settings;
+use crate::placement::{Settings, group_names};
 use node::NodeParts;
 
 /// Everything the children of one namespace depend on.
@@ -82,7 +82,7 @@ pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
         children.extend(genesis::config_map(lowering, record));
     }
     // Also for a group that is held: its nodes run on.
-    for group in lowering.manifests.groups.keys() {
+    for group in group_names(lowering.manifests, lowering.settings, lowering.live).into_keys() {
         children.extend(group_service::children(lowering, group).into_iter().flatten());
     }
     let mut texts = node::texts(&lowering.desired.files);
