@@ -54,8 +54,13 @@ pub(crate) fn machine<'a>(
     let context = context
         .with_cfg(rules.cfg(block.ids.evm))
         .with_block(block_env)
-        .with_chain(Chain::new(cancel, rules.evm_hash()));
-    let contracts = Contracts::new(rules.spec(), Arc::clone(rules.suite()), block.in_force());
+        .with_chain(Chain::new(cancel, rules.evm_hash(), rules.version()));
+    let contracts = Contracts::new(
+        rules.version(),
+        rules.spec(),
+        Arc::clone(rules.suite()),
+        block.in_force(),
+    );
     Evm::new(context, instructions(rules.spec()), contracts)
 }
 
@@ -156,7 +161,11 @@ pub(crate) fn transact(
     state.code_bytes_max = code_bytes_max;
     let run = |machine: &mut Machine<'_>, is_out_of_gas| {
         machine.ctx.error = Ok(());
-        machine.ctx.chain = Chain::new(machine.ctx.chain.cancel, machine.ctx.chain.hash);
+        machine.ctx.chain = Chain::new(
+            machine.ctx.chain.cancel,
+            machine.ctx.chain.hash,
+            machine.ctx.chain.version,
+        );
         machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
         Feeless {
             purpose,

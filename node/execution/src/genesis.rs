@@ -14,26 +14,6 @@ pub const CREATE2_DEPLOYER: Address = address!("4e59b44847b379578588920cA78FbF26
 /// Where the registry of ERC-1820 is on public chains, and here.
 const ERC1820_REGISTRY: Address = address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24");
 
-/// FISCO's system contracts: system config, table factory, CRUD, consensus, name service, permission, parallel config,
-/// contract life cycle, governance, gas charging, key-value tables, working sealers, hashes and signatures.
-/// The last one is our own.
-pub const SYSTEM_CONTRACTS: [Address; 14] = [
-    address!("0000000000000000000000000000000000001000"),
-    address!("0000000000000000000000000000000000001001"),
-    address!("0000000000000000000000000000000000001002"),
-    address!("0000000000000000000000000000000000001003"),
-    address!("0000000000000000000000000000000000001004"),
-    address!("0000000000000000000000000000000000001005"),
-    address!("0000000000000000000000000000000000001006"),
-    address!("0000000000000000000000000000000000001007"),
-    address!("0000000000000000000000000000000000001008"),
-    address!("0000000000000000000000000000000000001009"),
-    address!("0000000000000000000000000000000000001010"),
-    address!("0000000000000000000000000000000000001011"),
-    crate::system::CRYPTO,
-    crate::system::GOVERNANCE,
-];
-
 /// The code system contracts carry, so that Solidity's size check before a call passes (LEDGER.md 5): one `INVALID`. It
 /// runs only where the protocol version has no such contract, and there a call must fail. `STOP` would look like success.
 const STUB: [u8; 1] = [0xfe];
@@ -57,7 +37,7 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     let governance = Governance::new(genesis, hash);
     changes.storage.extend(crate::system::genesis_storage(&governance));
     let evm_hash = hash_of(genesis.evm_hash);
-    for address in SYSTEM_CONTRACTS {
+    for address in crate::system::system_addresses(genesis.protocol_version) {
         install(&mut changes, evm_hash, address, &STUB);
     }
     for predeploy in &genesis.predeploys {

@@ -43,7 +43,7 @@ pub use call::{
     Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas,
 };
 pub use context::{BlockContext, ChainIds, Limit, Limits, beneficiary};
-pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, SYSTEM_CONTRACTS, genesis_changes};
+pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
 pub use protocol::{Rules, UnknownProtocolVersion};
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;
@@ -52,5 +52,6 @@ pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
     calls_recover, carried_recovery, changed_governance, check_recovery, governance, recover_call, recovery_signers,
+    system_addresses,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};

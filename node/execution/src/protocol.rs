@@ -61,6 +61,11 @@ impl Rules {
         }
     }
 
+    #[cfg(test)]
+    pub(crate) fn with_version(self, version: u32) -> Self {
+        Self { version, ..self }
+    }
+
     /// The protocol version.
     pub const fn version(&self) -> u32 {
         self.version
@@ -118,7 +123,7 @@ impl Rules {
 
     /// Whether an address answers without code under these rules.
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
-        crate::system::is_contract(address) || EthPrecompiles::new(self.spec).contains(address)
+        crate::system::is_contract(self.version, address) || EthPrecompiles::new(self.spec).contains(address)
     }
 }
 

@@ -19,6 +19,8 @@ use crate::system;
 
 /// What the machine knows beside block, transaction and state.
 pub(crate) struct Chain<'a> {
+    /// The protocol version.
+    pub(crate) version: u32,
     /// Raised when the work is to stop.
     pub(crate) cancel: &'a AtomicBool,
     /// What the EVM hashes with.
@@ -35,8 +37,9 @@ pub(crate) struct Chain<'a> {
 }
 
 impl<'a> Chain<'a> {
-    pub(crate) fn new(cancel: &'a AtomicBool, hash: HashFn) -> Self {
+    pub(crate) fn new(cancel: &'a AtomicBool, hash: HashFn, version: u32) -> Self {
         Self {
+            version,
             cancel,
             hash,
             denied: None,
@@ -114,7 +117,7 @@ pub(crate) fn lacking(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<D
     match &frame.frame_input {
         FrameInput::Call(inputs) => {
             let contract = inputs.bytecode_address;
-            let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(&contract);
+            let has_code = !inputs.known_bytecode.1.is_empty() && !system::is_contract(host.chain.version, &contract);
             let is_frozen = has_code && system::is_contract_frozen(host, contract)?;
             Ok(is_frozen.then_some(Denied::Contract(contract)))
         }

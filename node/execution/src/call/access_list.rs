@@ -71,7 +71,10 @@ fn touched(context: &CallContext<'_>, request: &CallRequest, state: &EvmState) -
             .map(|slot| B256::from(slot.to_be_bytes()))
             .collect();
         // The ledger's own contracts take the same for every word.
-        if account.is_created() || crate::system::is_contract(address) || (slots.is_empty() && warm_anyway(address)) {
+        if account.is_created()
+            || crate::system::is_contract(context.rules.version(), address)
+            || (slots.is_empty() && warm_anyway(address))
+        {
             continue;
         }
         slots.sort_unstable();

@@ -7,9 +7,11 @@ use alloy_sol_types::{SolCall, sol};
 use althing_governance::{Governance, Refusal, Wish};
 use althing_types::{Address, StateError, U256};
 
-use super::consensus::{number, selector};
-use super::words::{Called, Words, slot_of};
-use super::{CHAIN_GOVERNANCE, Failure, Reply, Standing, Surroundings, permission};
+use super::addresses::CHAIN_GOVERNANCE;
+use super::call::{Call, Reply, selector};
+use super::consensus::number;
+use super::permission;
+use super::words::{AddressKind, Failure, Storage, Words, slot_of};
 
 sol! {
     interface AccountsOfTheCommittee {
@@ -41,7 +43,7 @@ const FROZEN: U256 = U256::ZERO;
 /// What a call asks for; or the answer to one that asks for nothing there could be.
 pub(super) fn wish(
     governance: &Governance,
-    around: &mut impl Surroundings,
+    env: &mut Call<'_, '_>,
     input: &[u8],
 ) -> Result<Result<Wish, Reply>, StateError> {
     let decoded = match selector(input) {
@@ -64,10 +66,10 @@ pub(super) fn wish(
     };
     if let Wish::Frozen(account, _) = wish {
         let is_known = governance.frozen().contains(&account) || governance.seats().contains_key(&account);
-        match around.standing(account)? {
-            Standing::Nobody if !is_known => return Ok(Err(Reply::View(number(ACCOUNT_MISSING)))),
-            Standing::Contract | Standing::Ledger => return Ok(Err(Reply::View(number(NO_ACCOUNT)))),
-            Standing::Nobody | Standing::Account => {}
+        match env.address_kind(account)? {
+            AddressKind::Empty if !is_known => return Ok(Err(Reply::View(number(ACCOUNT_MISSING)))),
+            AddressKind::Contract | AddressKind::Ledger => return Ok(Err(Reply::View(number(NO_ACCOUNT)))),
+            AddressKind::Empty | AddressKind::Account => {}
         }
     }
     Ok(Ok(wish))
@@ -94,15 +96,15 @@ pub(super) fn operators(governance: &Governance) -> String {
 /// How an account stands, in words that FISCO's tools show as they are.
 pub(super) fn status(
     governance: &Governance,
-    around: &mut impl Surroundings,
+    env: &mut Call<'_, '_>,
     account: Address,
 ) -> Result<&'static str, StateError> {
-    let standing = around.standing(account)?;
-    Ok(match standing {
-        Standing::Contract | Standing::Ledger => "no account: a contract is at this address",
+    let address_kind = env.address_kind(account)?;
+    Ok(match address_kind {
+        AddressKind::Contract | AddressKind::Ledger => "no account: a contract is at this address",
         _ if governance.frozen().contains(&account) => "frozen: its transactions are refused until a vote unfreezes it",
-        Standing::Nobody => "unknown: nothing is at this address",
-        Standing::Account => "available",
+        AddressKind::Empty => "unknown: nothing is at this address",
+        AddressKind::Account => "available",
     })
 }
 
@@ -121,7 +123,7 @@ impl Accounts {
     }
 
     /// Writes what became different where single accounts are asked for.
-    pub(super) fn follow(&self, words: &mut Called<'_, '_>, governance: &Governance) -> Result<(), Failure> {
+    pub(super) fn follow(&self, words: &mut Storage<'_, '_>, governance: &Governance) -> Result<(), Failure> {
         let now = Self::of(governance);
         for account in now.operators.symmetric_difference(&self.operators) {
             permission::follow(words, *account, now.operators.contains(account))?;

@@ -8,8 +8,10 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::{Governance, Outcome, Refusal, Subject, VOTE_BLOCKS, Value, Wish};
 use althing_types::{Address, StateError};
 
-use super::consensus::{number, reply, selector, vote};
-use super::{Reply, Surroundings, accounts};
+use super::addresses::CHAIN_GOVERNANCE;
+use super::call::{Call, Contract, Reply, selector};
+use super::consensus::{number, reply, vote};
+use super::{accounts, governed};
 
 sol! {
     interface Committee {
@@ -27,8 +29,12 @@ sol! {
 
 use Committee::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = CommitteeCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: CHAIN_GOVERNANCE,
+    interfaces: &[CommitteeCalls::SIGNATURES, accounts::FUNCTIONS],
+    gas: governed::gas,
+    run: |call, input| governed::update(call, |governance, call| run(governance, call, input)),
+};
 
 /// FISCO's codes that no rule of ours has.
 const MEMBER_EXISTS: i32 = -52_000;
@@ -38,18 +44,14 @@ const OUT_OF_RANGE: i32 = -52_003;
 /// The weight of a seat that is granted.
 const FIRST_WEIGHT: u32 = 1;
 
-pub(super) fn call(
-    governance: &mut Governance,
-    around: &mut impl Surroundings,
-    input: &[u8],
-) -> Result<Reply, StateError> {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     Ok(match selector(input) {
         Some(accounts::listOperatorsCall::SELECTOR) => Reply::View(accounts::operators(governance).abi_encode()),
         Some(accounts::getAccountStatusCall::SELECTOR) => {
             let Ok(call) = accounts::getAccountStatusCall::abi_decode(input) else {
                 return Ok(Reply::Unknown);
             };
-            let status = accounts::status(governance, around, call.account)?;
+            let status = accounts::status(governance, env, call.account)?;
             Reply::View(status.to_owned().abi_encode())
         }
         Some(listCommitteeMembersCall::SELECTOR) => Reply::View(list(governance).abi_encode()),
@@ -67,17 +69,17 @@ pub(super) fn call(
             Err(_) => Reply::Unknown,
         },
         Some(queryVotesOfThresholdCall::SELECTOR) => Reply::View(votes_of_threshold(governance).abi_encode()),
-        _ => change(governance, around, input)?,
+        _ => change(governance, env, input)?,
     })
 }
 
-fn change(governance: &mut Governance, around: &mut impl Surroundings, input: &[u8]) -> Result<Reply, StateError> {
+fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     let wish = match wish(governance, input) {
-        Err(Reply::Unknown) => accounts::wish(governance, around, input)?,
+        Err(Reply::Unknown) => accounts::wish(governance, env, input)?,
         wish => wish,
     };
     Ok(match wish {
-        Ok(wish) => answer(&wish, &vote(governance, around, wish.clone())),
+        Ok(wish) => answer(&wish, &vote(governance, env, wish.clone())),
         Err(reply) => reply,
     })
 }

@@ -5,8 +5,10 @@ use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::{Governance, SystemConfig, Wish};
 
-use super::consensus::{reply, selector, vote};
-use super::{Reply, Surroundings};
+use super::addresses::SYSTEM_CONFIG;
+use super::call::{Call, Contract, Reply, selector};
+use super::consensus::{reply, vote};
+use super::governed;
 
 sol! {
     interface Configuration {
@@ -17,31 +19,29 @@ sol! {
 
 use Configuration::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = ConfigurationCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: SYSTEM_CONFIG,
+    interfaces: &[ConfigurationCalls::SIGNATURES],
+    gas: governed::gas,
+    run: |call, input| governed::update(call, |governance, call| Ok(run(governance, call, input))),
+};
 
 /// FISCO's code for a key there is not, or a value that the key does not take.
 const NO_SYSTEM_CONFIG: i32 = -51_300;
 
-/// `in_force` is what the block under way is held to.
-pub(super) fn call(
-    governance: &mut Governance,
-    around: &impl Surroundings,
-    in_force: &SystemConfig,
-    input: &[u8],
-) -> Reply {
+fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     match selector(input) {
         Some(setValueByKeyCall::SELECTOR) => match setValueByKeyCall::abi_decode(input) {
             // FISCO takes a key in any case.
             Ok(call) => reply(&vote(
                 governance,
-                around,
+                env,
                 Wish::Config(call.key.to_ascii_lowercase(), call.value),
             )),
             Err(_) => Reply::Unknown,
         },
         Some(getValueByKeyCall::SELECTOR) => match getValueByKeyCall::abi_decode(input) {
-            Ok(call) => value(governance, in_force, &call.key.to_ascii_lowercase()),
+            Ok(call) => value(governance, env.in_force, &call.key.to_ascii_lowercase()),
             Err(_) => Reply::Unknown,
         },
         _ => Reply::Unknown,

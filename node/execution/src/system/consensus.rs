@@ -6,7 +6,9 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::{Ballot, Governance, Outcome, Refusal, Role, Wish};
 use althing_types::NodeId;
 
-use super::{Reply, Surroundings, code};
+use super::addresses::CONSENSUS;
+use super::call::{Call, Contract, Reply, selector};
+use super::governed;
 
 sol! {
     interface Consensus {
@@ -18,8 +20,12 @@ sol! {
 
 use Consensus::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = ConsensusCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: CONSENSUS,
+    interfaces: &[ConsensusCalls::SIGNATURES],
+    gas: governed::gas,
+    run: |call, input| governed::update(call, |governance, call| Ok(run(governance, call, input))),
+};
 
 /// FISCO's codes that no rule of ours has.
 pub(super) const BAD_NODE_ID: i32 = -51_100;
@@ -27,7 +33,7 @@ const NOT_IN_GROUP: i32 = -51_103;
 const SEALER_ALREADY: i32 = -51_104;
 const OBSERVER_ALREADY: i32 = -51_105;
 
-pub(super) fn call(governance: &mut Governance, around: &impl Surroundings, input: &[u8]) -> Reply {
+fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     let (node, role) = match selector(input) {
         Some(addSealerCall::SELECTOR) => (addSealerCall::abi_decode(input).map(|call| call.node), Role::Sealer),
         Some(addObserverCall::SELECTOR) => (addObserverCall::abi_decode(input).map(|call| call.node), Role::Observer),
@@ -38,7 +44,7 @@ pub(super) fn call(governance: &mut Governance, around: &impl Surroundings, inpu
     let Ok(node) = node.parse::<NodeId>() else {
         return Reply::View(number(BAD_NODE_ID));
     };
-    let outcome = vote(governance, around, Wish::Role(node, role));
+    let outcome = vote(governance, env, Wish::Role(node, role));
     match (&outcome, role) {
         (Err(Refusal::NoChange), Role::Sealer) => Reply::View(number(SEALER_ALREADY)),
         (Err(Refusal::NoChange), Role::Observer) => Reply::View(number(OBSERVER_ALREADY)),
@@ -48,14 +54,14 @@ pub(super) fn call(governance: &mut Governance, around: &impl Surroundings, inpu
 }
 
 /// FISCO's interfaces name no number and no block: a call is about the next change, and is decided when it is carried out.
-pub(super) fn vote(governance: &mut Governance, around: &impl Surroundings, wish: Wish) -> Result<Outcome, Refusal> {
+pub(super) fn vote(governance: &mut Governance, env: &Call<'_, '_>, wish: Wish) -> Result<Outcome, Refusal> {
     let ballot = Ballot {
         number: governance.next_number(&wish.subject()),
         wish,
         force: false,
     };
-    let now = around.now();
-    governance.vote(now, around.account(), &ballot, now.height)
+    let now = env.now();
+    governance.vote(now, env.account(), &ballot, now.height)
 }
 
 pub(super) fn reply(outcome: &Result<Outcome, Refusal>) -> Reply {
@@ -70,6 +76,11 @@ pub(super) fn number(code: i32) -> Vec<u8> {
     I256::try_from(code).unwrap_or_default().abi_encode()
 }
 
-pub(super) fn selector(input: &[u8]) -> Option<[u8; 4]> {
-    input.first_chunk().copied()
+/// FISCO's number for what became of a call.
+pub(super) fn code(outcome: &Result<Outcome, Refusal>) -> i32 {
+    match outcome {
+        Ok(Outcome::Recorded) => 0,
+        Ok(Outcome::Passed) => 1,
+        Err(refusal) => refusal.code(),
+    }
 }

@@ -5,10 +5,11 @@ use alloy_primitives::keccak256;
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_crypto::{AccountSignature, Signer, SmSuite, Suite};
 use althing_types::{Address, U256};
-use revm::interpreter::{Gas, InstructionResult};
+use revm::interpreter::InstructionResult;
 
-use super::consensus::selector;
-use super::{Failure, charge};
+use super::addresses::CRYPTO;
+use super::call::{Call, Contract, Reply, selector};
+use super::words::Failure;
 
 sol! {
     interface Crypto {
@@ -23,16 +24,19 @@ sol! {
 
 use Crypto::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = CryptoCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: CRYPTO,
+    interfaces: &[CryptoCalls::SIGNATURES],
+    gas: |_| CALL_GAS,
+    run: |call, input| run(call, input).map(Reply::View),
+};
 
 /// Gas of a call, beside that of its input.
 const CALL_GAS: u64 = 100;
 /// Gas of a verification, which takes 55 µs.
 const SM2_VERIFY_GAS: u64 = 50_000;
 
-pub(super) fn call(input: &[u8], gas: &mut Gas) -> Result<Vec<u8>, Failure> {
-    charge(gas, CALL_GAS)?;
+fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failure> {
     let unknown = |_| Failure::Halt(InstructionResult::PrecompileError);
     match selector(input) {
         Some(sm3Call::SELECTOR) => {
@@ -48,7 +52,7 @@ pub(super) fn call(input: &[u8], gas: &mut Gas) -> Result<Vec<u8>, Failure> {
             Ok(keccak256(data).abi_encode())
         }
         Some(sm2VerifyCall::SELECTOR) => {
-            charge(gas, SM2_VERIFY_GAS)?;
+            env.charge(SM2_VERIFY_GAS)?;
             let call = sm2VerifyCall::abi_decode(input).map_err(unknown)?;
             let account = signer(&call);
             Ok((account.is_some(), account.unwrap_or_default()).abi_encode_params())

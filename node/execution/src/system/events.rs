@@ -6,7 +6,7 @@ use althing_governance::logs::{Done, Lapsed, LeaseEnded, LeaseGranted, Passed, R
 use althing_governance::{Event, Lapse, Subject};
 use althing_types::{HashFn, Log};
 
-use super::GOVERNANCE;
+use super::addresses::GOVERNANCE;
 
 /// The event with its topic by this hash, as contracts of the group have theirs.
 pub(super) fn log(event: &Event, hash: HashFn) -> Log {

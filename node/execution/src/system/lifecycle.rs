@@ -13,9 +13,11 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::Governance;
 use althing_types::{Address, U256};
 
-use super::consensus::{number, selector};
-use super::words::{Called, Words, account_in, number_in, slot_of};
-use super::{Failure, LIFE_CYCLE, Reply, Standing};
+use super::addresses::LIFE_CYCLE;
+use super::call::{Contract, Reply, selector};
+use super::consensus::number;
+use super::governed;
+use super::words::{AddressKind, Failure, Storage, Words, account_in, number_in, slot_of};
 
 sol! {
     interface LifeCycle {
@@ -30,8 +32,12 @@ sol! {
 
 use LifeCycle::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = LifeCycleCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: LIFE_CYCLE,
+    interfaces: &[LifeCycleCalls::SIGNATURES],
+    gas: governed::gas,
+    run: |call, input| run(&governed::load(call)?, &mut call.storage(), input),
+};
 
 const FROZEN_ALREADY: i32 = -51_900;
 const AVAILABLE_ALREADY: i32 = -51_901;
@@ -78,7 +84,7 @@ impl Record {
         Ok(Self::of(words.word(LIFE_CYCLE, place(contract))?))
     }
 
-    fn store(self, words: &mut Called<'_, '_>, contract: Address) -> Result<(), Failure> {
+    fn store(self, words: &mut Storage<'_, '_>, contract: Address) -> Result<(), Failure> {
         words.write(LIFE_CYCLE, place(contract), self.word())
     }
 }
@@ -93,7 +99,7 @@ fn further(contract: Address, index: u64) -> U256 {
     place(contract).wrapping_add(U256::from(index))
 }
 
-pub(super) fn call(governance: &Governance, words: &mut Called<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
+fn run(governance: &Governance, words: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
     let code = |code| Ok(Reply::View(number(code)));
     match selector(input) {
         Some(freezeCall::SELECTOR) => match freezeCall::abi_decode(input) {
@@ -128,7 +134,7 @@ pub(super) fn call(governance: &Governance, words: &mut Called<'_, '_>, input: &
 }
 
 /// What stands at an address is looked at first, then who asks.
-fn check(governance: &Governance, words: &mut Called<'_, '_>, contract: Address) -> Result<Result<(), i32>, Failure> {
+fn check(governance: &Governance, words: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, Failure> {
     if let Err(code) = exists(words, contract)? {
         return Ok(Err(code));
     }
@@ -137,17 +143,17 @@ fn check(governance: &Governance, words: &mut Called<'_, '_>, contract: Address)
     Ok(if may { Ok(()) } else { Err(NO_AUTHORITY) })
 }
 
-fn exists(words: &mut Called<'_, '_>, contract: Address) -> Result<Result<(), i32>, Failure> {
-    Ok(match words.standing(contract)? {
-        Standing::Contract => Ok(()),
-        Standing::Account | Standing::Ledger => Err(NO_CONTRACT),
-        Standing::Nobody => Err(NOBODY),
+fn exists(words: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, Failure> {
+    Ok(match words.address_kind(contract)? {
+        AddressKind::Contract => Ok(()),
+        AddressKind::Account | AddressKind::Ledger => Err(NO_CONTRACT),
+        AddressKind::Empty => Err(NOBODY),
     })
 }
 
 fn set_frozen(
     governance: &Governance,
-    words: &mut Called<'_, '_>,
+    words: &mut Storage<'_, '_>,
     contract: Address,
     is_frozen: bool,
 ) -> Result<i32, Failure> {
@@ -165,7 +171,7 @@ fn set_frozen(
 }
 
 /// One more contract is frozen, or one less.
-fn count(words: &mut Called<'_, '_>, is_frozen: bool) -> Result<(), Failure> {
+fn count(words: &mut Storage<'_, '_>, is_frozen: bool) -> Result<(), Failure> {
     let (frozen, one) = (words.word(LIFE_CYCLE, FROZEN)?, U256::from(1));
     let now = match is_frozen {
         true => frozen.saturating_add(one),
@@ -176,7 +182,7 @@ fn count(words: &mut Called<'_, '_>, is_frozen: bool) -> Result<(), Failure> {
 
 fn grant(
     governance: &Governance,
-    words: &mut Called<'_, '_>,
+    words: &mut Storage<'_, '_>,
     contract: Address,
     account: Address,
 ) -> Result<i32, Failure> {
@@ -207,7 +213,7 @@ fn grant(
 
 fn revoke(
     governance: &Governance,
-    words: &mut Called<'_, '_>,
+    words: &mut Storage<'_, '_>,
     contract: Address,
     account: Address,
 ) -> Result<i32, Failure> {
@@ -268,7 +274,7 @@ pub(super) fn is_frozen_at<W: Words>(words: &mut W, place: U256) -> Result<bool,
 }
 
 /// A contract was created. Whatever was known of an older one at this address is forgotten.
-pub(super) fn created(words: &mut Called<'_, '_>, contract: Address) -> Result<(), Failure> {
+pub(super) fn created(words: &mut Storage<'_, '_>, contract: Address) -> Result<(), Failure> {
     if Record::load(words, contract)?.is_frozen {
         count(words, false)?;
     }
@@ -281,18 +287,20 @@ pub(super) fn created(words: &mut Called<'_, '_>, contract: Address) -> Result<(
 }
 
 /// How a contract stands, in words that FISCO's tools show as they are.
-fn status(words: &mut Called<'_, '_>, contract: Address) -> Result<&'static str, Failure> {
-    Ok(match words.standing(contract)? {
-        Standing::Nobody => "unknown: nothing is at this address",
-        Standing::Account | Standing::Ledger => "no contract: an account, or the ledger itself, is at this address",
-        Standing::Contract if any_frozen(words)? && is_frozen_at(words, place(contract))? => {
+fn status(words: &mut Storage<'_, '_>, contract: Address) -> Result<&'static str, Failure> {
+    Ok(match words.address_kind(contract)? {
+        AddressKind::Empty => "unknown: nothing is at this address",
+        AddressKind::Account | AddressKind::Ledger => {
+            "no contract: an account, or the ledger itself, is at this address"
+        }
+        AddressKind::Contract if any_frozen(words)? && is_frozen_at(words, place(contract))? => {
             "frozen: its calls are refused until a manager or a seat unfreezes it"
         }
-        Standing::Contract => "available",
+        AddressKind::Contract => "available",
     })
 }
 
-fn list(words: &mut Called<'_, '_>, contract: Address) -> Result<Reply, Failure> {
+fn list(words: &mut Storage<'_, '_>, contract: Address) -> Result<Reply, Failure> {
     let (code, managers) = match exists(words, contract)? {
         Ok(()) => (0, managers(words, contract)?),
         Err(code) => (code, vec![]),

@@ -6,10 +6,11 @@ use althing_governance::abi::{aliveCall, recoverCall};
 use althing_types::{Address, StateError, U256};
 use revm::context::TxEnv;
 
+use super::addresses::GOVERNANCE;
 use super::permission::DEPLOY;
 use super::rows::{self, Table};
-use super::words::{Called, Look};
-use super::{Failure, GOVERNANCE, accounts, lifecycle};
+use super::words::{Failure, Look, Storage};
+use super::{accounts, lifecycle};
 use crate::evm::Host;
 use crate::selectors::canonical_selector;
 
@@ -61,7 +62,7 @@ pub(crate) fn may_write(
 
 /// Makes who signed the first manager of a contract. It is a part of what the creation was paid for.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
-    let mut words = Called {
+    let mut words = Storage {
         context: host,
         gas: None,
         is_static: false,

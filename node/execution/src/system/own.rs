@@ -10,12 +10,27 @@ use althing_governance::abi::{
 use althing_governance::{
     Ballot, Governance, LeaseWish, Outcome, PROOF_BLOCKS, Proof, RecoveryFault, Refusal, Role, Subject, Wish,
 };
-use althing_types::{Address, B256, Bytes, HashFn, NodeId, StateError};
+use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
 use super::accounts::NO_ACCOUNT;
-use super::consensus::{BAD_NODE_ID, selector};
+use super::addresses::GOVERNANCE;
+use super::call::{Call, Contract, Reply, selector};
+use super::consensus::{BAD_NODE_ID, code};
+use super::governed;
 use super::recovery::{check_recovery, recovery_in};
-use super::{GOVERNANCE, Reply, Standing, Surroundings, code};
+use super::words::AddressKind;
+
+pub(super) const CONTRACT: Contract = Contract {
+    address: GOVERNANCE,
+    interfaces: &[althing_governance::abi::FUNCTIONS],
+    gas,
+    run: |call, input| governed::update(call, |governance, call| run(governance, call, input)),
+};
+
+/// Gas of a byte of a recovery: a signature of 65 bytes costs as much as `ecRecover`.
+const RECOVERY_BYTE_GAS: u64 = 325;
+/// Gas of verifying a node's signature in a proof of liveness.
+const PROOF_GAS: u64 = 55_000;
 
 /// Keeps the signature apart from every other one of a node.
 const ALIVE: &[u8] = b"althing/alive/v1";
@@ -54,25 +69,21 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256) -> Vec<
 /// What is wrong with a call before any rule was asked.
 type Asked = Result<Result<Outcome, Refusal>, (i32, &'static str)>;
 
-pub(super) fn call(
-    governance: &mut Governance,
-    around: &mut impl Surroundings,
-    input: &[u8],
-) -> Result<Reply, StateError> {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     if selector(input) == Some(stateCall::SELECTOR) {
         return Ok(Reply::View(governance.encode().abi_encode()));
     }
     let asked = match selector(input) {
         Some(aliveCall::SELECTOR) => match aliveCall::abi_decode(input) {
-            Ok(call) => Some(alive(governance, around, &call)?),
+            Ok(call) => Some(alive(governance, env, &call)?),
             Err(_) => None,
         },
-        Some(recoverCall::SELECTOR) => Some(Ok(recover(governance, around, input)?)),
+        Some(recoverCall::SELECTOR) => Some(Ok(recover(governance, env, input)?)),
         Some(voteAccountCall::SELECTOR) => match voteAccountCall::abi_decode(input) {
-            Ok(call) => Some(account(governance, around, &call)?),
+            Ok(call) => Some(account(governance, env, &call)?),
             Err(_) => None,
         },
-        _ => decide(governance, around, input).ok(),
+        _ => decide(governance, env, input).ok(),
     };
     Ok(match asked {
         None => Reply::Unknown,
@@ -87,12 +98,8 @@ fn told(code: i32, reason: &str) -> Vec<u8> {
 }
 
 /// Everything that a seat does. The outer error is a call that no function of the contract is.
-fn decide(
-    governance: &mut Governance,
-    around: &impl Surroundings,
-    input: &[u8],
-) -> Result<Asked, alloy_sol_types::Error> {
-    let (now, account) = (around.now(), around.account());
+fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Result<Asked, alloy_sol_types::Error> {
+    let (now, account) = (env.now(), env.account());
     let mut vote = |wish, number, force, seen| {
         let ballot = Ballot { wish, number, force };
         Ok(governance.vote(now, account, &ballot, seen))
@@ -147,16 +154,12 @@ fn decide(
                 governance.return_lease(now, account, node, call.askedIn)
             })
         }
-        _ => return withdraw(governance, around, input),
+        _ => return withdraw(governance, env, input),
     })
 }
 
-fn withdraw(
-    governance: &mut Governance,
-    around: &impl Surroundings,
-    input: &[u8],
-) -> Result<Asked, alloy_sol_types::Error> {
-    let (now, account) = (around.now(), around.account());
+fn withdraw(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Result<Asked, alloy_sol_types::Error> {
+    let (now, account) = (env.now(), env.account());
     let mut withdraw = |subject: &Subject, voted_in| Ok(governance.withdraw(now, account, subject, voted_in));
     Ok(match selector(input) {
         Some(withdrawRoleCall::SELECTOR) => {
@@ -197,12 +200,11 @@ fn named(node: &str, act: impl FnOnce(NodeId) -> Result<Outcome, Refusal>) -> As
 }
 
 /// Other than FISCO's interface, this one takes an account that the state does not know: a stolen key can be frozen before it is used.
-fn account(
-    governance: &mut Governance,
-    around: &mut impl Surroundings,
-    call: &voteAccountCall,
-) -> Result<Asked, StateError> {
-    if matches!(around.standing(call.account)?, Standing::Contract | Standing::Ledger) {
+fn account(governance: &mut Governance, env: &mut Call<'_, '_>, call: &voteAccountCall) -> Result<Asked, StateError> {
+    if matches!(
+        env.address_kind(call.account)?,
+        AddressKind::Contract | AddressKind::Ledger
+    ) {
         return Ok(Err((NO_ACCOUNT, "no account: managers freeze contracts, at 0x1007")));
     }
     let ballot = Ballot {
@@ -210,15 +212,15 @@ fn account(
         number: call.number,
         force: false,
     };
-    Ok(Ok(governance.vote(around.now(), around.account(), &ballot, call.seen)))
+    Ok(Ok(governance.vote(env.now(), env.account(), &ballot, call.seen)))
 }
 
 /// A proof is checked here against the chain and the node's key; the rules are asked afterwards.
-fn alive(governance: &mut Governance, around: &mut impl Surroundings, call: &aliveCall) -> Result<Asked, StateError> {
+fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<Asked, StateError> {
     let Ok(node) = call.node.parse::<NodeId>() else {
         return Ok(Err(NO_NODE_ID));
     };
-    let now = around.now();
+    let now = env.now();
     if call.height >= now.height || now.height - call.height > PROOF_BLOCKS {
         return Ok(Ok(Err(Refusal::ProofHeight {
             found: call.height,
@@ -226,14 +228,14 @@ fn alive(governance: &mut Governance, around: &mut impl Surroundings, call: &ali
             accepted: PROOF_BLOCKS,
         })));
     }
-    let Some((hash, unix_ms)) = around.ancestor(call.height)? else {
+    let Some((hash, unix_ms)) = env.ancestor(call.height)? else {
         return Ok(Err((NO_PERMISSION, "the chain has no such block")));
     };
     if hash != call.blockHash {
         return Ok(Err((NO_PERMISSION, "the chain has another block at this height")));
     }
     let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash);
-    if !around.is_signed(&node, &around.hash(&signed), &call.signature) {
+    if !env.is_signed(&node, &env.hash(&signed), &call.signature) {
         return Ok(Err((NO_PERMISSION, "it is not signed by the node")));
     }
     let proof = Proof {
@@ -244,34 +246,36 @@ fn alive(governance: &mut Governance, around: &mut impl Surroundings, call: &ali
     Ok(Ok(governance.alive(now, &proof)))
 }
 
-/// Whether a call is about a recovery, whose signatures cost gas.
-pub(super) fn is_recovery(contract: Address, input: &[u8]) -> bool {
-    contract == GOVERNANCE && selector(input) == Some(recoverCall::SELECTOR)
+fn gas(input: &[u8]) -> u64 {
+    let signatures = match selector(input) {
+        Some(recoverCall::SELECTOR) => RECOVERY_BYTE_GAS * input.len() as u64,
+        Some(aliveCall::SELECTOR) => PROOF_GAS,
+        _ => 0,
+    };
+    governed::gas(input) + signatures
 }
 
 /// The outer error is a state that cannot be read.
 fn recover(
     governance: &mut Governance,
-    around: &mut impl Surroundings,
+    env: &mut Call<'_, '_>,
     input: &[u8],
 ) -> Result<Result<Outcome, Refusal>, StateError> {
-    let now = around.now();
+    let now = env.now();
     let parent = now.height.saturating_sub(1);
     // The place comes first: elsewhere no signature is looked at.
-    if !around.leads() {
+    if !env.leads() {
         return Ok(Err(RecoveryFault::Place.into()));
     }
     let recovery = match recovery_in(input) {
         Ok(recovery) => recovery,
         Err(fault) => return Ok(Err(fault.into())),
     };
-    let Some((hash, _)) = around.ancestor(parent)? else {
+    let Some((hash, _)) = env.ancestor(parent)? else {
         return Ok(Err(RecoveryFault::Place.into()));
     };
-    Ok(
-        match check_recovery(governance, &recovery, (parent, hash), around.suite()) {
-            Ok(()) => governance.recover(now, &recovery, recovery.digest(around.suite().hash_fn())),
-            Err(fault) => Err(fault.into()),
-        },
-    )
+    Ok(match check_recovery(governance, &recovery, (parent, hash), env.suite) {
+        Ok(()) => governance.recover(now, &recovery, recovery.digest(env.suite.hash_fn())),
+        Err(fault) => Err(fault.into()),
+    })
 }

@@ -5,10 +5,12 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::{Governance, Limits};
 use althing_types::Address;
 
-use super::consensus::{number, selector};
+use super::addresses::PERMISSION;
+use super::call::{Contract, Reply, selector};
+use super::consensus::number;
 use super::rows::{Row, Table};
-use super::words::Called;
-use super::{Failure, Reply, Standing, lifecycle};
+use super::words::{AddressKind, Failure, Storage};
+use super::{governed, lifecycle};
 
 sol! {
     interface Permission {
@@ -23,8 +25,12 @@ sol! {
 
 use Permission::*;
 
-/// What it is called by.
-pub(super) const FUNCTIONS: &[&str] = PermissionCalls::SIGNATURES;
+pub(super) const CONTRACT: Contract = Contract {
+    address: PERMISSION,
+    interfaces: &[PermissionCalls::SIGNATURES],
+    gas: governed::gas,
+    run: |call, input| run(&governed::load(call)?, &mut call.storage(), input),
+};
 
 /// Who may deploy contracts.
 pub(super) const DEPLOY: &str = "_sys_tables_";
@@ -53,7 +59,7 @@ const ROWS_BY_SEATS: u64 = 768;
 /// Rows of a contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
-pub(super) fn call(governance: &Governance, words: &mut Called<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
+fn run(governance: &Governance, words: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
     let code = |code| Ok(Reply::View(number(code)));
     match selector(input) {
         Some(insertCall::SELECTOR) => match insertCall::abi_decode(input) {
@@ -101,7 +107,7 @@ fn named(table: &str, account: &str) -> Result<(Table, Address), i32> {
     Ok((Table::system(table), account))
 }
 
-fn insert(governance: &Governance, words: &mut Called<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
+fn insert(governance: &Governance, words: &mut Storage<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
     let (table, account) = match named(table, account) {
         Ok(named) => named,
         Err(code) => return Ok(code),
@@ -120,7 +126,7 @@ fn insert(governance: &Governance, words: &mut Called<'_, '_>, table: &str, acco
     Ok(DONE)
 }
 
-fn remove(governance: &Governance, words: &mut Called<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
+fn remove(governance: &Governance, words: &mut Storage<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
     let (table, account) = match named(table, account) {
         Ok(named) => named,
         Err(NO_TABLE | NAME_TOO_LONG) => return Ok(ROW_MISSING),
@@ -140,7 +146,7 @@ fn remove(governance: &Governance, words: &mut Called<'_, '_>, table: &str, acco
     Ok(DONE)
 }
 
-fn by_name(governance: &Governance, words: &mut Called<'_, '_>, name: &str) -> Result<String, Failure> {
+fn by_name(governance: &Governance, words: &mut Storage<'_, '_>, name: &str) -> Result<String, Failure> {
     if VOTED.contains(&name) {
         let seats = governance.seats().keys();
         let rows: Vec<Row> = seats
@@ -157,12 +163,12 @@ fn by_name(governance: &Governance, words: &mut Called<'_, '_>, name: &str) -> R
     }
 }
 
-fn grant_write(words: &mut Called<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
+fn grant_write(words: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
     let table = Table::contract(contract);
     if table.has(words, account)? {
         return Ok(ROW_EXISTS);
     }
-    if words.standing(contract)? != Standing::Contract {
+    if words.address_kind(contract)? != AddressKind::Contract {
         return Ok(NO_CONTRACT);
     }
     let is_full = table.len(words)? >= ROWS_OF_A_CONTRACT;
@@ -174,7 +180,7 @@ fn grant_write(words: &mut Called<'_, '_>, contract: Address, account: Address) 
     Ok(DONE)
 }
 
-fn revoke_write(words: &mut Called<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
+fn revoke_write(words: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
     let table = Table::contract(contract);
     if !table.has(words, account)? {
         return Ok(ROW_MISSING);
@@ -188,7 +194,7 @@ fn revoke_write(words: &mut Called<'_, '_>, contract: Address, account: Address)
 }
 
 /// What a vote on operators did, in FISCO's tables: an operator has a row of both.
-pub(super) fn follow(words: &mut Called<'_, '_>, account: Address, is_operator: bool) -> Result<(), Failure> {
+pub(super) fn follow(words: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), Failure> {
     for table in [DEPLOY, NAMES].map(Table::system) {
         match (table.has(words, account)?, is_operator) {
             (false, true) => table.insert(words, account)?,

@@ -13,7 +13,7 @@ use althing_governance::{Governance, RecoveryFault};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Bytes, Recovery, Transaction};
 
-use super::GOVERNANCE;
+use super::addresses::GOVERNANCE;
 use crate::selectors::{canonical, canonical_selector};
 
 /// The call that records a recovery.

@@ -10,8 +10,8 @@
 
 use althing_types::{Address, U256};
 
-use super::words::{Called, Words, account_in, number_in, slot_of};
-use super::{Failure, PERMISSION};
+use super::addresses::PERMISSION;
+use super::words::{Failure, Storage, Words, account_in, number_in, slot_of};
 
 /// How many contracts have rows: where none has, nobody looks any further.
 const CONTRACTS: U256 = U256::ZERO;
@@ -106,7 +106,7 @@ impl Table {
     }
 
     /// Gives an account a row that has none.
-    pub(super) fn insert(self, words: &mut Called<'_, '_>, account: Address) -> Result<(), Failure> {
+    pub(super) fn insert(self, words: &mut Storage<'_, '_>, account: Address) -> Result<(), Failure> {
         let head = self.head(words)?;
         let since = words.height().saturating_add(1);
         if head.rows == 0 && self.is_contract {
@@ -121,7 +121,7 @@ impl Table {
     }
 
     /// Takes the row of an account that has one, at once. The last row moves into its place.
-    pub(super) fn remove(self, words: &mut Called<'_, '_>, account: Address) -> Result<(), Failure> {
+    pub(super) fn remove(self, words: &mut Storage<'_, '_>, account: Address) -> Result<(), Failure> {
         let head = self.head(words)?;
         let place = number_in(words.word(PERMISSION, self.place(account))?, 0);
         let (Some(index), Some(last)) = (place.checked_sub(1), head.rows.checked_sub(1)) else {

@@ -4,7 +4,7 @@ use alloy_primitives::keccak256;
 use althing_governance::{Governance, Limits};
 use althing_types::{Address, B256, ChangeSet, StateError, StateReader, U256};
 
-use super::GOVERNANCE;
+use super::addresses::GOVERNANCE;
 
 /// Where the length is. The words follow at its hash, as Solidity lays out `bytes`.
 const LENGTH: U256 = U256::ZERO;

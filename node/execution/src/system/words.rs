@@ -5,7 +5,6 @@ use althing_types::{Address, StateError, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::{Gas, InstructionResult};
 
-use super::{Failure, READ_GAS, Standing, charge, standing};
 use crate::evm::Host;
 use crate::prices::OVERWRITE_GAS;
 
@@ -13,6 +12,53 @@ use crate::prices::OVERWRITE_GAS;
 const NEW_WORD_GAS: u64 = 20_000;
 /// Gas beside that of a read for a word that the transaction has not read before: 2,100 in all, as for `SLOAD`.
 const COLD_READ_GAS: u64 = 1_900;
+
+/// For each word that is read.
+pub(super) const READ_GAS: u64 = 200;
+
+/// Why a call has no answer.
+pub(super) enum Failure {
+    /// Its frame ends as an exception.
+    Halt(InstructionResult),
+    /// The state cannot be read: this node's fault.
+    State(StateError),
+}
+
+impl From<StateError> for Failure {
+    fn from(error: StateError) -> Self {
+        Self::State(error)
+    }
+}
+
+pub(super) fn charge(gas: &mut Gas, cost: u64) -> Result<(), Failure> {
+    match gas.record_regular_cost(cost) {
+        true => Ok(()),
+        false => Err(Failure::Halt(InstructionResult::PrecompileOOG)),
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum AddressKind {
+    Empty,
+    /// Without code.
+    Account,
+    /// Deployed by a transaction or by genesis.
+    Contract,
+    /// A system contract, or an address that is reserved for one.
+    Ledger,
+}
+
+pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<AddressKind, StateError> {
+    if super::list::system_addresses(context.chain.version).any(|it| it == address) {
+        return Ok(AddressKind::Ledger);
+    }
+    let account = context.journal_mut().load_account(address).map_err(|error| error.0)?;
+    Ok(match (account.info.is_empty(), account.info.is_empty_code_hash()) {
+        (true, _) => AddressKind::Empty,
+        (false, true) => AddressKind::Account,
+        (false, false) => AddressKind::Contract,
+    })
+}
 
 /// Words that can be read.
 pub(super) trait Words {
@@ -39,14 +85,14 @@ pub(super) fn number_in(word: U256, place: usize) -> u64 {
 }
 
 /// A call under way: words cost gas, and what is written is taken back with the call's frame.
-pub(super) struct Called<'b, 'a> {
+pub(super) struct Storage<'b, 'a> {
     pub(super) context: &'b mut Host<'a>,
     /// None where nobody pays: what is written is a part of something that was paid for.
     pub(super) gas: Option<&'b mut Gas>,
     pub(super) is_static: bool,
 }
 
-impl Called<'_, '_> {
+impl Storage<'_, '_> {
     fn charge(&mut self, cost: u64) -> Result<(), Failure> {
         match &mut self.gas {
             Some(gas) => charge(gas, cost),
@@ -81,13 +127,13 @@ impl Called<'_, '_> {
     }
 
     /// What is at an address.
-    pub(super) fn standing(&mut self, address: Address) -> Result<Standing, Failure> {
+    pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, Failure> {
         self.charge(READ_GAS)?;
-        Ok(standing(self.context, address)?)
+        Ok(address_kind(self.context, address)?)
     }
 }
 
-impl Words for Called<'_, '_> {
+impl Words for Storage<'_, '_> {
     type Error = Failure;
 
     fn word(&mut self, contract: Address, slot: U256) -> Result<U256, Failure> {

@@ -4,7 +4,7 @@ use alloy_primitives::hex;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, CREATE2_DEPLOYER, CRYPTO, GOVERNANCE, LIFE_CYCLE, MULTICALL3, PERMISSION,
-    SYSTEM_CONFIG, SYSTEM_CONTRACTS, genesis_changes, status,
+    SYSTEM_CONFIG, genesis_changes, status, system_addresses,
 };
 use althing_types::genesis::Predeploy;
 use althing_types::{Address, B256, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateReader, U256};
@@ -31,10 +31,10 @@ fn changes(predeploys: &[Predeploy]) -> ChangeSet {
 fn predeploys_are_there_when_genesis_asks_for_them() {
     let none = changes(&[]);
     assert!(!none.accounts.contains_key(&MULTICALL3) && !none.accounts.contains_key(&CREATE2_DEPLOYER));
-    assert_eq!(none.accounts.len(), SYSTEM_CONTRACTS.len());
+    assert_eq!(none.accounts.len(), 14);
     assert_eq!(none.code.len(), 1);
     let both = changes(&[Predeploy::Multicall3, Predeploy::Create2]);
-    assert_eq!(both.accounts.len(), SYSTEM_CONTRACTS.len() + 2);
+    assert_eq!(both.accounts.len(), 14 + 2);
     for account in both.accounts.values() {
         let account = account.unwrap();
         assert_eq!((account.nonce, account.balance), (1, U256::ZERO));
@@ -60,7 +60,7 @@ fn multicall3_and_the_create2_deployer_work() {
 #[test]
 fn system_contract_addresses_carry_stub_code_that_never_looks_like_success() {
     let state = MemoryState::new(&changes(&[]));
-    for address in SYSTEM_CONTRACTS {
+    for address in system_addresses(1) {
         let there = [
             SYSTEM_CONFIG,
             CONSENSUS,

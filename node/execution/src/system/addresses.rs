@@ -1,0 +1,31 @@
+//! The addresses of system contracts that other modules refer to.
+
+use alloy_primitives::{Address, address};
+use althing_governance::abi;
+
+/// FISCO's system configuration.
+pub const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
+/// FISCO's list of sealers and observers.
+pub const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+/// FISCO's lists of who may write where.
+pub const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
+/// FISCO's managers of contracts, and what they froze.
+pub const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
+/// FISCO's committee.
+pub const CHAIN_GOVERNANCE: Address = address!("0000000000000000000000000000000000001008");
+/// FISCO's hashes and signatures of the SM edition.
+pub const CRYPTO: Address = address!("0000000000000000000000000000000000005006");
+/// The contract of our own, whose storage holds the governance of the group.
+pub const GOVERNANCE: Address = abi::ADDRESS;
+
+/// FISCO's table factory, CRUD, name service, parallel config, gas charging, key-value tables and working sealers. Block 0 has their stubs in
+/// every protocol version, so this list never changes.
+pub(super) const RESERVED: [Address; 7] = [
+    address!("0000000000000000000000000000000000001001"),
+    address!("0000000000000000000000000000000000001002"),
+    address!("0000000000000000000000000000000000001004"),
+    address!("0000000000000000000000000000000000001006"),
+    address!("0000000000000000000000000000000000001009"),
+    address!("0000000000000000000000000000000000001010"),
+    address!("0000000000000000000000000000000000001011"),
+];

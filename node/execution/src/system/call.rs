@@ -1,0 +1,97 @@
+//! The one shape of a system contract and of a call to it.
+
+use althing_crypto::Suite;
+use althing_governance::{Moment, SystemConfig};
+use althing_types::{Address, B256, NodeId, StateError};
+use revm::context::{Block, ContextTr, Transaction};
+use revm::interpreter::Gas;
+
+use super::addresses::GOVERNANCE;
+use super::words::{AddressKind, Failure, Storage, address_kind, charge};
+use crate::evm::Host;
+
+pub(super) struct Contract {
+    pub address: Address,
+    /// The signatures of its functions, from which their SM3 selectors are computed.
+    pub interfaces: &'static [&'static [&'static str]],
+    /// The gas that is charged for an input before `run`, beside that for copying it.
+    pub gas: fn(&[u8]) -> u64,
+    /// The input begins with the Keccak-256 selector in both editions.
+    pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, Failure>,
+}
+
+pub(super) enum Reply {
+    /// The output of a call that leaves the governance value as it is.
+    View(Vec<u8>),
+    /// The output of a call after which the governance value is written.
+    Changed(Vec<u8>),
+    /// An unknown function or malformed arguments: the frame ends as an exception.
+    Unknown,
+}
+
+pub(super) struct Call<'b, 'a> {
+    pub context: &'b mut Host<'a>,
+    pub gas: &'b mut Gas,
+    pub is_static: bool,
+    pub suite: &'b dyn Suite,
+    /// The limits of the current block.
+    pub in_force: &'b SystemConfig,
+    pub is_first_transaction: bool,
+}
+
+impl<'a> Call<'_, 'a> {
+    /// To be called before the work that it pays for.
+    pub(super) fn charge(&mut self, cost: u64) -> Result<(), Failure> {
+        charge(self.gas, cost)
+    }
+
+    /// Charges each read and write, and refuses writes in a static call.
+    pub(super) fn storage(&mut self) -> Storage<'_, 'a> {
+        Storage {
+            context: self.context,
+            gas: Some(self.gas),
+            is_static: self.is_static,
+        }
+    }
+
+    pub(super) fn now(&self) -> Moment {
+        let block = self.context.block();
+        Moment {
+            height: block.number().saturating_to(),
+            unix_ms: block.timestamp().saturating_to::<u64>().saturating_mul(1_000),
+        }
+    }
+
+    /// The signer of the transaction, also when a contract calls, as in FISCO.
+    pub(super) fn account(&self) -> Address {
+        self.context.tx().caller()
+    }
+
+    /// The hash of an earlier block, and its time in milliseconds since 1970.
+    pub(super) fn ancestor(&mut self, height: u64) -> Result<Option<(B256, u64)>, StateError> {
+        self.context.db_mut().ancestor(height)
+    }
+
+    pub(super) fn is_signed(&self, node: &NodeId, digest: &B256, signature: &[u8]) -> bool {
+        self.suite.verify_node(node.as_bytes(), digest, signature).is_ok()
+    }
+
+    /// With the hash of the edition, which may differ from that of the EVM.
+    pub(super) fn hash(&self, bytes: &[u8]) -> B256 {
+        (self.suite.hash_fn())(bytes)
+    }
+
+    /// Whether the first transaction of the block calls the governance contract directly.
+    pub(super) fn leads(&self) -> bool {
+        // A system contract makes no calls, so a transaction to it has no other frame.
+        self.is_first_transaction && self.context.tx().kind().to() == Some(&GOVERNANCE)
+    }
+
+    pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, StateError> {
+        address_kind(self.context, address)
+    }
+}
+
+pub(super) fn selector(input: &[u8]) -> Option<[u8; 4]> {
+    input.first_chunk().copied()
+}

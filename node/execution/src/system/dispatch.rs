@@ -1,0 +1,105 @@
+//! Connects the list of system contracts to revm.
+
+use std::sync::Arc;
+
+use alloy_primitives::map::AddressSet;
+use althing_crypto::Suite;
+use althing_governance::SystemConfig;
+use althing_types::Bytes;
+use revm::handler::{EthPrecompiles, PrecompileProvider};
+use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
+use revm::primitives::hardfork::SpecId;
+
+use super::call::{Call, Contract, Reply};
+use super::list;
+use super::words::{Failure, charge};
+use crate::evm::Host;
+use crate::prices;
+use crate::selectors::canonical;
+
+/// Ethereum's precompiled contracts and ours.
+pub(crate) struct Contracts {
+    ethereum: EthPrecompiles,
+    addresses: AddressSet,
+    suite: Arc<dyn Suite>,
+    in_force: SystemConfig,
+    /// Whether the first transaction of a block is running.
+    pub(crate) leads: bool,
+}
+
+impl Contracts {
+    pub(crate) fn new(version: u32, spec: SpecId, suite: Arc<dyn Suite>, in_force: SystemConfig) -> Self {
+        let ethereum = EthPrecompiles::new(spec);
+        let mut addresses = ethereum.warm_addresses().clone();
+        addresses.extend(list::contracts(version).map(|contract| contract.address));
+        Self {
+            ethereum,
+            addresses,
+            suite,
+            in_force,
+            leads: false,
+        }
+    }
+
+    fn call(
+        &self,
+        contract: &Contract,
+        context: &mut Host<'_>,
+        inputs: &CallInputs,
+        gas: &mut Gas,
+    ) -> Result<Vec<u8>, Failure> {
+        // DELEGATECALL and CALLCODE would run it on the storage of the caller.
+        if inputs.target_address != inputs.bytecode_address {
+            return Err(Failure::Halt(InstructionResult::PrecompileError));
+        }
+        // Before the copy: a call without gas must not make a node copy megabytes.
+        charge(
+            gas,
+            prices::WORD_GAS.saturating_mul(inputs.input.len().div_ceil(32) as u64),
+        )?;
+        let input = inputs.input.bytes(context);
+        let input = &*canonical(&input);
+        charge(gas, (contract.gas)(input))?;
+        let mut call = Call {
+            context,
+            gas,
+            is_static: inputs.is_static,
+            suite: &*self.suite,
+            in_force: &self.in_force,
+            is_first_transaction: self.leads,
+        };
+        match (contract.run)(&mut call, input)? {
+            Reply::View(output) | Reply::Changed(output) => Ok(output),
+            Reply::Unknown => Err(Failure::Halt(InstructionResult::PrecompileError)),
+        }
+    }
+}
+
+impl<'a> PrecompileProvider<Host<'a>> for Contracts {
+    type Output = InterpreterResult;
+
+    fn set_spec(&mut self, spec: SpecId) -> bool {
+        PrecompileProvider::<Host<'a>>::set_spec(&mut self.ethereum, spec)
+    }
+
+    fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
+        let Some(contract) = list::find(context.chain.version, &inputs.bytecode_address) else {
+            return prices::charged(inputs, |inputs| self.ethereum.run(context, inputs));
+        };
+        let mut gas = Gas::new(inputs.gas_limit);
+        let outcome = self.call(contract, context, inputs, &mut gas);
+        let (result, output) = match outcome {
+            Ok(output) => (InstructionResult::Return, output.into()),
+            Err(Failure::Halt(result)) => {
+                gas.spend_all();
+                (result, Bytes::new())
+            }
+            Err(Failure::State(error)) => return Err(error.to_string()),
+        };
+        Ok(Some(InterpreterResult::new(result, output, gas)))
+    }
+
+    fn warm_addresses(&self) -> &AddressSet {
+        &self.addresses
+    }
+}

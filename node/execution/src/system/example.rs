@@ -1,0 +1,39 @@
+//! A native contract to copy (docs/extending.md): one number for each account. Only the tests of this crate have it.
+
+use alloy_primitives::{Address, address};
+use alloy_sol_types::{SolInterface, SolValue, sol};
+
+use super::call::{Call, Contract, Reply};
+use super::words::{Failure, Words, slot_of};
+
+sol! {
+    interface Example {
+        function set(uint256 value);
+        function get(address account) view returns (uint256);
+    }
+}
+
+use Example::ExampleCalls;
+
+const ADDRESS: Address = address!("0000000000000000000000000000000000005001");
+
+pub(super) const CONTRACT: Contract = Contract {
+    address: ADDRESS,
+    interfaces: &[ExampleCalls::SIGNATURES],
+    gas: |_| 500,
+    run,
+};
+
+fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
+    let slot = |account: Address| slot_of(&[account.as_slice()]);
+    let output = match ExampleCalls::abi_decode(input) {
+        Ok(ExampleCalls::set(set)) => {
+            let signer = call.account();
+            call.storage().write(ADDRESS, slot(signer), set.value)?;
+            vec![]
+        }
+        Ok(ExampleCalls::get(get)) => call.storage().word(ADDRESS, slot(get.account))?.abi_encode(),
+        Err(_) => return Ok(Reply::Unknown),
+    };
+    Ok(Reply::View(output))
+}

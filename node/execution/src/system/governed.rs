@@ -1,0 +1,99 @@
+//! The governance value inside a call. Only the contracts that need it read it, and pay for each of its words.
+
+use althing_governance::{Governance, Limits};
+use althing_types::{Address, StateError, U256};
+use revm::context::{ContextTr, JournalTr};
+use revm::interpreter::{Gas, InstructionResult};
+
+use super::accounts::Accounts;
+use super::addresses::GOVERNANCE;
+use super::call::{Call, Reply};
+use super::words::{Failure, READ_GAS, charge};
+use super::{events, store};
+use crate::evm::Host;
+use crate::prices;
+
+const CALL_GAS: u64 = 3_000;
+/// For each word that changes.
+const WRITE_GAS: u64 = 5_000;
+
+/// The base price of these contracts.
+pub(super) fn gas(input: &[u8]) -> u64 {
+    CALL_GAS + prices::of_long_arguments(input.len())
+}
+
+pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, Failure> {
+    Ok(read(call.context, call.gas)?.0)
+}
+
+/// Runs `change` on the value, and writes it back after [`Reply::Changed`].
+pub(super) fn update(
+    call: &mut Call<'_, '_>,
+    change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
+) -> Result<Reply, Failure> {
+    let (mut governance, before) = read(call.context, call.gas)?;
+    let accounts = Accounts::of(&governance);
+    let reply = change(&mut governance, call)?;
+    if let Reply::Changed(_) = reply {
+        if call.is_static {
+            return Err(Failure::Halt(InstructionResult::StateChangeDuringStaticCall));
+        }
+        write(call.context, &mut governance, &before, call.gas)?;
+        accounts.follow(&mut call.storage(), &governance)?;
+    }
+    Ok(reply)
+}
+
+/// The words of the value in block 0.
+pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
+    let words = store::words(governance).into_iter();
+    words
+        .filter(|(_, word)| !word.is_zero())
+        .map(|(slot, word)| ((GOVERNANCE, slot), word))
+}
+
+/// The governance value, with the words that it is in.
+fn read(context: &mut Host<'_>, gas: &mut Gas) -> Result<(Governance, Vec<(U256, U256)>), Failure> {
+    let mut before = vec![];
+    let journal = context.journal_mut();
+    journal.load_account(GOVERNANCE).map_err(|error| error.0)?;
+    let found = store::load(|slot| {
+        // Before each read: a call with little gas must not make a node read much.
+        charge(gas, READ_GAS)?;
+        let value = journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data;
+        before.push((slot, value));
+        Ok::<_, Failure>(value)
+    })?;
+    let found = found.ok_or(Failure::Halt(InstructionResult::PrecompileError))?;
+    Ok((found, before))
+}
+
+/// Writes the words that differ, and the events of what happened.
+fn write(
+    context: &mut Host<'_>,
+    governance: &mut Governance,
+    before: &[(U256, U256)],
+    gas: &mut Gas,
+) -> Result<(), Failure> {
+    let events = governance.take_events();
+    let after = store::words(governance);
+    // A state that could not be read again is never written.
+    if after.len() > Limits::BYTES / 32 {
+        return Err(Failure::Halt(InstructionResult::PrecompileError));
+    }
+    // Both list the same slots in the same order, as far as the shorter one goes.
+    let gone = before.iter().skip(after.len()).map(|(slot, _)| (*slot, U256::ZERO));
+    let words = after.iter().copied().chain(gone).enumerate();
+    let changed: Vec<_> = words.filter(|(index, word)| before.get(*index) != Some(word)).collect();
+    charge(gas, WRITE_GAS * changed.len() as u64)?;
+    let hash = context.chain.hash;
+    let journal = context.journal_mut();
+    for (_, (slot, word)) in changed {
+        journal.sstore(GOVERNANCE, slot, word).map_err(|error| error.0)?;
+    }
+    journal.touch_account(GOVERNANCE);
+    for event in events {
+        journal.log(events::log(&event, hash));
+    }
+    Ok(())
+}

@@ -1,0 +1,50 @@
+//! The system contracts of each protocol version. Dispatch, warm addresses, selectors and the stubs of block 0 follow from this one list.
+
+use althing_types::Address;
+
+use super::addresses::RESERVED;
+use super::call::Contract;
+
+/// Each with the first protocol version that has it. A row in a released version would change the blocks of existing groups.
+const CONTRACTS: &[(u32, Contract)] = &[
+    (1, super::configuration::CONTRACT),
+    (1, super::consensus::CONTRACT),
+    (1, super::permission::CONTRACT),
+    (1, super::lifecycle::CONTRACT),
+    (1, super::committee::CONTRACT),
+    (1, super::crypto::CONTRACT),
+    (1, super::own::CONTRACT),
+    #[cfg(test)]
+    (u32::MAX, super::example::CONTRACT),
+];
+
+pub(super) fn contracts(version: u32) -> impl Iterator<Item = &'static Contract> {
+    CONTRACTS
+        .iter()
+        .filter(move |(since, _)| *since <= version)
+        .map(|(_, contract)| contract)
+}
+
+pub(super) fn find(version: u32, address: &Address) -> Option<&'static Contract> {
+    contracts(version).find(|contract| contract.address == *address)
+}
+
+/// False for an address that is only reserved.
+pub(crate) fn is_contract(version: u32, address: &Address) -> bool {
+    find(version, address).is_some()
+}
+
+/// The addresses with a stub in block 0 of a protocol version: its system contracts, and those that are reserved for FISCO's others.
+pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
+    let own = contracts(version).map(|contract| contract.address);
+    own.filter(|address| !RESERVED.contains(address)).chain(RESERVED)
+}
+
+/// The signatures of all versions.
+pub(crate) fn functions() -> impl Iterator<Item = &'static str> {
+    contracts(u32::MAX)
+        .flat_map(|contract| contract.interfaces)
+        .copied()
+        .flatten()
+        .copied()
+}

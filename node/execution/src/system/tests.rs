@@ -1,0 +1,128 @@
+//! The list of contracts, with the example as the contract of a later protocol version.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use alloy_primitives::U160;
+use alloy_sol_types::{SolCall, SolValue};
+use althing_crypto::{SmSuite, StandardSuite, Suite};
+use althing_governance::{SystemConfig, abi};
+use althing_types::{
+    Account, Address, B256, Bytes, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateError, StateReader, U256,
+};
+
+use super::example::{CONTRACT, Example};
+use super::list::contracts;
+use crate::selectors::selector;
+use crate::{BlockContext, CallContext, CallOutcome, CallRequest, ChainIds, Limits, Rules, genesis_changes};
+
+const LATER: u32 = u32::MAX;
+
+struct Block0(ChangeSet);
+
+impl StateReader for Block0 {
+    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
+        Ok(self.0.accounts.get(address).copied().flatten())
+    }
+
+    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
+        Ok(self.0.storage.get(&(*address, *slot)).copied().unwrap_or_default())
+    }
+
+    fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
+        Ok(self.0.code.get(hash).cloned().unwrap_or_default())
+    }
+
+    fn block_hash(&self, _: u64) -> Result<Option<B256>, StateError> {
+        Ok(None)
+    }
+
+    fn block_ms(&self, _: u64) -> Result<Option<u64>, StateError> {
+        Ok(None)
+    }
+}
+
+fn genesis(protocol_version: u32) -> Genesis {
+    let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
+    Genesis {
+        protocol_version,
+        ..Genesis::with_defaults(1, GroupId::try_from(1).unwrap(), sealers).unwrap()
+    }
+}
+
+/// None when the call fails.
+fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
+    let genesis = genesis(version);
+    let rules = Rules::of_version(1, Arc::new(StandardSuite), genesis.evm_hash).unwrap();
+    let config = SystemConfig {
+        transactions: 1,
+        gas: 1_000_000,
+        timeout_ms: 3_000,
+        heartbeat_ms: 0,
+    };
+    let context = CallContext {
+        rules: &rules.with_version(version),
+        state: &Block0(genesis_changes(&genesis, B256::ZERO)),
+        block: &BlockContext {
+            number: 1,
+            unix_ms: 0,
+            beneficiary: Address::ZERO,
+            ids: ChainIds::of(&genesis),
+            limits: Limits::new(&config, 1 << 20),
+        },
+        state_overrides: &Default::default(),
+        block_overrides: &Default::default(),
+        gas_cap: config.gas,
+        cancel: &AtomicBool::new(false),
+    };
+    let request = CallRequest {
+        to: Some(to),
+        input: Bytes::copy_from_slice(input),
+        ..CallRequest::default()
+    };
+    match crate::call(&context, &request).unwrap() {
+        CallOutcome::Success { output, .. } => Some(output.into()),
+        _ => None,
+    }
+}
+
+#[test]
+fn governance_answers_only_at_its_own_address() {
+    let answering = contracts(LATER)
+        .map(|contract| contract.address)
+        .filter(|address| output(LATER, *address, &abi::state()).is_some());
+    assert_eq!(answering.collect::<Vec<_>>(), [abi::ADDRESS]);
+}
+
+#[test]
+fn contract_answers_both_selectors_from_its_version_on() {
+    for hash in [StandardSuite.hash_fn(), SmSuite.hash_fn()] {
+        let input = [selector(hash, Example::getCall::SIGNATURE).as_slice(), &[0; 32]].concat();
+        assert_eq!(output(LATER, CONTRACT.address, &input), Some(U256::ZERO.abi_encode()));
+        assert_eq!(output(1, CONTRACT.address, &input), Some(vec![]), "an empty account");
+    }
+}
+
+#[test]
+fn block_0_has_a_stub_only_from_the_contract_s_version_on() {
+    let has_stub = |version| {
+        genesis_changes(&genesis(version), B256::ZERO)
+            .accounts
+            .contains_key(&CONTRACT.address)
+    };
+    assert!(has_stub(LATER) && !has_stub(1));
+}
+
+#[test]
+fn contracts_have_distinct_addresses() {
+    let addresses: BTreeSet<_> = contracts(u32::MAX).map(|contract| contract.address).collect();
+    assert_eq!(addresses.len(), contracts(u32::MAX).count());
+}
+
+#[test]
+fn contracts_of_version_1_never_change() {
+    let found: Vec<_> = contracts(1).map(|contract| contract.address).collect();
+    let released = [0x1000, 0x1003, 0x1005, 0x1007, 0x1008, 0x5006, 0x1100];
+    assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
+}
