@@ -328,6 +328,32 @@ mod tests {
     }
 
     #[test]
+    fn ranges_of_manifests_equal_those_of_the_node() {
+        let definition = althing_crds::definitions()
+            .into_iter()
+            .find(|it| it.spec.names.kind == "Node");
+        let definition = serde_json::json!(definition);
+        let spec = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"];
+        let settings = althing_types::config::node_settings();
+        for (object, field, key) in [
+            ("log", "maxFileSizeMb", ("log", "max_log_file_size")),
+            ("p2p", "port", ("p2p", "listen_port")),
+            ("rpc", "port", ("rpc", "jsonrpc_listen_port")),
+            ("channel", "port", ("rpc", "channel_listen_port")),
+            ("metrics", "port", ("metrics", "listen_port")),
+        ] {
+            let [low, high] =
+                ["minimum", "maximum"].map(|end| spec[object]["properties"][field][end].as_f64().unwrap());
+            let setting = settings.iter().find(|it| (it.section, it.key.as_str()) == key).unwrap();
+            assert_eq!(
+                setting.accepted,
+                format!("a whole number from {low} to {high}"),
+                "spec.{object}.{field}"
+            );
+        }
+    }
+
+    #[test]
     fn a_key_that_a_newer_operator_writes_at_its_default_asks_for_no_restart() {
         let older = decisions("[rpc]\nport=1\n[p2p]\nport=2\n", "[rpc]\nport=9\n[p2p]\nport=2\n");
         let newer = decisions(

@@ -14,8 +14,6 @@ pub struct GroupConfig {
     pub storage: StorageEngine,
     /// `[storage] max_capacity`, MiB of the cache of disk blocks. The groups of a node share one, of the largest size that any of them names.
     pub storage_cache_mb: u32,
-    /// `[tx_execute] enable_parallel`.
-    pub parallel_execution: bool,
 }
 
 impl Default for GroupConfig {
@@ -26,7 +24,6 @@ impl Default for GroupConfig {
             sync: SyncConfig::default(),
             storage: StorageEngine::RocksDb,
             storage_cache_mb: 32,
-            parallel_execution: true,
         }
     }
 }
@@ -56,33 +53,10 @@ impl Default for TxPoolConfig {
 }
 
 /// `[sync]`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyncConfig {
-    /// `max_block_sync_memory_size`, MB of blocks waiting to be executed.
-    pub max_block_memory_mb: u32,
-    /// `idle_wait_ms`.
-    pub idle_wait_ms: u32,
-    /// `gossip_interval_ms`.
-    pub gossip_interval_ms: u32,
-    /// `gossip_peers_number`.
-    pub gossip_peers: u32,
-    /// `txs_max_gossip_peers_num`.
-    pub transaction_gossip_peers: u32,
     /// `allow_free_node`.
     pub allow_free_node: bool,
-}
-
-impl Default for SyncConfig {
-    fn default() -> Self {
-        Self {
-            max_block_memory_mb: 512,
-            idle_wait_ms: 200,
-            gossip_interval_ms: 1000,
-            gossip_peers: 3,
-            transaction_gossip_peers: 5,
-            allow_free_node: false,
-        }
-    }
 }
 
 /// The storage engines.
@@ -90,4 +64,9 @@ impl Default for SyncConfig {
 pub enum StorageEngine {
     /// RocksDB, in the node's own process.
     RocksDb,
+}
+
+impl StorageEngine {
+    /// The values of `[storage] type`. The ledger's conformance suite runs over this list.
+    pub const NAMES: &[(&str, Self)] = &[("rocksdb", Self::RocksDb)];
 }

@@ -8,22 +8,23 @@ mod address;
 mod group;
 mod group_file;
 mod node;
-mod node_parse;
-mod node_render;
+mod node_file;
 mod nodes_json;
 mod ports;
+mod syntax;
+mod table;
 
 pub use address::{PeerAddress, PeerAddressError};
 pub use group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
-pub use group_file::{parse_group_config, render_group_config};
+pub use group_file::{group_settings, parse_group_config, render_group_config};
 pub use node::{
     Blacklist, ChainConfig, ClientAuth, GroupPaths, IdentityFiles, LogConfig, LogFormat, LogLevel, MetricsConfig,
     NetworkSecurity, NodeConfig, P2pConfig, RpcConfig, RpcTls,
 };
-pub use node_parse::parse_node_config;
-pub use node_render::render_node_config;
+pub use node_file::{node_settings, parse_node_config, render_node_config};
 pub use nodes_json::{NodesJsonError, parse_nodes_json, render_nodes_json};
 pub use ports::{PORTS_VARIABLE, Ports, PortsError};
+pub use table::Setting;
 
 /// The file in a node's data folder with the token that administers it over a plain loopback port.
 pub const ADMIN_TOKEN_FILE: &str = "admin.token";

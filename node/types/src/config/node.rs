@@ -26,8 +26,6 @@ pub struct NodeConfig {
     pub security: NetworkSecurity,
     /// `[chain]`.
     pub chain: ChainConfig,
-    /// `[compatibility] supported_version`: kept as it is written; this ledger's versions are in the genesis.
-    pub supported_version: Option<String>,
     /// `[log]`.
     pub log: LogConfig,
 }

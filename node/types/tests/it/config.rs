@@ -33,11 +33,7 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
         prop::collection::vec(peer(), 0..4),
         prop::array::uniform4(1..=u16::MAX),
     );
-    let texts = (
-        prop::array::uniform8(text()),
-        prop::option::of(text()),
-        prop::collection::vec(text(), 0..3),
-    );
+    let texts = (prop::array::uniform8(text()), prop::collection::vec(text(), 0..3));
     let tls = prop::option::of((text(), text(), prop::option::of(text())));
     let rest = (
         1..1_u64 << 37,
@@ -55,9 +51,8 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
         "[1-9a-f][0-9a-f]{0,39}",
     )
         .prop_map(
-            |((ip, nodes, ports), (texts, version, origins), tls, rest, black, white, serial)| {
+            |((ip, nodes, ports), (texts, origins), tls, rest, black, white, serial)| {
                 let mut config = NodeConfig {
-                    supported_version: version,
                     whitelist: white,
                     ..NodeConfig::default()
                 };
@@ -116,13 +111,12 @@ proptest! {
 
     #[test]
     fn a_rendered_group_config_is_parsed_back_to_the_same_value(
-        numbers in (0..=60_000_u64, 1..=10_000_000_u32, 1..=65_536_u32, 32..=65_536_u32, 1000..=3000_u32),
+        numbers in (0..=60_000_u64, 1..=10_000_000_u32, 1..=65_536_u32),
         allowed in any::<bool>(),
     ) {
         let mut config = GroupConfig { min_block_generation_ms: numbers.0, ..GroupConfig::default() };
         (config.tx_pool.limit, config.tx_pool.memory_mb) = (numbers.1, numbers.2);
-        (config.sync.max_block_memory_mb, config.sync.gossip_interval_ms) = (numbers.3, numbers.4);
-        (config.sync.allow_free_node, config.parallel_execution) = (allowed, !allowed);
+        (config.sync.allow_free_node, config.tx_pool.allow_unprotected) = (allowed, !allowed);
         prop_assert_eq!(parse_group_config("group.1.ini", &render_group_config(&config)).unwrap(), config);
     }
 

@@ -6,3 +6,4 @@ mod config;
 mod fisco;
 mod genesis;
 mod recovery;
+mod settings;

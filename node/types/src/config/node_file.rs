@@ -1,0 +1,256 @@
+//! `config.ini` ⇄ [`NodeConfig`].
+
+use std::net::IpAddr;
+
+use super::ConfigError;
+use super::group_file::flow_control;
+use super::node::{
+    Blacklist, ClientAuth, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig, NetworkSecurity, NodeConfig,
+    P2pConfig, RpcConfig, RpcTls,
+};
+use super::syntax::{Syntax, boolean, choice, number, parsed};
+use super::table::{File, Rows, Section, Setting};
+use crate::GroupId;
+use crate::genesis::{CHAIN_IDS, Cryptography};
+use crate::ini_file::{IniFile, IniWriter};
+
+const NODE_ID: &str = "a nodeID of 128 hex digits";
+const LEVELS: &[(&str, LogLevel)] = &[
+    ("trace", LogLevel::Trace),
+    ("debug", LogLevel::Debug),
+    ("info", LogLevel::Info),
+    ("warning", LogLevel::Warning),
+    ("warn", LogLevel::Warning),
+    ("error", LogLevel::Error),
+];
+
+/// Reads a `config.ini`; `file_name` is for errors only.
+pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
+    let mut file = IniFile::parse(file_name, text)?;
+    let (mut config, mut tls) = (NodeConfig::default(), TlsKeys::default());
+    sections(&mut File::Read(&mut file), &mut config, &mut tls)?;
+    file.finish()?;
+    config.rpc.tls = tls.check().map_err(|what| ConfigError::Rule {
+        file: file_name.to_owned(),
+        what: what.to_owned(),
+    })?;
+    Ok(config)
+}
+
+/// Writes every default out. A text that [`parse_node_config`] would not read back is refused.
+pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
+    let mut writer = IniWriter::default();
+    let mut tls = config.rpc.tls.clone().map(TlsKeys::of).unwrap_or_default();
+    sections(&mut File::Write(&mut writer), &mut config.clone(), &mut tls)?;
+    Ok(writer.finish())
+}
+
+/// The keys of `config.ini`.
+pub fn node_settings() -> Vec<Setting> {
+    let mut settings = vec![];
+    let _ = sections(
+        &mut File::Describe(&mut settings),
+        &mut NodeConfig::default(),
+        &mut TlsKeys::default(),
+    );
+    settings
+}
+
+fn sections(file: &mut File<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -> Rows {
+    file.section(&["rpc"], |s| rpc(s, &mut c.rpc, tls))?;
+    file.section(&["p2p"], |s| p2p(s, &mut c.p2p))?;
+    file.section(&["metrics"], |s| metrics(s, &mut c.metrics))?;
+    file.section(&["certificate_blacklist", "crl"], |s| blacklist(s, &mut c.blacklist))?;
+    file.section(&["certificate_whitelist", "cal"], |s| {
+        s.list(
+            "cal",
+            &mut c.whitelist,
+            parsed(NODE_ID),
+            "If any is given, only these peers are admitted.",
+        )
+    })?;
+    file.section(&["group"], |s| groups(s, &mut c.groups))?;
+    edition(file, c)?;
+    file.section(&["log"], |s| log(s, &mut c.log))?;
+    file.foreign(&["compatibility"], |s| s.ignored(&["supported_version"]))?;
+    file.foreign(&["flow_control"], flow_control)?;
+    file.foreign(&["storage_security", "data_secure"], |s| {
+        s.fixed("enable", "false")?;
+        s.ignored(&["key_manager_ip", "key_manager_port", "cipher_data_key"])
+    })
+}
+
+/// The edition gives the default names of key files. FISCO's older files name no edition, and then the key's name tells it.
+fn edition(file: &mut File<'_>, c: &mut NodeConfig) -> Rows {
+    let mut is_sm = (!file.is_read()).then(|| c.chain.cryptography.sm_crypto());
+    file.section(&["chain"], |s| {
+        s.value(
+            "id",
+            &mut c.chain.id,
+            number(CHAIN_IDS),
+            "The chain id of the consortium.",
+        )?;
+        s.value("sm_crypto", &mut is_sm, boolean().optional(), "The SM edition.")?;
+        s.ignored(&["sm_crypto_channel", "rsa_crypto_channel"])
+    })?;
+    if file.is_read() {
+        c.security = NetworkSecurity::of(Cryptography::of_sm_crypto(is_sm.unwrap_or(false)));
+    }
+    file.section(&["network_security", "secure"], |s| security(s, &mut c.security))?;
+    c.chain.cryptography = Cryptography::of_sm_crypto(is_sm.unwrap_or_else(|| c.security.names_sm_key()));
+    Ok(())
+}
+
+#[rustfmt::skip]
+fn rpc(s: &mut Section<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
+    let mut both = None;
+    s.value("listen_ip", &mut both, ip().optional(), "FISCO's older key for both addresses.")?;
+    if let Some(address) = both {
+        (c.listen_ip, c.channel_listen_ip) = (address, address);
+    }
+    let group = Syntax::new("a group id from 1 to 32767", |text| GroupId::try_from(text.parse::<u32>().ok()?).ok());
+    let auth = choice(&[("required", ClientAuth::Required), ("optional", ClientAuth::Optional)]);
+    s.value("jsonrpc_listen_ip", &mut c.listen_ip, ip(), "The address of JSON-RPC.")?;
+    s.value("jsonrpc_listen_port", &mut c.listen_port, port(), "The port of JSON-RPC.")?;
+    s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "Reserved for FISCO's channel protocol.")?;
+    s.value("channel_listen_port", &mut c.channel_listen_port, port(), "Reserved for FISCO's channel protocol.")?;
+    s.value("default_group", &mut c.default_group, group.optional(), "The group that is served at the path `/`.")?;
+    s.optional_text("tls_cert", &mut tls.certificate, "The certificate file that turns TLS on.")?;
+    s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
+    s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the authorities of client certificates.")?;
+    s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate.")?;
+    s.list("cors_origin", &mut c.cors_origins, parsed("an origin such as https://example.org, or *"), "Web pages that may call.")?;
+    s.value("max_connections", &mut c.max_connections, number(1..=100_000), "Connections of all clients.")?;
+    s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "Bytes of one request.")?;
+    s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "Bytes of one response.")?;
+    s.value("max_batch_requests", &mut c.max_batch_requests, number(1..=10_000), "Calls in one batch.")?;
+    s.value("max_subscriptions", &mut c.max_subscriptions, number(1..=10_000), "Subscriptions of one connection.")?;
+    s.value("max_log_blocks", &mut c.max_log_blocks, number(1..=10_000_000), "Blocks of one `eth_getLogs`.")?;
+    s.value("disable_dynamic_group", &mut c.disable_dynamic_group, boolean(), "Refuse the methods that create, start and stop groups.")?;
+    s.ignored(&["channel_thread_count", "jsonrpc_thread_count", "act_as_group_member"])
+}
+
+#[rustfmt::skip]
+fn p2p(s: &mut Section<'_>, c: &mut P2pConfig) -> Rows {
+    s.value("listen_ip", &mut c.listen_ip, ip(), "The address for peers.")?;
+    s.value("listen_port", &mut c.listen_port, port(), "The port for peers.")?;
+    s.text("nodes_path", &mut c.nodes_path, "The folder of `nodes_file`.")?;
+    s.text("nodes_file", &mut c.nodes_file, "A JSON file with more peers to dial.")?;
+    s.value("max_nodes_limit", &mut c.max_nodes, number(1..=10_000), "Connected peers.")?;
+    s.list("node", &mut c.nodes, parsed("name:port, ip:port or [ipv6]:port"), "Peers to dial.")?;
+    // The edition selects the TLS suite; FISCO 3.x repeats it in `sm_ssl`.
+    s.ignored(&["enable_compress", "peers_param_limit", "connection_warning", "sm_ssl"])
+}
+
+#[rustfmt::skip]
+fn metrics(s: &mut Section<'_>, c: &mut MetricsConfig) -> Rows {
+    s.value("listen_ip", &mut c.listen_ip, ip(), "The address of metrics and probes.")?;
+    s.value("listen_port", &mut c.listen_port, port(), "The port of metrics and probes.")
+}
+
+#[rustfmt::skip]
+fn blacklist(s: &mut Section<'_>, c: &mut Blacklist) -> Rows {
+    s.list("crl", &mut c.node_ids, parsed(NODE_ID), "Refused nodes.")?;
+    s.list("agency", &mut c.agencies, parsed("the name of an agency"), "Refused agencies.")?;
+    s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "Refused certificates.")
+}
+
+#[rustfmt::skip]
+fn groups(s: &mut Section<'_>, c: &mut GroupPaths) -> Rows {
+    s.text("group_data_path", &mut c.data_path, "The folder of the ledgers.")?;
+    s.text("group_config_path", &mut c.config_path, "The folder of `group.N.genesis` and `group.N.ini`.")?;
+    s.list("group_config", &mut vec![], Syntax::new("a path", |_| Some("")), "Ignored.")
+}
+
+#[rustfmt::skip]
+fn security(s: &mut Section<'_>, c: &mut NetworkSecurity) -> Rows {
+    s.text("data_path", &mut c.data_path, "The folder of the next three files. The SM edition has other default names.")?;
+    s.text("key", &mut c.key, "The node's private key.")?;
+    s.text("cert", &mut c.certificate, "The node's certificate, followed by its agency's.")?;
+    s.text("ca_cert", &mut c.chain_certificates, "The trusted chain certificates.")?;
+    s.ignored(&["ca_path", "check_cert_issuer", "en_key", "en_cert"])?;
+    s.fixed("crypto_provider", "ssm")
+}
+
+#[rustfmt::skip]
+fn log(s: &mut Section<'_>, c: &mut LogConfig) -> Rows {
+    s.value("enable", &mut c.enable, boolean(), "Write a log.")?;
+    s.text("log_path", &mut c.path, "The folder of the log files.")?;
+    s.value("level", &mut c.level, choice(LEVELS), "The minimum level.")?;
+    s.value("format", &mut c.format, log_format(), "The format of a line.")?;
+    s.value("enable_console_output", &mut c.console, boolean(), "Write to the standard error instead of files.")?;
+    s.value("max_log_file_size", &mut c.max_file_mb, number(1..=4096), "MiB of one log file.")?;
+    s.value("max_log_files", &mut c.max_files, number(1..=1000), "Older log files that are kept.")?;
+    s.ignored(&["enable_statistic", "stat_flush_interval", "flush", "log_flush_threshold"])
+}
+
+fn ip() -> Syntax<IpAddr> {
+    parsed("an IPv4 or IPv6 address")
+}
+
+fn port() -> Syntax<u16> {
+    number(1..=u16::MAX)
+}
+
+/// FISCO's release candidates give a pattern such as `%level|%msg`, which is read as text.
+fn log_format() -> Syntax<LogFormat> {
+    let words = choice(&[("text", LogFormat::Text), ("json", LogFormat::Json)]);
+    Syntax {
+        read: Box::new(move |text| (words.read)(text).or_else(|| text.contains('%').then_some(LogFormat::Text))),
+        ..words
+    }
+}
+
+/// Serials are written in many ways (`0A:1b`); kept is the one without separators and leading zeros.
+fn read_serial(text: &str) -> Option<String> {
+    let digits: String = text
+        .chars()
+        .filter(|c| *c != ':')
+        .collect::<String>()
+        .to_ascii_lowercase();
+    let short = digits.trim_start_matches('0');
+    let valid = !short.is_empty() && short.len() <= 40 && short.bytes().all(|b| b.is_ascii_hexdigit());
+    valid.then(|| short.to_owned())
+}
+
+/// The four keys of [`RpcTls`], before their combination is checked.
+#[derive(Default)]
+struct TlsKeys {
+    certificate: Option<String>,
+    key: Option<String>,
+    client_ca: Option<String>,
+    client_auth: Option<ClientAuth>,
+}
+
+impl TlsKeys {
+    fn of(tls: RpcTls) -> Self {
+        Self {
+            certificate: Some(tls.certificate),
+            key: Some(tls.key),
+            client_auth: tls.client_ca.is_some().then_some(tls.client_auth),
+            client_ca: tls.client_ca,
+        }
+    }
+
+    fn check(self) -> Result<Option<RpcTls>, &'static str> {
+        let Self {
+            certificate,
+            key,
+            client_ca,
+            client_auth,
+        } = self;
+        if client_auth.is_some() && client_ca.is_none() {
+            return Err("[rpc] tls_client_auth says how tls_client_ca is used; give that one too, or neither");
+        }
+        match (certificate, key) {
+            (Some(certificate), Some(key)) => Ok(Some(RpcTls {
+                certificate,
+                key,
+                client_ca,
+                client_auth: client_auth.unwrap_or_default(),
+            })),
+            (None, None) if client_ca.is_none() => Ok(None),
+            _ => Err("[rpc] tls_cert and tls_key go together, and tls_client_ca only with them; give both or none"),
+        }
+    }
+}
