@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_ledger::SharedMemory;
+use althing_ledger::Engines;
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
 use althing_rpc::{AdminToken, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
@@ -91,7 +91,7 @@ impl Node {
             key,
             network: network.clone(),
             clock,
-            shared: SharedMemory::default(),
+            engines: Engines::default(),
             metrics: metrics.clone(),
             groups: Arc::clone(&groups),
             runtime: tokio::runtime::Handle::current(),

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_crypto::{NodeKey, Suite};
-use althing_ledger::SharedMemory;
+use althing_ledger::Engines;
 use althing_network::NetworkHandle;
 use althing_types::config::NodeConfig;
 use althing_types::{GroupId, NodeId};
@@ -30,7 +30,7 @@ pub(crate) struct Starter {
     pub(crate) key: Arc<dyn NodeKey>,
     pub(crate) network: NetworkHandle,
     pub(crate) clock: Clock,
-    pub(crate) shared: SharedMemory,
+    pub(crate) engines: Engines,
     pub(crate) metrics: NodeMetrics,
     pub(crate) groups: Arc<Groups>,
     /// Runs the tasks of groups, also of one that a client starts from its own threads.
@@ -178,7 +178,7 @@ impl Starter {
         Ok(OpenGroup::open(
             spec,
             Arc::clone(&self.suite),
-            &self.shared,
+            &self.engines,
             self.metrics.group(id),
         )?)
     }

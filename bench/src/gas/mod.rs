@@ -16,7 +16,7 @@ use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{
     BlockContext, ChainIds, ExecutionError, Limits, RandomIds, Rules, execute_block, genesis_changes, status,
 };
-use althing_ledger::{Ledger, SharedMemory};
+use althing_ledger::{Ledger, RocksDb};
 use althing_types::genesis::{PROTOCOL_VERSION, parse_genesis};
 use althing_types::{Account, ChangeSet, Genesis, NodeId, Recovered, StateReader, Transaction};
 use anyhow::{Context, ensure};
@@ -166,14 +166,7 @@ fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> any
 fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeSet> {
     let mut changes = genesis_changes(genesis, B256::ZERO);
     let (folder, suite) = (tempfile::tempdir()?, Arc::new(StandardSuite));
-    let scratch = Ledger::open_or_create(
-        folder.path(),
-        genesis,
-        &changes,
-        sealer()?,
-        suite,
-        &SharedMemory::default(),
-    )?;
+    let scratch = Ledger::open_or_create(folder.path(), genesis, &changes, sealer()?, suite, &RocksDb::default())?;
     let transactions = (0..)
         .zip(rights::preparation())
         .map(|(nonce, (to, input))| transaction(genesis, nonce, to, input));
@@ -223,7 +216,7 @@ impl Scene {
             let words = (1..200_000_u64).map(|word| ((address(number), U256::from(word)), U256::from(word)));
             changes.storage.extend(words);
         }
-        let opened = Ledger::open_or_create(folder, &genesis, &changes, sealer, suite, &SharedMemory::default())?;
+        let opened = Ledger::open_or_create(folder, &genesis, &changes, sealer, suite, &RocksDb::default())?;
         Ok(Self {
             ledger: opened.ledger,
             rules,

@@ -19,8 +19,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::keccak256;
-use althing_ledger::storage::Database;
-use althing_ledger::{Ledger, OpenOptions, SharedMemory};
+use althing_ledger::storage::Engine;
+use althing_ledger::{Ledger, OpenOptions, RocksDb};
 use althing_types::genesis::{Cryptography, StateKind};
 use althing_types::{ChangeSet, StateReader, U256};
 use support::{Content, commit, contract, genesis, genesis_changes, node, suite};
@@ -61,7 +61,7 @@ fn main() {
 }
 
 fn open(folder: &Path) -> Ledger {
-    let storage = Arc::new(Database::open(folder, &SharedMemory::default()).unwrap());
+    let storage = RocksDb::default().open(folder).unwrap();
     let options = OpenOptions {
         full_state_interval: INTERVAL,
         ..OpenOptions::default()

@@ -27,5 +27,5 @@ pub use ledger::{
 };
 pub use records::{StoredHeader, StoredReceipt};
 pub use state::{FULL_STATE_INTERVAL, StateAt};
-pub use storage::{MemoryLimits, SharedMemory};
+pub use storage::{Engines, RocksDb};
 pub use vote_log::VoteLog;

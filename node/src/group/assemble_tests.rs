@@ -11,7 +11,7 @@ use althing_consensus::Blocks;
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
-use althing_ledger::{Committed, Ledger, SharedMemory};
+use althing_ledger::{Committed, Ledger, RocksDb};
 use althing_types::genesis::{Committee, Seat, genesis_hash};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{
@@ -166,7 +166,7 @@ impl Scene {
 fn open(folder: &tempfile::TempDir, genesis: &Genesis) -> Ledger {
     let suite = suite();
     let changes = genesis_changes(genesis, genesis_hash(genesis, suite.hash_fn()));
-    let shared = SharedMemory::default();
+    let shared = RocksDb::default();
     let opened = Ledger::open_or_create(folder.path(), genesis, &changes, sealer(), suite, &shared);
     opened.unwrap().ledger
 }

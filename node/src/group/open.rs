@@ -8,7 +8,7 @@ use althing_crypto::Suite;
 use althing_execution::genesis_changes;
 use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
-use althing_ledger::{Ledger, OpenError, SharedMemory, VoteLog, vote_log};
+use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
 use althing_types::config::GroupConfig;
 use althing_types::genesis::{ConsensusKind, Cryptography, GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, NodeId};
@@ -100,15 +100,15 @@ impl OpenGroup {
     pub fn open(
         spec: GroupSpec,
         suite: Arc<dyn Suite>,
-        shared: &SharedMemory,
+        engines: &Engines,
         metrics: Metrics,
     ) -> Result<Self, OpenGroupError> {
         supported(&spec)?;
         let changes = genesis_changes(&spec.genesis, genesis_hash(&spec.genesis, suite.hash_fn()));
-        shared.grow_block_cache((spec.config.storage_cache_mb as usize) << 20);
-        info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", shared.limits().block_cache >> 20);
+        let engine = engines.select(&spec.config);
+        info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", engine.cache_bytes() >> 20);
         let folder = spec.folder.join("block");
-        let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), shared)?;
+        let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), engine)?;
         let ledger = opened.ledger;
         alarm_of_edits(spec.genesis.group_id, &opened.genesis_differences, &metrics);
         let file = spec.folder.join("votes.log");

@@ -19,7 +19,7 @@ use crate::error::During;
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
 use crate::state::{FULL_STATE_INTERVAL, StateAt, StateCache, StateHasher, net_changes};
 use crate::storage::format::{self, FORMAT_VERSION, Found};
-use crate::storage::{Batch, Column, Database, SharedMemory, Storage};
+use crate::storage::{Batch, Column, Engine, Storage};
 use crate::{LedgerError, OpenError, keys};
 
 /// Headers whose chain of hashes is checked at open: whatever a crash can touch, at a cost that does not grow.
@@ -46,10 +46,9 @@ pub struct OpenOptions {
 
 impl Default for OpenOptions {
     fn default() -> Self {
-        let state_cache_bytes = crate::MemoryLimits::default().state_cache;
         Self {
             full_state_interval: FULL_STATE_INTERVAL,
-            state_cache_bytes,
+            state_cache_bytes: 16 << 20,
         }
     }
 }
@@ -63,27 +62,15 @@ impl Ledger {
         genesis_changes: &ChangeSet,
         identity: NodeId,
         suite: Arc<dyn Suite>,
-        shared: &SharedMemory,
+        engine: &dyn Engine,
     ) -> Result<Opened, OpenError> {
         std::fs::create_dir_all(folder).map_err(|error| folder_error(folder, &error))?;
-        let open = Database::open(folder, shared);
-        let storage = open.map_err(|source| OpenError::Storage {
+        let storage = engine.open(folder).map_err(|source| OpenError::Storage {
             folder: folder.into(),
             source,
         })?;
-        let options = OpenOptions {
-            state_cache_bytes: shared.limits().state_cache,
-            ..OpenOptions::default()
-        };
-        Self::open_storage(
-            Arc::new(storage),
-            folder,
-            genesis,
-            genesis_changes,
-            identity,
-            suite,
-            options,
-        )
+        let options = OpenOptions::default();
+        Self::open_storage(storage, folder, genesis, genesis_changes, identity, suite, options)
     }
 
     /// The same over any engine; `folder` is what errors call it.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use parking_lot::RwLock;
 
-use super::{Batch, Column, Entries, Entry, Storage, StorageError};
+use super::column_family::Column;
+use super::interface::{Batch, Entries, Entry, Storage, StorageError};
 
 /// A key in its column.
 type Place = (Column, Vec<u8>);

@@ -5,6 +5,7 @@
 #![allow(missing_docs, clippy::unwrap_used, reason = "tests")]
 #![allow(clippy::duplicate_mod, reason = "the suite, on purpose")]
 
+mod engines;
 mod ethereum_trie;
 mod sm;
 mod standard;

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use althing_ledger::storage::{Batch, Column, Database, Storage};
-use althing_ledger::{LedgerError, OpenError, SharedMemory};
+use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::{LedgerError, OpenError, RocksDb};
 use althing_types::genesis::StateKind;
 use althing_types::{StateReader, U256};
 
@@ -36,10 +36,7 @@ fn overwrite(folder: &Path, column: Column, key: &[u8], value: Option<&[u8]>) {
         Some(value) => batch.put(column, key, value),
         None => batch.delete(column, key),
     }
-    Database::open(folder, &SharedMemory::default())
-        .unwrap()
-        .write(batch)
-        .unwrap();
+    RocksDb::default().open(folder).unwrap().write(batch).unwrap();
 }
 
 #[test]
@@ -83,7 +80,7 @@ fn a_head_that_does_not_hash_is_damage() {
     let ledger = open(folder.path(), StateKind::Storage);
     pay(&ledger, 1);
     drop(ledger);
-    let storage = Database::open(folder.path(), &SharedMemory::default()).unwrap();
+    let storage = RocksDb::default().open(folder.path()).unwrap();
     let mut header = storage.get(Column::Headers, &1u64.to_be_bytes()).unwrap().unwrap();
     drop(storage);
     let last = header.len() - 60;

@@ -1,7 +1,7 @@
 //! `eth_getLogs` semantics.
 
-use althing_ledger::storage::{Batch, Column, Database, Storage};
-use althing_ledger::{Ledger, LogFilter, LogQuery, LogsError, SharedMemory};
+use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::{Ledger, LogFilter, LogQuery, LogsError, RocksDb};
 use althing_types::genesis::StateKind;
 use althing_types::{Address, B256, Log};
 
@@ -169,7 +169,7 @@ fn a_search_reads_no_body_and_no_receipt_of_blocks_that_cannot_match() {
     chain(&ledger);
     (10..40).for_each(|number| drop(pay(&ledger, number)));
     drop(ledger);
-    let storage = Database::open(folder.path(), &SharedMemory::default()).unwrap();
+    let storage = RocksDb::default().open(folder.path()).unwrap();
     let mut batch = Batch::default();
     for height in 1..=3u64 {
         batch.delete(Column::Bodies, height.to_be_bytes());

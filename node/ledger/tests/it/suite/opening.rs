@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
-use althing_ledger::storage::{Batch, Column, Database, Storage};
-use althing_ledger::{Ledger, OpenError, SharedMemory};
+use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::{Ledger, OpenError, RocksDb};
 use althing_types::genesis::{StateKind, genesis_hash};
 use althing_types::{GroupId, SealerSet, StateReader, U256};
 
@@ -161,10 +161,7 @@ fn a_genesis_document_that_is_not_block_0s_is_refused() {
         b"genesis",
         althing_types::genesis::canonical_document(&other),
     );
-    Database::open(folder.path(), &SharedMemory::default())
-        .unwrap()
-        .write(batch)
-        .unwrap();
+    RocksDb::default().open(folder.path()).unwrap().write(batch).unwrap();
     refused(
         open_with(folder.path(), &genesis(StateKind::Storage), node(1)),
         &["genesis hash"],
@@ -177,10 +174,7 @@ fn a_format_of_the_future_is_refused_and_left_alone() {
     drop(open(folder.path(), StateKind::Storage));
     let mut batch = Batch::default();
     batch.put(Column::Meta, b"format", 99u32.to_be_bytes());
-    Database::open(folder.path(), &SharedMemory::default())
-        .unwrap()
-        .write(batch)
-        .unwrap();
+    RocksDb::default().open(folder.path()).unwrap().write(batch).unwrap();
     refused(
         open_with(folder.path(), &genesis(StateKind::Storage), node(1)),
         &["format 99", "reads format 2"],

@@ -7,7 +7,7 @@ use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, logs_bloom};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_ledger::{Committed, Head, Ledger, OpenError, Opened, Prepared, SharedMemory};
+use althing_ledger::{Committed, Head, Ledger, OpenError, Opened, Prepared, RocksDb};
 use althing_types::genesis::{
     Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, PROTOCOL_VERSION, Seat, StateKind,
 };
@@ -99,14 +99,7 @@ pub(crate) fn contract() -> Address {
 }
 
 pub(crate) fn open_with(folder: &Path, genesis: &Genesis, id: NodeId) -> Result<Opened, OpenError> {
-    Ledger::open_or_create(
-        folder,
-        genesis,
-        &genesis_changes(),
-        id,
-        suite(),
-        &SharedMemory::default(),
-    )
+    Ledger::open_or_create(folder, genesis, &genesis_changes(), id, suite(), &RocksDb::default())
 }
 
 pub(crate) fn open(folder: &Path, state: StateKind) -> Ledger {

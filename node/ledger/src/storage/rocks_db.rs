@@ -1,13 +1,17 @@
 //! The RocksDB engine: one database per group.
 
 use std::path::Path;
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
-    DBRecoveryMode, Direction, ErrorKind, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch, WriteOptions,
+    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
+    DBRecoveryMode, Direction, ErrorKind, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch, WriteBufferManager,
+    WriteOptions,
 };
 
-use super::{Batch, Column, Entries, Entry, SharedMemory, Storage, StorageError};
+use super::column_family::Column;
+use super::interface::{Batch, Engine, Entries, Entry, Storage, StorageError};
 
 /// Bytes of one column's write buffer before it is flushed.
 const WRITE_BUFFER_BYTES: usize = 8 << 20;
@@ -23,22 +27,64 @@ const OPEN_FILES: i32 = 256;
 const WAL_BYTES: u64 = 48 << 20;
 /// Bytes of the engine's own text log, of which two are kept.
 const TEXT_LOG_BYTES: usize = 1 << 20;
+/// Bytes of blocks, indexes and filters that were read from disk, unless a group asks for more.
+const CACHE_BYTES: usize = 32 << 20;
+/// Bytes of the write buffers of all groups.
+const ALL_WRITE_BUFFERS_BYTES: usize = 32 << 20;
 
-/// A group's RocksDB.
+/// All databases share its cache and write buffers, so that many groups take the memory of one.
+pub struct RocksDb {
+    cache: Cache,
+    cache_bytes: Mutex<usize>,
+    write_buffers: WriteBufferManager,
+}
+
+impl Default for RocksDb {
+    fn default() -> Self {
+        Self {
+            cache: Cache::new_lru_cache(CACHE_BYTES),
+            cache_bytes: Mutex::new(CACHE_BYTES),
+            write_buffers: WriteBufferManager::new_write_buffer_manager(ALL_WRITE_BUFFERS_BYTES, false),
+        }
+    }
+}
+
+impl std::fmt::Debug for RocksDb {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("RocksDb")
+            .field("cache_bytes", &self.cache_bytes)
+            .finish_non_exhaustive()
+    }
+}
+
+impl RocksDb {
+    /// The cache never shrinks, because another group may have asked for its size.
+    pub(super) fn grow_cache(&self, bytes: usize) {
+        let mut size = self.cache_bytes.lock();
+        *size = bytes.max(*size);
+        self.cache.clone().set_capacity(*size);
+    }
+}
+
+impl Engine for RocksDb {
+    fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
+        let columns =
+            Column::ALL.map(|column| ColumnFamilyDescriptor::new(column.name(), column_options(column, self)));
+        let db = DB::open_cf_descriptors(&database_options(self), folder, columns).map_err(engine_error)?;
+        Ok(Arc::new(Database { db }))
+    }
+
+    fn cache_bytes(&self) -> usize {
+        *self.cache_bytes.lock()
+    }
+}
+
 #[derive(Debug)]
-pub struct Database {
+struct Database {
     db: DB,
 }
 
 impl Database {
-    /// Opens the database in this folder, creating what is missing.
-    pub fn open(folder: &Path, shared: &SharedMemory) -> Result<Self, StorageError> {
-        let columns =
-            Column::ALL.map(|column| ColumnFamilyDescriptor::new(column.name(), column_options(column, shared)));
-        let db = DB::open_cf_descriptors(&database_options(shared), folder, columns).map_err(engine_error)?;
-        Ok(Self { db })
-    }
-
     fn handle(&self, column: Column) -> Result<&ColumnFamily, StorageError> {
         self.db
             .cf_handle(column.name())
@@ -46,7 +92,7 @@ impl Database {
     }
 }
 
-fn database_options(shared: &SharedMemory) -> Options {
+fn database_options(shared: &RocksDb) -> Options {
     let mut options = Options::default();
     options.create_if_missing(true);
     options.create_missing_column_families(true);
@@ -67,7 +113,7 @@ fn database_options(shared: &SharedMemory) -> Options {
     options
 }
 
-fn column_options(column: Column, shared: &SharedMemory) -> Options {
+fn column_options(column: Column, shared: &RocksDb) -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&shared.cache);
     table.set_block_size(BLOCK_BYTES);

@@ -1,0 +1,139 @@
+//! The conformance suite of storage engines. An engine that `[storage] type` accepts is in it.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use althing_ledger::storage::{Batch, Column, Engines, Entry, InMemory, Storage, StorageError};
+use althing_types::config::{GroupConfig, StorageEngine};
+use proptest::prelude::*;
+
+/// A key without a value is deleted.
+type Write = (Column, Vec<u8>, Option<Vec<u8>>);
+
+fn open(storage: StorageEngine, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
+    let config = GroupConfig {
+        storage,
+        ..GroupConfig::default()
+    };
+    Engines::default().select(&config).open(folder)
+}
+
+fn for_each_storage(check: impl Fn(&dyn Storage)) {
+    check(&InMemory::new());
+    for (_, engine) in StorageEngine::NAMES {
+        let folder = tempfile::tempdir().unwrap();
+        check(&*open(*engine, folder.path()).unwrap());
+    }
+}
+
+fn write(storage: &dyn Storage, writes: &[Write]) {
+    let mut batch = Batch::default();
+    for (column, key, value) in writes.iter().cloned() {
+        match value {
+            Some(value) => batch.put(column, key, value),
+            None => batch.delete(column, key),
+        }
+    }
+    storage.write(batch).unwrap();
+}
+
+/// Gives two keys the same value.
+fn write_pair(storage: &dyn Storage, value: u8) {
+    write(
+        storage,
+        &[1, 2].map(|key| (Column::Slots, vec![key], Some(vec![value]))),
+    );
+}
+
+fn first_bytes(entries: impl Iterator<Item = Result<Entry, StorageError>>) -> Vec<u8> {
+    entries.map(|entry| entry.unwrap().1[0]).collect()
+}
+
+/// Few and short, so that keys repeat and are prefixes of each other.
+fn bytes() -> impl Strategy<Value = Vec<u8>> {
+    prop::collection::vec(prop::sample::select(vec![0, 1, 0xff]), 0..4)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(8))]
+    #[test]
+    fn reads_equal_those_of_an_ordered_map(
+        writes in prop::collection::vec((prop::sample::select(Column::ALL.to_vec()), bytes(), prop::option::of(bytes())), 300),
+        keys in prop::collection::vec(bytes(), 20),
+    ) {
+        for_each_storage(|storage| {
+            writes.chunks(100).for_each(|batch| write(storage, batch));
+            for column in Column::ALL {
+                compare(storage, column, &writes, &keys);
+            }
+        });
+    }
+}
+
+fn compare(storage: &dyn Storage, column: Column, writes: &[Write], keys: &[Vec<u8>]) {
+    let mut model = BTreeMap::new();
+    model.extend(
+        writes
+            .iter()
+            .filter(|write| write.0 == column)
+            .map(|(_, key, value)| (key, value)),
+    );
+    let values: Vec<_> = keys.iter().map(|key| model.get(key).copied()?.clone()).collect();
+    assert_eq!(storage.multi_get(column, keys).unwrap(), values);
+    for (key, value) in keys.iter().zip(values) {
+        assert_eq!(storage.get(column, key).unwrap(), value);
+        let from_key = model.iter().filter(|(other, _)| **other >= key);
+        let expected: Vec<Entry> = from_key
+            .filter_map(|(key, value)| Some((key.as_slice().into(), value.as_deref()?.into())))
+            .collect();
+        assert_eq!(
+            storage.iterate(column, key).map(Result::unwrap).collect::<Vec<_>>(),
+            expected
+        );
+        for length in 0..=key.len() {
+            let first = expected.first().filter(|entry| entry.0.starts_with(&key[..length]));
+            assert_eq!(storage.seek(column, key, &key[..length]).unwrap().as_ref(), first);
+        }
+    }
+}
+
+#[test]
+fn iterator_ignores_later_writes() {
+    for_each_storage(|storage| {
+        write_pair(storage, 1);
+        let entries = storage.iterate(Column::Slots, &[]);
+        write_pair(storage, 2);
+        assert_eq!(first_bytes(entries), [1, 1]);
+    });
+}
+
+#[test]
+fn reader_never_sees_half_of_a_batch() {
+    for_each_storage(|storage| {
+        write_pair(storage, 0);
+        std::thread::scope(|scope| {
+            let writer = scope.spawn(|| (1..100).for_each(|value| write_pair(storage, value)));
+            while !writer.is_finished() {
+                let pair = first_bytes(storage.iterate(Column::Slots, &[]));
+                assert_eq!(pair[0], pair[1]);
+            }
+        });
+    });
+}
+
+#[test]
+fn folder_is_locked_while_open_and_keeps_its_data() {
+    for (name, engine) in StorageEngine::NAMES {
+        let folder = tempfile::tempdir().unwrap();
+        let storage = open(*engine, folder.path()).unwrap();
+        write_pair(&*storage, 7);
+        assert!(
+            matches!(open(*engine, folder.path()), Err(StorageError::Locked(_))),
+            "{name}"
+        );
+        drop(storage);
+        let storage = open(*engine, folder.path()).unwrap();
+        assert_eq!(first_bytes(storage.iterate(Column::Slots, &[])), [7, 7], "{name}");
+    }
+}
