@@ -293,8 +293,34 @@ fn blocked(namespace: &str, disruption: &Disruption) -> Option<BlockedLabels> {
         Verdict::Blocked { rule, .. } => Some(BlockedLabels {
             namespace: namespace.to_owned(),
             node: disruption.node.to_string(),
-            rule: rule.to_string(),
+            rule: rule.id().to_owned(),
         }),
         Verdict::Allowed => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::name::NodeName;
+    use althing_operator::plan::DisruptionReason;
+    use althing_operator::plan::disruption::Rule;
+
+    use super::*;
+
+    #[test]
+    fn alert_tests_use_the_label_that_is_emitted() {
+        let disruption = Disruption {
+            node: NodeName::new("node-3").unwrap(),
+            reason: DisruptionReason::MachineDrained,
+            verdict: Verdict::Blocked {
+                rule: Rule::QuorumFirst,
+                why: String::new(),
+            },
+        };
+        let label = format!("rule={:?}", blocked("trade", &disruption).unwrap().rule);
+        assert!(
+            include_str!("../../../deploy/monitoring/tests/alerts.yaml").contains(&label),
+            "{label}"
+        );
     }
 }

@@ -16,7 +16,7 @@ use crate::transaction::{Chain, Message, SignError, Signed, sign};
 
 /// The reason of a lease that nothing is disturbed under any more. It is returned once the chain shows this mark: a return that is
 /// on its way while the wish comes back would take the lease from a node that is just being disturbed (ADR 0015).
-pub const GIVEN_BACK: &str = "to be given back";
+pub const GIVEN_BACK: &str = "Returning";
 
 /// One transaction of one agency's governance account.
 #[derive(Clone, Debug, PartialEq, Eq)]

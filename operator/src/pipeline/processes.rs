@@ -128,7 +128,7 @@ impl Work {
             node: node.clone(),
             reason: DisruptionReason::ConfigurationChanged,
             verdict: Verdict::Blocked {
-                rule: Rule::SilenceIsNoOpinion,
+                rule: Rule::GroupUndeclared,
                 why: why.clone(),
             },
         }));

@@ -82,6 +82,19 @@ impl DisruptionReason {
         )
     }
 
+    /// The reason of a lease on the chain, by which an operator of any version recognises its own. It never changes.
+    pub const fn id(self) -> &'static str {
+        match self {
+            Self::ConfigurationChanged => "ConfigurationChanged",
+            Self::ContainerChanged => "ContainerChanged",
+            Self::SettingsChanged => "SettingsChanged",
+            Self::RestartRequested => "RestartRequested",
+            Self::GroupHalted => "GroupHalted",
+            Self::MachineDrained => "MachineDrained",
+            Self::Removed => "Removed",
+        }
+    }
+
     /// In words, as the subject of a sentence.
     pub const fn as_str(self) -> &'static str {
         match self {

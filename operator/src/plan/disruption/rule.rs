@@ -27,7 +27,7 @@ pub enum Rule {
     /// A sealer that shares a group with other agencies is disturbed under a lease on that group's chain.
     LeaseFirst,
     /// Nobody leaves a group because its manifest is not there.
-    SilenceIsNoOpinion,
+    GroupUndeclared,
 }
 
 impl Rule {
@@ -40,8 +40,22 @@ impl Rule {
         Self::QuorumFirst,
         Self::AnnouncedPauseOnly,
         Self::LeaseFirst,
-        Self::SilenceIsNoOpinion,
+        Self::GroupUndeclared,
     ];
+
+    /// The label `rule` of `althing_disruption_blocked`. It never changes.
+    pub const fn id(self) -> &'static str {
+        match self {
+            Self::SuccessorFirst => "SuccessorFirst",
+            Self::OneAtATime => "OneAtATime",
+            Self::InSyncFirst => "InSyncFirst",
+            Self::NewImageProvenFirst => "NewImageProvenFirst",
+            Self::QuorumFirst => "QuorumFirst",
+            Self::AnnouncedPauseOnly => "AnnouncedPauseOnly",
+            Self::LeaseFirst => "LeaseFirst",
+            Self::GroupUndeclared => "GroupUndeclared",
+        }
+    }
 
     /// Its name, as people read it.
     pub const fn as_str(self) -> &'static str {
@@ -53,7 +67,7 @@ impl Rule {
             Self::QuorumFirst => "quorum first",
             Self::AnnouncedPauseOnly => "only in an announced pause",
             Self::LeaseFirst => "a lease on the chain first",
-            Self::SilenceIsNoOpinion => "silence is no opinion",
+            Self::GroupUndeclared => "the manifest of a group is missing",
         }
     }
 }

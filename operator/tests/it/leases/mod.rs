@@ -68,7 +68,7 @@ fn a_sealer_among_other_agencies_is_disturbed_under_a_lease_and_the_lease_is_giv
     assert!(why.contains("agency-0 asks for the lease of group group-1"), "{why}");
     assert_eq!(
         sentences(&taken),
-        ["agency-0 asks for the lease of group-1 for node-0: a restart for its configuration"]
+        ["agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged"]
     );
     world.block(5_000, |_| true);
     let (decided, taken) = world.turn(0, 0, 3);
@@ -116,10 +116,7 @@ fn of_two_agencies_that_want_it_at_once_one_waits_and_says_for_whom() {
         why.contains("node-0 has its lease (agency-0, until ") || why.contains("node-0 waits for its lease"),
         "{why}"
     );
-    assert!(
-        why.contains("\"a restart for its configuration\"); node-3 follows"),
-        "{why}"
-    );
+    assert!(why.contains("\"ConfigurationChanged\"); node-3 follows"), "{why}");
 }
 
 #[test]

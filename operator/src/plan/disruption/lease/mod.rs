@@ -212,7 +212,7 @@ impl<'a> ChainLeases<'a> {
         let asker = asker.unwrap_or(shared.voice);
         let wish = LeaseWish {
             node: own.id,
-            reason: why.as_str().to_owned(),
+            reason: why.id().to_owned(),
             until_ms: terms.until_ms,
             pause: terms.pause,
             asked_in: found.map_or(0, |lease| lease.asked.height),
@@ -271,7 +271,7 @@ impl<'a> Ground<'a> {
         let reason = lease.reason.as_str();
         match is_own {
             true if reason == GIVEN_BACK => Standing::GivenBack(lease),
-            true if DisruptionReason::ALL.iter().any(|known| known.as_str() == reason) => Standing::Own(lease),
+            true if DisruptionReason::ALL.iter().any(|known| known.id() == reason) => Standing::Own(lease),
             _ => Standing::Other(lease),
         }
     }
