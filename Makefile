@@ -75,7 +75,7 @@ torture: ## 50 rounds of kill -9 of random nodes under load; ROUNDS=50
 	@scripts/setup.sh build
 	@cargo build --workspace --bins
 	@ALTHING_TORTURE_ROUNDS=$(or $(ROUNDS),50) cargo test --workspace --test local -- --nocapture \
-		no_acknowledged_transaction_is_lost
+		kills_lose_no_acknowledged_transaction
 
 fuzz: ## Random bytes for every decoder of outside bytes, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
 	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)

@@ -19,7 +19,7 @@ const P99_MAX: Duration = Duration::from_secs(1);
 /// How often memory is read.
 const GLANCE: Duration = Duration::from_millis(250);
 
-/// What this part takes.
+/// Options of the attack benchmark.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Settings {
     /// The attacks to measure; all when none is named

@@ -23,7 +23,6 @@ pub(crate) struct Chain {
     pub(crate) members: Vec<Member>,
     /// A client of each.
     pub(crate) clients: Vec<Rpc>,
-    /// The token.
     pub(crate) token: Address,
     /// Accounts that own some of it; all are at nonce 0.
     pub(crate) accounts: Vec<Account>,

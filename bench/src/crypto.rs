@@ -1,4 +1,4 @@
-//! What the SM edition is made of, beside OpenSSL 4 on the same core: SM2 signatures verified, SM3 of long data.
+//! Benchmarks SM2 verification and SM3 hashing of long inputs against OpenSSL 4 on the same core.
 
 use std::hint::black_box;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ use crate::report;
 const WORK: Duration = Duration::from_secs(1);
 /// Bytes that are hashed at once.
 const BYTES: usize = 16 * 1024;
-/// What OpenSSL may be faster by.
+/// The factor by which OpenSSL may be faster.
 const TARGET: &str = "at most 1.2";
 
 /// Runs the part: ours and the peer's in turn, so that what else the machine does meets both.

@@ -55,7 +55,7 @@ async fn measure(options: &Options, rate: u64) -> anyhow::Result<Vec<Duration>> 
     Ok(load.times)
 }
 
-/// What came of a load.
+/// Latencies and losses measured under one load.
 pub(crate) struct Load {
     /// The time from sending to the receipt of each transfer that came into a block.
     pub(crate) times: Vec<Duration>,

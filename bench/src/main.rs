@@ -49,7 +49,7 @@ struct Cli {
     options: Options,
 }
 
-/// What every part takes.
+/// Options common to all benchmarks.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Options {
     /// How long a load is sustained

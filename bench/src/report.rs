@@ -25,7 +25,7 @@ pub(crate) fn command(part: &str, rest: &str) -> anyhow::Result<()> {
     line(&format!("{part:<11} again: althing-bench {part} {rest}"))
 }
 
-/// What a load came to.
+/// Throughput and cost measured under one load.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Figures {
     /// Transfers included a second.
@@ -45,7 +45,7 @@ impl Figures {
     }
 }
 
-/// What this was measured on.
+/// Prints a description of the benchmark machine.
 pub(crate) fn machine() -> anyhow::Result<()> {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let info = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();

@@ -11,10 +11,9 @@ use crate::load::{self, Counter, Senders, WARM_UP, bodies};
 use crate::report::{self, Figures};
 use crate::{Options, token};
 
-/// What the node is asked to reach.
+/// In transactions per second.
 const TARGET: &str = "at least 3000";
 
-/// What one run measured.
 #[derive(Clone, Debug)]
 struct Run {
     per_second: f64,
@@ -39,7 +38,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
     show(options, &runs)
 }
 
-/// What part an SM group's throughput is of a standard one's beside it on the same machine.
+/// Target throughput of an SM group relative to a standard group on the same machine.
 const PART_OF_STANDARD: &str = "at least 60 %";
 
 /// Runs the part in both editions.

@@ -24,6 +24,5 @@ pub(crate) fn sign_all(accounts: &[Account], first_nonce: u64, each: u64, token:
 pub(crate) struct Signed {
     /// The transaction as hex.
     pub(crate) raw: String,
-    /// Its hash.
     pub(crate) hash: B256,
 }

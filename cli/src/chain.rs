@@ -1,4 +1,4 @@
-//! What holds on the chains of this machine's groups, and what agencies do there.
+//! Reads the chain state of this machine's groups and submits the agencies' transactions.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +14,7 @@ use serde_json::{Value, json};
 
 use crate::rpc::NodeClient;
 
-/// What the nodes of a namespace say holds on its chains: of each, what the node with the most blocks says. A group of which no
-/// node answers is missing.
+/// Reads each group's chain state from the namespace's node with the highest block. Omits groups for which no node responds.
 pub(crate) async fn hear(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
     let mut heard: BTreeMap<GroupName, ChainView> = BTreeMap::new();
     for node in running(view, namespace)? {
@@ -33,7 +32,7 @@ pub(crate) async fn hear(view: &LocalView, namespace: &Namespace) -> anyhow::Res
     Ok(heard)
 }
 
-/// What the running nodes of a namespace show their peers and trust; one that does not answer is missing.
+/// The certificates that each running node presents and trusts. Omits nodes that do not respond.
 pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<NodeName, Shown>> {
     let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();

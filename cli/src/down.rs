@@ -14,10 +14,10 @@ use crate::{Common, state};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// Remove keys, genesis and data as well; what only this machine holds is lost
+    /// Also delete keys, genesis and data; anything stored only on this machine is lost
     #[arg(long)]
     delete: bool,
-    /// Do not ask
+    /// Do not ask for confirmation
     #[arg(short, long)]
     yes: bool,
 }

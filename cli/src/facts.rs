@@ -1,4 +1,4 @@
-//! What the nodes of this machine say about themselves.
+//! Collects the status that the nodes of this machine report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -26,7 +26,6 @@ pub(crate) struct Facts {
     pub groups: Vec<GroupFacts>,
 }
 
-/// A node.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NodeFacts {
@@ -461,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sealer_elsewhere_is_live_while_a_node_here_is_connected_to_it() {
+    fn remote_sealer_is_live_when_connected_to_local_node() {
         let mut nodes = vec![
             node("a", Some(7), &["a", "b", "elsewhere", "away"]),
             node("b", None, &["a", "b", "elsewhere", "away"]),

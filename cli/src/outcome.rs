@@ -10,7 +10,6 @@ const MISUSED: u8 = 2;
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ended {
-    /// All is well.
     Well,
     /// Something is wrong, or was refused.
     Wrong,

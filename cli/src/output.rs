@@ -5,12 +5,12 @@ use std::io::{self, Write};
 use clap::ValueEnum;
 use serde::Serialize;
 
-/// How results are written.
+/// The format of results on standard output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people.
+    /// Human-readable text.
     Table,
-    /// For scripts: one JSON document.
+    /// One JSON document, for scripts.
     Json,
 }
 

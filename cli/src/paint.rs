@@ -8,7 +8,7 @@ pub struct Paint {
     is_on: bool,
 }
 
-/// What a word is painted as.
+/// The semantic colour of a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hue {
     /// As the terminal has it.

@@ -9,7 +9,7 @@ use crate::outcome::{Ended, run_to_exit_code};
 use crate::output::Format;
 use crate::{bundle, console, doctor, down, recover, status, up, vote};
 
-/// Consortium ledgers on this machine.
+/// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
 #[command(
     name = "althing",
@@ -28,34 +28,34 @@ struct Cli {
 /// Options of every command.
 #[derive(Debug, Args)]
 pub(crate) struct Common {
-    /// Where keys, configuration and data are kept [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
+    /// The directory for keys, configuration and data [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
     #[arg(long, global = true, value_name = "DIR", env = "ALTHING_STATE")]
     pub(crate) state: Option<PathBuf>,
-    /// How results are written
+    /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
     pub(crate) output: Format,
 }
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Make what the manifests describe run, or bring it to what they describe now
+    /// Start or update the consortium that the manifests describe
     Up(up::Options),
-    /// Stop every node; keys and data stay
+    /// Stop every node, keeping keys and data
     Down(down::Options),
-    /// Heights, views, lag, peers and certificates of the nodes
+    /// Show the heights, views, lag, peers and certificates of the nodes
     Status,
-    /// Explain what is wrong, and what to do
+    /// Diagnose problems and suggest fixes
     Doctor,
-    /// The changes that can be voted on: what is asked, who voted, what it would do
+    /// List the changes that can be voted on, with their votes and effects
     Approvals(vote::Look),
     /// Vote for a change as an agency of this machine
     Vote(vote::Vote),
-    /// Make, sign or check the document by which a group goes on that lost its quorum for ever
+    /// Create, sign or check the recovery document of a group that has permanently lost its quorum
     Recover(recover::local::Options),
-    /// Ask the nodes, vote and administer groups by the commands of FISCO's console
+    /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = console::ABOUT)]
     Console(console::Here),
-    /// Public facts as manifests, for other agencies: given away, inspected, compared, taken in
+    /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
 }

@@ -1,4 +1,4 @@
-//! What is being done, on standard error: a moving line on a terminal, plain lines elsewhere.
+//! Reports progress on standard error: an updating line on a terminal, plain lines elsewhere.
 
 use std::io::{IsTerminal, Write, stderr};
 use std::time::Duration;

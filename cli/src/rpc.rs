@@ -1,4 +1,4 @@
-//! What nodes answer: JSON-RPC and metrics, with a bound on time and size.
+//! A client for the nodes' JSON-RPC and metrics, with limits on time and size.
 
 use std::path::PathBuf;
 use std::time::Duration;

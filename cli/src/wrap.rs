@@ -1,6 +1,6 @@
 //! Sentences in columns.
 
-/// What fits every terminal.
+/// Maximum line width, in columns.
 pub const WIDTH: usize = 100;
 
 /// The lines of a text, none longer than `width` characters: broken at spaces, and within a word only when it alone is longer.

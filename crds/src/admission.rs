@@ -23,7 +23,7 @@ const KUBERNETES: [&str; 3] = [
     "system:kube-controller-manager",
 ];
 
-/// What is kept of one kind, and what to say.
+/// A kind that is protected from deletion, and the message of the refusal.
 struct Kept {
     /// Of policy and binding, before the group.
     name: &'static str,
@@ -215,7 +215,7 @@ fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
                      && oldObject.metadata.annotations['{ALLOW_DELETE_ANNOTATION}'] != 'false'"
                 ),
             },
-            // Whoever deletes it: nothing that is left in a namespace that goes away outlives it.
+            // In a terminating namespace any user may delete: its objects cannot outlive it anyway.
             Variable {
                 name: "namespaceGoes".to_owned(),
                 expression: "namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)".to_owned(),

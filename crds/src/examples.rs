@@ -104,7 +104,6 @@ pub fn external_node() -> Node {
     )
 }
 
-/// A group.
 pub fn group() -> Group {
     let seat = |agency: &str| GenesisSeat {
         agency: agency.into(),

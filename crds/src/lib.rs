@@ -8,8 +8,8 @@
 //! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml
 //! ```
 //!
-//! Invariant: no client, no IO, no clock. What a schema can say is said here (bounds, patterns, CEL rules), so that the API
-//! server and the local reader of manifests refuse the same things for the same reasons.
+//! Invariant: no client, no IO, no clock. Every constraint that a schema can express (bounds, patterns, CEL rules) is declared here, so
+//! that the API server and the local manifest reader refuse the same input for the same reasons.
 
 // kube-derive writes `::kube::core` and `::kube::KubeSchema`. The crate `kube` would bring its client along, which `althing up` does not need.
 extern crate self as kube;

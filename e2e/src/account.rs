@@ -12,7 +12,7 @@ use base64::Engine as _;
 use secp256k1::ecdsa::RecoverableSignature;
 use secp256k1::{Message, PublicKey, SecretKey};
 
-/// What stands before the scalar in an ECPrivateKey (RFC 5915): version 1, then 32 bytes.
+/// The DER prefix of the scalar in an ECPrivateKey (RFC 5915): version 1, then a length of 32 bytes.
 const SCALAR: &[u8] = &[2, 1, 1, 4, 32];
 /// How far ahead FISCO's SDKs set the limit of a transaction.
 const LIMIT_BLOCKS: u64 = 500;
@@ -32,12 +32,11 @@ enum Key {
     Sm { key: Arc<dyn AccountKey>, chain: SmChain },
 }
 
-/// What an account of the SM edition signs for.
+/// The chain parameters needed to sign a transaction of the SM edition.
 #[derive(Clone, Copy, Debug)]
 pub struct SmChain {
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The group.
     pub group: u32,
     /// The newest block that was seen; transactions are good for 500 more.
     pub height: u64,
@@ -108,7 +107,6 @@ impl Account {
         matches!(self.key, Key::Standard { .. })
     }
 
-    /// Its address.
     pub const fn address(&self) -> Address {
         self.address
     }

@@ -225,7 +225,7 @@ impl Consortium {
 impl Drop for Consortium {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            // What the nodes wrote is the best help there is.
+            // Keep the nodes' files for debugging.
             let folder = std::mem::replace(&mut self.folder, TempDir::new().unwrap_or_else(|e| panic!("{e}")));
             let kept = folder.keep();
             eprintln!("logs and state of the failed case: {}", kept.display());

@@ -5,8 +5,8 @@
 //!                                   └──────▶ Rpc (JSON-RPC of one group on one node), Account (signs)
 //! ```
 //!
-//! What a case knows of a node is what a person knows: the command line, the files, the ports. Nothing here links the node, but for
-//! the format that accounts of the SM edition sign, and in `hostile` what a member of a group can say to the others.
+//! Cases use a node as a user does: through the command line, files and ports. The node's code is linked only for the transaction format of
+//! the SM edition and, in `hostile`, for the messages between group members.
 
 mod account;
 mod binaries;

@@ -7,7 +7,7 @@ use anyhow::Context;
 
 use crate::{Account, SmChain};
 
-/// What signs and hashes in a consortium.
+/// The signature and hash algorithms of a consortium.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum Edition {
     /// secp256k1 and Keccak-256.
@@ -34,7 +34,7 @@ impl Edition {
     }
 }
 
-/// What a group's state root commits to.
+/// The commitment scheme of the state root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StateKind {
     /// A digest of each block's changes.
@@ -43,14 +43,12 @@ pub enum StateKind {
     Mpt,
 }
 
-/// One group.
 #[derive(Clone, Debug)]
 pub struct GroupPlan {
     /// Its number.
     pub id: u32,
     /// Its sealers, by the numbers of the nodes.
     pub sealers: Vec<usize>,
-    /// Its state.
     pub state: StateKind,
 }
 
@@ -59,11 +57,9 @@ pub struct GroupPlan {
 pub struct Manifests {
     /// How many nodes there are.
     pub nodes: usize,
-    /// The groups.
     pub groups: Vec<GroupPlan>,
     /// Transactions a block may have.
     pub max_transactions: u32,
-    /// The edition.
     pub edition: Edition,
 }
 

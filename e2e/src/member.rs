@@ -58,7 +58,6 @@ struct RecordedId {
 /// A node: where it is and which process it is.
 #[derive(Clone, Debug)]
 pub struct Member {
-    /// Its name.
     pub name: String,
     /// Its process, when it was looked up.
     pub pid: u32,
@@ -199,7 +198,7 @@ impl Member {
         copy_folder(folder, &data)
     }
 
-    /// What it wrote into its log.
+    /// The contents of the node's log; empty if it is unreadable.
     pub fn log(&self) -> String {
         std::fs::read_to_string(self.folder.join("log").join("althing-node.log")).unwrap_or_default()
     }

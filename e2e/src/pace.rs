@@ -58,7 +58,6 @@ impl Intervals {
         self.0.get(at).copied().unwrap_or_default()
     }
 
-    /// The longest.
     pub fn longest(&self) -> Duration {
         self.0.last().copied().unwrap_or_default()
     }

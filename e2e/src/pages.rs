@@ -15,7 +15,7 @@ use tokio::process::Command;
 use crate::consortium::stop_all;
 use crate::{binary, ports, repository, run};
 
-/// What marks the first and the last line of a block.
+/// Delimits a code block.
 const FENCE: &str = "```";
 
 /// A page, or a section of one.
@@ -40,7 +40,7 @@ impl Page {
         }
     }
 
-    /// What is below a heading, such as `## Join one`, up to the next heading that is no lower.
+    /// The text below a heading, such as `## Join one`, up to the next heading of the same or a higher level.
     pub fn section(&self, heading: &str) -> anyhow::Result<Self> {
         let (mut is_within, mut is_block) = (false, false);
         let mut lines = Vec::new();
@@ -136,7 +136,7 @@ impl Desk {
         std::os::unix::fs::symlink(program, &link).with_context(|| format!("link {}", link.display()))
     }
 
-    /// What every command finds in its environment.
+    /// Sets an environment variable for every command.
     pub fn set(&mut self, variable: &str, value: impl Into<OsString>) {
         self.environment.push((variable.into(), value.into()));
     }

@@ -13,18 +13,12 @@ use tokio::task::JoinSet;
 /// Longest wait for one answer.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// What a call may come to instead of its result.
 #[derive(Debug)]
 pub enum RpcError {
-    /// Nobody answered, or not with JSON-RPC.
+    /// No response, or one that is not JSON-RPC.
     Unreachable(String),
     /// The node refused, with JSON-RPC's code and message.
-    Refused {
-        /// The code.
-        code: i64,
-        /// The message.
-        message: String,
-    },
+    Refused { code: i64, message: String },
 }
 
 impl std::fmt::Display for RpcError {
@@ -42,9 +36,7 @@ impl std::error::Error for RpcError {}
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
-    /// The transaction.
     pub transaction_hash: B256,
-    /// Its block.
     pub block_hash: B256,
     /// The height of that block, as a hex quantity.
     pub block_number: String,
@@ -101,7 +93,6 @@ impl Rpc {
         &self.url
     }
 
-    /// One call.
     pub async fn call<T: DeserializeOwned>(&self, method: &str, params: Value) -> Result<T, RpcError> {
         let unreachable = |e: reqwest::Error| RpcError::Unreachable(format!("{method} at {}: {e}", self.url));
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
@@ -143,7 +134,6 @@ impl Rpc {
         quantity(&text).ok_or_else(|| RpcError::Unreachable(format!("{method}: {text} is no quantity")))
     }
 
-    /// The height.
     pub async fn height(&self) -> Result<u64, RpcError> {
         self.quantity("eth_blockNumber", json!([])).await
     }

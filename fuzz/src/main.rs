@@ -108,7 +108,7 @@ fn csr(text: &str) {
     let _ = pki::request::verify(text);
 }
 
-/// What agencies exchange are manifests.
+/// Bundles are parsed as manifests.
 fn bundle(text: &str) {
     let file = manifest::SourceFile {
         name: "bundle.yaml".to_owned(),

@@ -31,7 +31,7 @@ const IDLE: Duration = Duration::from_secs(90);
 /// The pause when the system has no connection to give.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// What the port shows.
+/// The data sources of the admin port.
 #[derive(Clone, Debug)]
 pub struct Admin {
     registry: Arc<Registry>,
@@ -44,7 +44,6 @@ pub struct Admin {
 pub struct AdminError {
     /// The configured address.
     pub address: SocketAddr,
-    /// What the system said.
     pub source: std::io::Error,
 }
 

@@ -158,7 +158,6 @@ impl Node {
         self.admin
     }
 
-    /// The groups.
     pub const fn groups(&self) -> &Arc<Groups> {
         &self.groups
     }
@@ -179,7 +178,7 @@ impl Node {
     }
 }
 
-/// What differs between the editions. Nothing else in the node asks which one it runs.
+/// The edition-specific components. No other code of the node branches on the edition.
 struct Edition {
     /// Hashes and signatures of the ledger.
     suite: Arc<dyn Suite>,

@@ -23,11 +23,9 @@ pub enum FilesError {
     /// A file cannot be read.
     #[error("{file}: cannot be read: {source}; {advice}")]
     Read {
-        /// The file.
         file: PathBuf,
-        /// What the system said.
         source: std::io::Error,
-        /// What to do.
+        /// The suggested remedy.
         advice: &'static str,
     },
     /// `config.ini` or a `group.N.ini`.
@@ -42,9 +40,8 @@ pub enum FilesError {
     /// A value that another room refuses.
     #[error("{file}: {what}")]
     Value {
-        /// The file.
         file: PathBuf,
-        /// What was found and what is accepted.
+        /// Describes the value found and the accepted values.
         what: String,
     },
 }
@@ -145,7 +142,7 @@ impl NodeFiles {
         })
     }
 
-    /// What the network reloads: certificates, trust, lists, peers.
+    /// The network's reloadable settings: certificates, trust, lists and peers.
     pub fn network_settings(&self, config: &NodeConfig) -> Result<Settings, FilesError> {
         Ok(Settings {
             certificate: self.own_certificate(config)?,
@@ -174,7 +171,7 @@ impl NodeFiles {
         })
     }
 
-    /// Who is refused, by peers' port and by RPC.
+    /// Applies to both the peer port and RPC.
     pub(crate) fn blacklist(&self, config: &NodeConfig) -> Result<Blacklist, FilesError> {
         let serial = |text: &String| {
             text.parse()
@@ -253,7 +250,7 @@ impl NodeFiles {
         self.group_folder(config).join(format!("group.{group}.recovery"))
     }
 
-    /// What it says. One that cannot be used changes nothing, and is told about by the group.
+    /// Reads a group's recovery file. An unusable file has no effect and is reported by the group.
     pub fn recovery(&self, config: &NodeConfig, group: GroupId) -> Installed {
         let file = self.recovery_path(config, group);
         if !file.exists() {
@@ -294,7 +291,7 @@ impl NodeFiles {
     }
 }
 
-/// What the two files of a group say.
+/// The parsed `group.N.genesis` and `group.N.ini`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupFiles {
     /// `group.N.genesis`.

@@ -19,7 +19,7 @@ pub fn transactions(data: &[u8]) {
     let _ = gossip::decode(data);
 }
 
-/// Who signed a transaction.
+/// Recovers the signer of a transaction.
 pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<Recovered, SenderError> {
     recover(suite, 1, Arc::new(transaction))
 }

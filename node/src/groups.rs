@@ -121,7 +121,7 @@ impl Groups {
         self.state.read().running.keys().next().copied()
     }
 
-    /// What peers are told.
+    /// The running groups, as announced to peers.
     pub fn served(&self) -> Vec<ServedGroup> {
         self.running().iter().map(|group| group.served()).collect()
     }

@@ -1,4 +1,4 @@
-//! What the node counts and measures, one place for names, units and help. Labels are groups and closed words, never identities.
+//! Names, units and help texts of all node metrics. Labels are group ids or values from a fixed set, never identities.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -250,7 +250,7 @@ impl Families {
         );
     }
 
-    /// What is measured when it is asked for ([`Sampler`](crate::sampler::Sampler)).
+    /// Registers the metrics that the [`Sampler`](crate::sampler::Sampler) measures at scrape time.
     fn register_sampled(&self, r: &mut Registry) {
         r.register_with_unit(
             "block_timestamp",

@@ -31,9 +31,8 @@ pub(crate) enum RpcTlsError {
     /// A file is not what it should be.
     #[error("config.ini [rpc] TLS: {file}: {what}")]
     Content {
-        /// The file.
         file: String,
-        /// What was found and what is accepted.
+        /// Describes the value found and the accepted values.
         what: String,
     },
 }
@@ -47,7 +46,7 @@ struct Material {
     own: PemText,
 }
 
-/// Who clients are, by one state of the files.
+/// Identifies clients from one snapshot of the node's files.
 #[derive(Debug)]
 struct Judge {
     roots: TrustSet,
@@ -283,7 +282,7 @@ impl ClientCertVerifier for ClientVerifier {
     }
 }
 
-/// What the client's TLS library is told: the alert closest to the reason.
+/// The TLS alert that best matches the reason.
 const fn alert(reason: RefusalReason) -> CertificateError {
     match reason {
         RefusalReason::Expired => CertificateError::Expired,

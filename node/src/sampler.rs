@@ -1,4 +1,4 @@
-//! What is measured only when somebody asks `/metrics`: how groups fare, when certificates end, how full the disk is.
+//! Metrics measured on each request to `/metrics`: group health, certificate expiry and disk usage.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -21,7 +21,7 @@ use crate::lifecycle::{Decided, Record, closes};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
 
-/// What every group of a node is started with.
+/// Starts groups with the resources that they share.
 pub(crate) struct Starter {
     pub(crate) files: NodeFiles,
     pub(crate) config: NodeConfig,
@@ -48,10 +48,10 @@ impl std::fmt::Debug for Starter {
 }
 
 impl Starter {
-    /// Opens and starts these groups. What fails is an alarm of that group, and the others go on (LEDGER.md 6). Opening
-    /// comes before starting, so that no group seals while another's ledger is still looked at. It blocks on the disk.
+    /// Opens and starts these groups. A failure raises an alarm for that group only (LEDGER.md 6).
+    /// All are opened before any starts, so that no group seals while another's ledger is being checked. Blocks on the disk.
     ///
-    /// A group that a person stopped or removed stays so, and one that runs goes on.
+    /// Groups that are running, or that an administrator stopped or removed, are left alone.
     pub(crate) fn start(&self, groups: impl IntoIterator<Item = GroupId>) {
         let _turn = self.turn();
         let mut opened = Vec::new();
@@ -131,7 +131,7 @@ impl Starter {
         self.turn.lock()
     }
 
-    /// What a person decided about a group.
+    /// The record of the state that an administrator requested for a group.
     pub(crate) fn record(&self, id: GroupId) -> Record {
         Record::of(&self.data(id))
     }

@@ -24,12 +24,7 @@ pub enum TelemetryError {
     #[error(
         "config.ini [log] log_path: the folder {folder} cannot be used: {source}; make it writable or name another"
     )]
-    Folder {
-        /// The folder.
-        folder: PathBuf,
-        /// What the system said.
-        source: io::Error,
-    },
+    Folder { folder: PathBuf, source: io::Error },
     /// Logging was set up twice.
     #[error("set up logging: {0}")]
     Installed(String),

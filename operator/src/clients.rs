@@ -42,14 +42,13 @@ impl ClientSet {
     }
 }
 
-/// What the files of a listener that speaks TLS are called, below the folder of the node's configuration.
+/// The file names of a TLS listener, relative to the node's configuration folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ListenerFiles {
-    /// Who clients have to be certified by.
+    /// The authority that must have issued client certificates.
     pub authority: &'static str,
     /// The listener's certificate.
     pub certificate: &'static str,
-    /// Its key.
     pub key: &'static str,
 }
 

@@ -31,7 +31,6 @@ pub struct GenesisDocument {
     pub genesis: Genesis,
     /// The canonical document.
     pub document: String,
-    /// Its hash.
     pub hash: B256,
 }
 
@@ -93,7 +92,7 @@ impl GenesisDocument {
     }
 }
 
-/// What a genesis is made of beside its spec.
+/// The inputs of a genesis other than its spec.
 #[derive(Clone, Copy, Debug)]
 pub struct Ingredients<'a> {
     /// The consortium's chain id.

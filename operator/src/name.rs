@@ -18,17 +18,17 @@ pub use althing_crds::NAME_BYTES_MAX;
     first.as_str()
 )]
 pub struct NameError {
-    /// Whose name it should be.
+    /// The kind of object being named.
     pub kind: &'static str,
     /// The text.
     pub found: String,
     /// The longest accepted name, in bytes.
     pub accepted: usize,
-    /// What it may begin with.
+    /// The characters allowed at the start of a name.
     pub first: First,
 }
 
-/// What a name may begin with.
+/// The characters allowed at the start of a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum First {
     /// A letter: a DNS-1035 label.
@@ -171,7 +171,6 @@ impl ChainKeyName {
         Self::new(consortium, 1)
     }
 
-    /// Whose it is.
     pub const fn consortium(&self) -> &ConsortiumName {
         &self.consortium
     }

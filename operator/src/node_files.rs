@@ -226,7 +226,7 @@ fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
             certificate: file(names.certificate),
             key: file(names.key),
             client_ca: Some(file(names.authority)),
-            // Whoever may reach the port reads and submits; only an administrator's certificate administers.
+            // Any client that reaches the port may read and submit; administration requires an administrator's certificate.
             client_auth: ClientAuth::Optional,
         }),
     }
@@ -354,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_a_newer_operator_writes_at_its_default_asks_for_no_restart() {
+    fn new_key_needs_no_restart_when_it_has_its_default() {
         let older = decisions("[rpc]\nport=1\n[p2p]\nport=2\n", "[rpc]\nport=9\n[p2p]\nport=2\n");
         let newer = decisions(
             "[rpc]\nnew=7\nport=1\n[p2p]\nport=2\n",
@@ -378,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn rule_8_text_from_a_manifest_is_data_and_opens_no_section_and_no_key() {
+    fn rule_8_manifest_text_injects_no_section_or_key() {
         for (key, value) in [
             ("tx_pool.limit", "1\n[consensus]\nttl=3"),
             ("tx_pool.limit\nx", "1"),

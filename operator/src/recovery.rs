@@ -1,4 +1,4 @@
-//! What a committee signs when a group has lost its quorum for ever (GOVERNANCE.md 5), from the side of those who sign.
+//! Signing of the recovery document for a group that has permanently lost its quorum (GOVERNANCE.md 5).
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::pki::PrivateKey;
 use crate::suite;
 use crate::transaction::SignError;
 
-/// What is signed in a group of this edition, and what tells one recovery from another.
+/// The digest that is signed in this edition. It also identifies the recovery.
 pub fn digest(recovery: &Recovery, cryptography: Cryptography) -> B256 {
     recovery.digest(suite::of(cryptography).hash_fn())
 }
@@ -30,7 +30,7 @@ pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> 
     Ok(())
 }
 
-/// Who signed, in a group of this edition.
+/// The accounts that signed the recovery, in a group of this edition.
 ///
 /// # Errors
 /// A signature that no account can have made.
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn who_signed_is_read_from_the_signatures_and_signing_twice_adds_nothing() {
+    fn signers_come_from_signatures_and_signing_is_idempotent() {
         for edition in EDITIONS {
             let account = |key: &PrivateKey| key.public().account().unwrap();
             let (one, other) = (key(edition, 1), key(edition, 2));

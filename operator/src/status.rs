@@ -1,7 +1,7 @@
-//! What people are told: standard conditions, computed purely.
+//! User-facing status: standard conditions, computed by pure functions.
 //!
-//! Ready means that its users can use it as far as this namespace decides; what waits for others is `InSync=False` with a reason.
-//! `Stalled` is said only when this object's own spec must change; whatever is not there *yet* is `Reconciling` (DESIGN.md 4).
+//! `Ready` means usable as far as this namespace decides; waiting for other namespaces is `InSync=False` with a reason. `Stalled` is set
+//! only when the object's own spec must change; a dependency that does not exist *yet* gives `Reconciling` (DESIGN.md 4).
 
 use std::collections::BTreeMap;
 
@@ -193,7 +193,6 @@ impl Reason {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Condition {
-    /// Which.
     #[serde(rename = "type")]
     pub kind: ConditionType,
     /// Whether it holds.
@@ -208,7 +207,7 @@ pub struct Condition {
     pub last_transition_time: Timestamp,
 }
 
-/// What stands in an object's way, or that nothing does.
+/// Whether an object is ready, and the reason if it is not.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Progress {
     /// This namespace's part is done.
@@ -245,7 +244,6 @@ pub struct Finding {
     pub kind: ConditionType,
     /// Whether it holds.
     pub status: Truth,
-    /// Why.
     pub reason: Reason,
     /// Why, in words.
     pub message: String,
@@ -319,11 +317,10 @@ pub fn conditions(
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ObjectStatus {
-    /// Which object.
     pub object: ObjectRef,
     /// Its conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
-    /// What else is known.
+    /// The status fields other than conditions.
     pub facts: Facts,
 }
 
@@ -344,13 +341,9 @@ impl ObjectStatus {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ObjectRef {
-    /// A Consortium.
     Consortium(ConsortiumName),
-    /// An Agency.
     Agency(AgencyName),
-    /// A Group.
     Group(GroupName),
-    /// A Node.
     Node(NodeName),
 }
 
@@ -376,7 +369,6 @@ impl ObjectRef {
         }
     }
 
-    /// Its name.
     pub fn name(&self) -> &str {
         match self {
             Self::Consortium(name) => name.as_str(),

@@ -8,9 +8,10 @@ use althing_types::{Address, B256, FiscoRequest, FiscoSignature, GroupId};
 use crate::pki::PrivateKey;
 use crate::suite;
 
-/// For how many blocks a transaction may wait: what a group makes in ten seconds at most. Whoever still wants it then signs it again.
+/// The number of blocks for which a transaction stays valid: the most that a group produces in ten seconds. After that it must be signed
+/// again.
 pub const WAITS_BLOCKS: u64 = 100;
-/// What a client says for gas. What is in force for every transaction applies instead.
+/// A nominal gas value. The group's limit per transaction applies instead.
 const GAS: u64 = 30_000_000;
 
 /// Which chain a transaction is for, and how far it was when that was decided.
@@ -18,20 +19,18 @@ const GAS: u64 = 30_000_000;
 pub struct Chain {
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The group.
     pub group: GroupId,
     /// The newest block that was seen.
     pub height: u64,
 }
 
-/// What is to be called.
+/// An unsigned contract call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Where.
     pub chain: Chain,
     /// Which account or contract.
     pub to: Address,
-    /// What is called there; empty for a transfer of nothing.
+    /// The call data; empty for a zero-value transfer.
     pub input: Bytes,
 }
 
@@ -48,7 +47,6 @@ pub enum SignError {
 pub struct Signed {
     /// For `sendRawTransaction`, in hex.
     pub raw: String,
-    /// Its hash.
     pub hash: B256,
 }
 
@@ -108,7 +106,7 @@ mod tests {
         }
     }
 
-    /// Who signed it, as every node finds that out.
+    /// Derives the signer's account as a node does.
     fn account(key: &PrivateKey, signed: &FiscoTransaction) -> Address {
         let suite = suite::of(key.kind().cryptography());
         let FiscoSignature { r, s, .. } = signed.signature;
@@ -123,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_message_is_the_same_transaction_and_its_account_s_in_both_editions() {
+    fn signing_is_deterministic_and_yields_signer_account() {
         for kind in [KeyKind::Secp256k1, KeyKind::Sm2Account] {
             let key = PrivateKey::generate(kind, &mut entropy(1)).unwrap();
             let at = |height| sign(&key, &message(height)).unwrap();

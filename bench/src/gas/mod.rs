@@ -26,7 +26,7 @@ use rustix::time::{ClockId, clock_gettime};
 use crate::report;
 use code::Case;
 
-/// What a block may need: a quarter of a round of three seconds.
+/// Time allowed for one block: a quarter of a three-second round.
 const BUDGET: Duration = Duration::from_millis(750);
 /// When a case is given up.
 const GIVEN_UP: Duration = Duration::from_secs(10);
@@ -34,13 +34,13 @@ const GIVEN_UP: Duration = Duration::from_secs(10);
 const WORDS: u64 = 1_000_000;
 const SENDER: Address = Address::repeat_byte(0xac);
 
-/// What this part takes.
+/// Options of the gas benchmark.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Settings {
     /// Only operations with this in their names
     #[arg(long)]
     operation: Option<String>,
-    /// What the group's state root commits to: storage or mpt; both when not given
+    /// The kind of the group's state, storage or mpt [default: both]
     #[arg(long)]
     state: Option<String>,
 }
@@ -95,7 +95,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     report::command("gas", "")
 }
 
-/// What this thread has used, however busy the machine is with other things.
+/// CPU time of this thread, which is independent of other load on the machine.
 fn processor_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::new(

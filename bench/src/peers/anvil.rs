@@ -8,7 +8,7 @@ use crate::Options;
 use crate::peers::Peer;
 use crate::peers::process::{Process, free_ports};
 
-/// What is measured, in a line.
+/// One-line description of the measured setup.
 pub(super) const WHAT: &str = "anvil 1.7.1: 1 process in memory, no gossip, no other signers, nothing on disk";
 
 const PROGRAM: &str = "e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";

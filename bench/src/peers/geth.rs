@@ -19,7 +19,7 @@ use tokio::process::Command;
 use crate::peers::Peer;
 use crate::peers::process::{Process, free_ports};
 
-/// What is measured, in a line.
+/// One-line description of the measured setup.
 pub(super) const WHAT: &str =
     "geth 1.13.15: 4 Clique signers, 1 s period, no London: legacy transactions at price 0, no base fee";
 

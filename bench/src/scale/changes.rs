@@ -21,11 +21,10 @@ type Seen = BoxStream<'static, kube::Result<WatchEvent<ConfigMap>>>;
 /// How long one change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Changes nodes, `side_by_side` at a time all the time, each once and spread over the namespaces; how long each took until
-/// its ConfigMap held the change.
+/// Changes nodes across the namespaces, each once and `side_by_side` at a time. Returns the time each change took to reach the node's
+/// ConfigMap.
 ///
-/// What is changed is a node's list of those it never lets in, which a running node takes up by itself: so nothing but the
-/// operator's own work is in the figure.
+/// The change is to the blacklist, which a node reloads without a restart, so only the operator's work is measured.
 pub(super) async fn times(
     client: &Client,
     shape: &Shape,

@@ -1,4 +1,4 @@
-//! What was measured, as a table and as JSON.
+//! Renders the measurements as a table and as JSON.
 
 use serde::Serialize;
 
@@ -8,13 +8,13 @@ use crate::report;
 /// One figure of one run.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Figure {
-    /// What was measured.
+    /// Name of the measurement.
     pub(crate) what: &'static str,
     /// How much.
     pub(crate) value: f64,
     /// In which unit.
     pub(crate) unit: &'static str,
-    /// What it should be, in words; empty where nothing is asked.
+    /// Empty if the measurement has no target.
     pub(crate) target: &'static str,
 }
 

@@ -47,7 +47,7 @@ pub(crate) enum Output {
     Json,
 }
 
-/// What the part takes beside the common options.
+/// Options of the scale benchmark.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Settings {
     /// Namespaces, each with a Consortium
@@ -243,7 +243,7 @@ impl Run {
         }
     }
 
-    /// What it does when there is nothing to do.
+    /// Measures the idle operator.
     async fn rest(&mut self, length: Duration) -> anyhow::Result<()> {
         self.settle().await?;
         report::line(&format!(

@@ -39,7 +39,7 @@ pub(crate) struct Operator {
     _folder: TempDir,
 }
 
-/// What the kernel knows of its process.
+/// Resource usage of the operator's process.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Usage {
     /// Bytes that are resident.
@@ -114,7 +114,7 @@ impl Operator {
         found.with_context(|| format!("the metric {name}"))
     }
 
-    /// What it takes of this machine.
+    /// Reads the resource usage from `/proc`.
     pub(crate) fn usage(&self) -> anyhow::Result<Usage> {
         let id = self.child.id().context("the operator has ended")?;
         let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;

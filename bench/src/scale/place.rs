@@ -26,7 +26,7 @@ use crate::report;
 const NAME: &str = "bench";
 /// Machines that are played.
 const MACHINES: usize = 10;
-/// Who applies what this program applies.
+/// Field manager for server-side apply.
 pub(crate) const MANAGER: &str = "althing-bench";
 /// How long a program may take.
 const PATIENCE: Duration = Duration::from_secs(120);

@@ -1,4 +1,4 @@
-//! What is asked of the operator: namespaces that are alike, each a consortium of its own.
+//! The operator's workload: identical namespaces with one consortium each.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,4 @@
-//! What nodes say: their metrics and readiness, asked through the API server as `kubectl port-forward` would, so that neither a
-//! certificate nor a way into the pods' network is needed.
+//! Fetches metrics and readiness from nodes by port-forward, which needs neither a certificate nor access to the pod network.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,7 +27,6 @@ use crate::seen::Seen;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
 /// Nodes asked at the same time.
 pub(crate) const SIDE_BY_SIDE: usize = 16;
-/// What is said to whoever may not port-forward.
 const NOT_ALLOWED: &str = "nodes are asked by port-forward, and you may not get and create pods/portforward here";
 /// Bytes an answer may have.
 const ANSWER_MAX: usize = 16 * 1024 * 1024;
@@ -162,7 +160,7 @@ async fn get(sender: &mut SendRequest<Empty<Bytes>>, path: &str) -> anyhow::Resu
     Ok((is_success, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
-/// What the samples say of each group.
+/// Summarises the samples by group.
 fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
     let mut heard = NodeHeard {
         samples: samples.collect(),

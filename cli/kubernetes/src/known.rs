@@ -1,4 +1,4 @@
-//! What a namespace is known by: as its manifests and their statuses say.
+//! Collects a namespace's nodes, accounts and declared changes from its manifests and statuses.
 
 use std::collections::BTreeMap;
 
@@ -46,7 +46,7 @@ pub(crate) fn known(manifests: &NamespaceManifests) -> Known {
     }
 }
 
-/// What agencies ask for in their bundles, as far as their keys stand behind it.
+/// The changes that agencies request in their bundles, if validly signed.
 fn asks(
     manifests: &NamespaceManifests,
     nodes: &BTreeMap<NodeName, NodeId>,

@@ -13,7 +13,7 @@ use crate::target::Target;
 use crate::why::Asked;
 use crate::{backup, bundle, console, doctor, recover, tree, vote, why};
 
-/// Consortium ledgers on a Kubernetes cluster.
+/// Manage consortium ledgers on a Kubernetes cluster.
 #[derive(Debug, Parser)]
 #[command(
     name = "kubectl althing",
@@ -23,7 +23,7 @@ use crate::{backup, bundle, console, doctor, recover, tree, vote, why};
     arg_required_else_help = true
 )]
 struct Cli {
-    /// How results are written
+    /// Output format
     #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
     output: Format,
     #[command(flatten)]
@@ -35,27 +35,27 @@ struct Cli {
 /// Commands for a cluster.
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Consortium, agencies, nodes and groups: heights, lag, certificates, what waits and why
+    /// Show the consortium, agencies, nodes and groups: heights, lag, certificates and pending changes
     Status,
-    /// What is in the way of an object, or of every object that is not as it should be
+    /// Explain why an object is not ready; without an argument, explain every object that has a problem
     Why(Asked),
-    /// Examine objects and nodes: obstacles, refused peers, clocks and volumes, each with the next step
+    /// Diagnose objects and nodes (blocked changes, refused peers, clocks, volumes) and suggest fixes
     Doctor,
-    /// The changes that can be voted on: what is asked, who voted, what it would do
+    /// List the changes that can be voted on, with their votes and effects
     Approvals,
     /// Vote for a change, with the governance key of an agency of this namespace
     Vote(Decision),
-    /// Ask the nodes, vote and administer groups by the commands of FISCO's console
+    /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = althing_cli::console::ABOUT)]
     Console(Choice),
-    /// Public facts as manifests, for other agencies
+    /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
-    /// Make or sign the document by which a group goes on that has lost its quorum for good
+    /// Create, sign or check the recovery document of a group that has permanently lost its quorum
     Recover(Recover),
     /// Write the keys, certificates and records of a namespace to an encrypted file
     Backup(backup::Backup),
-    /// Put the objects of a backup into a namespace; nothing is overwritten
+    /// Restore the objects of a backup into a namespace; nothing is overwritten
     Restore(backup::Restore),
 }
 

@@ -1,5 +1,4 @@
-//! What the API server shows of a namespace: the four kinds, the nodes' pods, and what is asked for by name where something
-//! is wrong.
+//! Reads a namespace from the API server: the four kinds, the nodes' pods, and individual objects needed to explain a problem.
 
 use std::collections::BTreeMap;
 
@@ -22,14 +21,12 @@ pub(crate) struct Seen {
     pub manifests: NamespaceManifests,
     /// The pods of own nodes.
     pub pods: BTreeMap<NodeName, PodSeen>,
-    /// What could not be looked at, and why.
+    /// Failed reads, each with its reason.
     pub gaps: Vec<String>,
 }
 
-/// A pod.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct PodSeen {
-    /// Its phase.
     pub phase: String,
     /// Whether its container runs.
     pub is_running: bool,
@@ -67,7 +64,7 @@ pub(crate) async fn look(client: &Client, scope: &Scope) -> anyhow::Result<Vec<S
                 let Some(seen) = shelf(&mut seen, object.namespace()) else {
                     continue;
                 };
-                // What has another name than the schema accepts was made before it.
+                // An object with an invalid name predates the schema.
                 if let Ok(name) = $name::new(object.name_any()) {
                     seen.manifests.$objects.insert(name, object);
                 }
@@ -210,13 +207,13 @@ pub(crate) async fn warnings(
     most: usize,
 ) -> Vec<String> {
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);
-    // Whoever may not read events has the conditions still.
+    // Events are optional: a user who may not read them still gets the conditions.
     let Ok(found) = api.list(&ListParams::default().fields("type=Warning")).await else {
         return vec![];
     };
     let is_about = |event: &&Event| {
         let object = &event.involved_object;
-        // What this operator tells is in the conditions already.
+        // The operator's events duplicate the conditions.
         let is_ours = object.api_version.as_deref() == Some(althing_crds::API_VERSION);
         !is_ours && !is_outdated(event, pod) && about.iter().any(|name| object.name.as_ref() == Some(name))
     };

@@ -1,4 +1,4 @@
-//! What the conditions of an object amount to, in a word and a sentence. Pure.
+//! Summarises an object's conditions in a word and a sentence. Pure.
 
 use althing_cli::paint::Hue;
 use althing_operator::plan::disruption::Rule;
@@ -57,7 +57,6 @@ pub(crate) struct State {
     /// Why, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// Since when.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<jiff::Timestamp>,
 }
@@ -95,7 +94,7 @@ impl State {
     }
 }
 
-/// What conditions say of an object whose spec is at this generation.
+/// Summarises the conditions of an object with a spec at `generation`.
 pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> State {
     let of_kind = |kind: &str| conditions.iter().find(|found| found.type_ == kind);
     let holding = |kind: &str| of_kind(kind).filter(|found| found.status == "True");
@@ -136,16 +135,16 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     }
 }
 
-/// What a disruption rule says, taken apart.
+/// The parts of a disruption rule's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Blocked {
-    /// What waits.
+    /// The blocked action.
     pub what: String,
     /// Which rule blocks it.
     pub rule: Rule,
-    /// What the rule found.
+    /// The rule's finding.
     pub found: String,
-    /// What would unblock it.
+    /// The suggested remedy.
     pub unblock: Option<String>,
 }
 

@@ -13,19 +13,19 @@ const CONNECT: Duration = Duration::from_secs(10);
 /// How long it may take to answer.
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// As kubectl takes them.
+/// The options that select a cluster and a namespace, as in kubectl.
 #[derive(Debug, Args)]
 pub(crate) struct Target {
-    /// The namespace [default: that of the context]
+    /// The namespace [default: the context's namespace]
     #[arg(short, long, global = true)]
     pub namespace: Option<String>,
-    /// Every namespace
+    /// Include all namespaces
     #[arg(short = 'A', long, global = true, conflicts_with = "namespace")]
     pub all_namespaces: bool,
     /// The kubeconfig file [default: $KUBECONFIG, else ~/.kube/config]
     #[arg(long, global = true, value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
-    /// The context of the kubeconfig file
+    /// The kubeconfig context to use
     #[arg(long, global = true)]
     pub context: Option<String>,
 }
@@ -33,7 +33,6 @@ pub(crate) struct Target {
 /// Where to look.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
-    /// One namespace.
     Namespace(String),
     /// All of them.
     All,

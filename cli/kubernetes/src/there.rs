@@ -41,7 +41,7 @@ pub(crate) struct There {
 pub(crate) struct Door {
     /// Its RPC port.
     pub port: u16,
-    /// What its clients know it by.
+    /// The certificates with which clients verify the node.
     trust: String,
 }
 
@@ -65,7 +65,6 @@ impl There {
         Ok((there, known))
     }
 
-    /// Its manifests.
     pub(crate) const fn manifests(&self) -> &NamespaceManifests {
         &self.seen.manifests
     }
@@ -262,7 +261,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_admin_certificate_is_shown_where_a_node_is_administered_and_nowhere_else() {
+    async fn admin_certificate_is_sent_only_for_administration() {
         let issuer = chain();
         let (chain_text, key) = issue(&issuer, "admin");
         let identity = Identity::Admin(AgencyName::new("agency-a").unwrap());

@@ -13,7 +13,7 @@ use super::Export;
 use super::facts::{external_agency, external_node, unknown_address};
 use crate::output::{self, Format};
 
-/// What no bundle may hold.
+/// A bundle must never contain this text.
 pub(super) const PRIVATE: &str = "PRIVATE KEY";
 
 /// The canonical genesis documents.
@@ -137,7 +137,7 @@ pub fn signed_groups<'a>(
     })
 }
 
-/// The manifests: agencies, their nodes, then groups. What is not known or not signed yet is left out and noted.
+/// The manifests in order: agencies, their nodes, groups. Missing or unsigned facts are omitted with a note.
 pub fn documents(
     manifests: &NamespaceManifests,
     wanted: &Export,
@@ -219,7 +219,7 @@ fn signed_genesis(
     all
 }
 
-/// What an agency asks these readers for.
+/// The agency's signed change requests for the groups of this export.
 fn signed_wishes(manifests: &NamespaceManifests, wanted: &Export, agency: &str) -> Vec<SignedWishes> {
     let groups = signed_groups(manifests, wanted);
     let of_group = |group: &Group| {
@@ -230,7 +230,7 @@ fn signed_wishes(manifests: &NamespaceManifests, wanted: &Export, agency: &str) 
     groups.filter_map(|(_, group)| of_group(group)).collect()
 }
 
-/// A group as others need it: what block 0 holds, pinned. What is wished for or local stays here.
+/// A group with its genesis pinned by hash, and without desired changes or local settings.
 fn pinned(group: &Group) -> Option<Value> {
     let hash = group.status.as_ref()?.genesis_hash.clone()?;
     let mut spec = group.spec.clone();

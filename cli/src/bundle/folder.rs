@@ -1,5 +1,5 @@
-//! This machine as the place that facts come from and go to: manifests in a folder, statuses and genesis documents below the state
-//! directory. What is taken in becomes a file of the folder.
+//! Exports and imports bundles on this machine. Manifests are in a folder, statuses and genesis documents in the state directory. An import
+//! writes files into the folder.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -116,7 +116,7 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
         .collect()
 }
 
-/// What is of one agency is in one file.
+/// All objects of an agency share one file.
 fn file_of(document: &Document) -> String {
     let of = |agency: &str| format!("from-{agency}.yaml");
     match document.kind.kind.as_str() {

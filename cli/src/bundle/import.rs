@@ -36,7 +36,7 @@ impl Judged {
         self.changes.iter().all(|change| change.fate != Fate::Refused)
     }
 
-    /// What is to be written into the namespace, agencies first: their nodes are judged by their certificates.
+    /// The documents to write. Agencies come first, because nodes are validated against their certificates.
     pub fn written(&self, namespace: &Namespace) -> Vec<Document> {
         let found = self.bundle.namespaces.get(namespace);
         found
@@ -85,7 +85,6 @@ fn summary(changes: &[Change]) -> String {
 pub struct Document {
     /// Its kind, as the API server knows it.
     pub kind: ApiResource,
-    /// Its name.
     pub name: String,
     /// The whole manifest.
     pub value: Value,

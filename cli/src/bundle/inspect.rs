@@ -1,4 +1,4 @@
-//! What a bundle holds, and whether it holds together. No cluster is asked.
+//! Lists the contents of a bundle and checks their consistency, without a cluster.
 
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedWishes};
@@ -29,7 +29,6 @@ struct Fact {
     object: String,
     /// Label and value, in the order in which they are shown.
     facts: Vec<(&'static str, String)>,
-    /// What is wrong with it.
     problems: Vec<String>,
 }
 

@@ -29,29 +29,28 @@ use crate::Common;
 /// Commands for bundles on this machine, where manifests are in a folder.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write the public facts of own agencies and nodes to standard output, as manifests for other agencies
+    /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
     ///
-    /// As `kubectl althing bundle export`: what `althing up` has signed is given away, with --for or --group the signed genesis hashes of
-    /// these groups too.
+    /// Works like `kubectl althing bundle export`, on the facts that `althing up` has signed. With --for or --group, the signed genesis
+    /// hashes of the selected groups are included.
     Export {
         #[command(flatten)]
         wanted: Export,
         #[command(flatten)]
         here: Here,
     },
-    /// Show and check what a bundle holds: fingerprints, nodeIDs, addresses, genesis hashes
+    /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     Inspect(Inspect),
-    /// Show what importing a bundle would change, object by object and field by field, and what would be refused
+    /// Show the changes that importing a bundle would make, by object and field, and the objects it would refuse
     Diff {
         #[command(flatten)]
         wanted: Import,
         #[command(flatten)]
         here: Here,
     },
-    /// Write a bundle into the folder of manifests, after the checks of diff: all of it, or nothing
+    /// Write a bundle into the folder of manifests; nothing is written unless every check of diff passes
     ///
-    /// What is of one agency goes into the file from-AGENCY.yaml of the folder, a Group that is joined into group-NAME.yaml. `althing up`
-    /// then takes it in.
+    /// The objects of each agency go into from-AGENCY.yaml, and a joined Group into group-NAME.yaml. Run `althing up` to apply them.
     Import {
         #[command(flatten)]
         wanted: Import,
@@ -60,7 +59,7 @@ pub(crate) enum Command {
     },
 }
 
-/// Where manifests are on this machine.
+/// The location of the manifests on this machine.
 #[derive(Debug, Args)]
 pub(crate) struct Here {
     /// The folder of manifests that is given to `althing up`
@@ -71,35 +70,35 @@ pub(crate) struct Here {
     namespace: Option<String>,
 }
 
-/// What is exported.
+/// Arguments of `bundle export`.
 #[derive(Debug, Args)]
 pub struct Export {
-    /// Only these agencies, and their nodes [default: every own agency]
+    /// Export only these agencies and their nodes [default: all of your agencies]
     #[arg(long = "agency", value_name = "NAME")]
     agencies: Vec<String>,
-    /// This Group as well; may be given several times
+    /// Also export this Group; may be given several times
     #[arg(long = "group", value_name = "NAME")]
     groups: Vec<String>,
-    /// The agency that is to read it: the signed genesis hashes of the groups it takes part in go along, and of no other
+    /// The receiving agency; include the signed genesis hashes of only the groups in which it takes part
     #[arg(long = "for", value_name = "AGENCY")]
     reader: Option<String>,
 }
 
-/// What is inspected.
+/// Arguments of `bundle inspect`.
 #[derive(Debug, Args)]
 pub struct Inspect {
-    /// The bundle; - is standard input
+    /// The bundle file, or - for standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
 }
 
-/// What is compared or imported.
+/// Arguments of `bundle diff` and `bundle import`.
 #[derive(Debug, Args)]
 pub struct Import {
-    /// The bundle; - is standard input
+    /// The bundle file, or - for standard input
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Accept this Group, though no own agency or node is in it yet; may be given several times
+    /// Accept this Group although none of your agencies or nodes is in it yet; may be given several times
     #[arg(long = "join", value_name = "GROUP")]
     joins: Vec<String>,
 }

@@ -57,7 +57,7 @@ pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyh
     Ok(manifests)
 }
 
-/// `bundle export -o json` writes one List. What is no list of documents is told by whoever reads it next.
+/// Unwraps the List that `bundle export -o json` writes. Malformed input is left for the manifest parser to report.
 fn without_lists(text: String) -> anyhow::Result<String> {
     if text.len() > FILE_BYTES_MAX {
         return Ok(text);

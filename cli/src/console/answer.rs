@@ -1,4 +1,4 @@
-//! What commands answer.
+//! Results of console commands.
 
 use serde_json::Value;
 
@@ -7,9 +7,8 @@ use super::contract::Grant;
 /// The answer to one command.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Reply {
-    /// What was asked for.
     pub answer: Answer,
-    /// What else the person should know; not part of the answer.
+    /// A hint for the user; not part of the answer.
     pub note: Option<String>,
     /// Whether the answer is that it was not done.
     pub is_refused: bool,
@@ -25,7 +24,7 @@ impl From<Answer> for Reply {
     }
 }
 
-/// What was asked for, in the form in which it is shown.
+/// A command's result, by display format.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Answer {
     /// JSON over several lines.
@@ -45,7 +44,6 @@ pub(super) enum Answer {
 /// A transaction in a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Sent {
-    /// Its hash.
     pub hash: String,
     /// Where it is one vote of those that are needed.
     pub vote: Option<Tally>,
@@ -56,15 +54,15 @@ pub(super) struct Sent {
 pub(super) struct Tally {
     /// The identity of the change.
     pub change: String,
-    /// What is voted for.
+    /// Description of the proposed change.
     pub what: String,
     /// The weight of the votes for it.
     pub votes: u64,
     /// The weight that it needs.
     pub needed: u64,
-    /// Who voted for it.
+    /// Committee members that voted for the change.
     pub voted: Vec<String>,
-    /// Who did not.
+    /// Committee members that have not voted for it.
     pub missing: Vec<String>,
     /// How it is looked at, and how others vote.
     pub next: String,

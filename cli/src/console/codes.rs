@@ -1,4 +1,4 @@
-//! What the codes of FISCO's contracts mean (FISCO BCOS 2.x, `PrecompiledCodes`, and those that its SDKs give before they send).
+//! Messages for the result codes of FISCO's contracts (FISCO BCOS 2.x, `PrecompiledCodes`) and of its SDKs' client-side checks.
 
 /// Each code with its meaning, from the highest.
 const CODES: [(i64, &str); 70] = [
@@ -83,7 +83,6 @@ const CODES: [(i64, &str); 70] = [
     (-53_008, "the gas contract has no such function"),
 ];
 
-/// What a code means.
 pub(super) fn meaning(code: i64) -> String {
     let found = CODES.iter().find(|(known, _)| *known == code);
     match found {

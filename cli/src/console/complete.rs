@@ -1,10 +1,10 @@
-//! What a word that was begun may become. Pure.
+//! Tab completion. Pure.
 
 use althing_governance::setting_names;
 
 use super::table::{self, Kind, Need};
 
-/// What is known to complete with, beside the commands.
+/// Completion candidates other than command names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Words {
     /// The names of Nodes.
@@ -17,7 +17,7 @@ pub(super) struct Words {
     pub accounts: Vec<String>,
     /// The groups of the nodes.
     pub groups: Vec<String>,
-    /// What can be named as endPoint.
+    /// Candidates for the endPoint parameter.
     pub end_points: Vec<String>,
 }
 

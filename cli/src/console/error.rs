@@ -4,7 +4,6 @@ use super::codes;
 use super::parse::Mistake;
 use crate::sentence;
 
-/// Why.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
     /// The line is no command.
@@ -16,7 +15,6 @@ pub(super) enum Refusal {
     /// The node answered with an error.
     #[error("{message}")]
     Node {
-        /// Its code.
         code: i64,
         /// Its words.
         message: String,
@@ -26,9 +24,7 @@ pub(super) enum Refusal {
         "{node} does not know {command}: the contract at {contract} has no such function on the chain of group {group}"
     )]
     NotKnown {
-        /// Which node.
         node: String,
-        /// What was asked for.
         command: &'static str,
         /// Where it was looked for.
         contract: String,

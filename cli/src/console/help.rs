@@ -1,4 +1,4 @@
-//! What `help` says. Pure.
+//! Renders the output of `help`. Pure.
 
 use serde_json::{Value, json};
 

@@ -28,24 +28,24 @@ pub(crate) use local::{Here, console};
 pub use place::{Access, Place, RunningNode};
 pub use run::run;
 
-/// What the console is about.
+/// Arguments of `console`.
 #[derive(Debug, Args)]
 pub struct Choice {
-    /// The node that is asked [default: any that runs the group]
+    /// The node to send requests to [default: any that runs the group]
     #[arg(long, value_name = "NAME")]
     node: Option<String>,
-    /// The group to begin with [default: the lowest that the nodes are in]
+    /// The initial group [default: the lowest group id of the nodes]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=32_767))]
     group: Option<u32>,
-    /// Which agency's governance account signs [default: the only one whose key is here]
+    /// The agency that signs, with its governance account [default: the only one with a key here]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
-    /// One command with its parameters; without it lines are read, from a prompt or from a pipe
+    /// A single command with its parameters; if omitted, commands are read from a prompt or a pipe
     #[arg(value_name = "COMMAND")]
     command: Vec<String>,
 }
 
-/// What is said about it under `--help`.
+/// The console's description in `--help`.
 pub const ABOUT: &str = "\
 Without COMMAND a prompt opens; its own help lists the commands. With COMMAND that one is carried out. From a pipe each line is a command, \
 and what follows # is a comment; the first that is refused ends it.

@@ -12,7 +12,6 @@ const HELP: [&str; 7] = ["-h", "-help", "--h", "--H", "--help", "-H", "help"];
 /// A command with what it was given.
 #[derive(Clone, Debug)]
 pub(super) struct Command {
-    /// Which.
     pub row: &'static Row,
     /// In the order of its parameters.
     pub arguments: Vec<Argument>,
@@ -34,23 +33,22 @@ pub(super) enum Mistake {
     /// More than a line may have.
     #[error("the line is longer than {most} bytes")]
     Long {
-        /// What is accepted.
+        /// The largest accepted size.
         most: usize,
     },
     /// Nothing is called so.
     #[error("there is no command {found:?}; {}", meant(*.nearest))]
     Unknown {
-        /// What was typed.
+        /// The rejected input.
         found: String,
-        /// What may have been meant.
+        /// The most similar command, as a suggestion.
         nearest: Option<&'static str>,
     },
     /// Too few parameters, or too many.
     #[error("{command}: {what}; usage: {usage}")]
     Count {
-        /// The command.
         command: &'static str,
-        /// What is missing or too much.
+        /// Describes the missing or surplus parameters.
         what: String,
         /// How it is typed.
         usage: String,
@@ -58,13 +56,11 @@ pub(super) enum Mistake {
     /// A parameter that is not accepted.
     #[error("{command}: {parameter} is {found:?}; accepted: {accepted}")]
     Parameter {
-        /// The command.
         command: &'static str,
-        /// The parameter.
         parameter: &'static str,
-        /// What was typed.
+        /// The rejected input.
         found: String,
-        /// What is accepted.
+        /// Describes the accepted values.
         accepted: String,
         /// FISCO's code, where it has one.
         code: Option<i64>,

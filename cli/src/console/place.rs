@@ -10,7 +10,6 @@ use crate::vote::Known;
 /// An own node that runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunningNode {
-    /// Its name.
     pub name: NodeName,
     /// The agency whose admin certificate administers it.
     pub agency: AgencyName,
@@ -32,7 +31,7 @@ pub enum Access {
 /// A namespace.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Place {
-    /// What it is known by.
+    /// The namespace's nodes, accounts and declared changes, without chain state.
     fn known(&self) -> &Known;
 
     /// The program whose `approvals` and `vote` are about the same namespace.

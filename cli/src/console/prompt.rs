@@ -18,9 +18,8 @@ use crate::output;
 /// Lines that are remembered.
 const REMEMBERED: usize = 1_000;
 
-/// What a person typed.
+/// The result of reading from the prompt.
 pub(super) enum Typed {
-    /// A line.
     Line(String),
     /// Ctrl-C: the line was given up.
     Nothing,

@@ -67,7 +67,8 @@ fn table(grants: &[(Grant, Option<String>)]) -> Table {
     table
 }
 
-/// FISCO's contracts return 0 for a vote that is recorded; its console says 0 for what is done. What is done is `success`.
+/// Code 0 is ambiguous: FISCO's contracts return it for a recorded vote, its console for a completed change. Only the latter is shown as
+/// `success`.
 fn outcome(sent: &Sent) -> &'static str {
     match sent.vote {
         Some(_) => "vote recorded",

@@ -64,7 +64,7 @@ impl<P: Place> Console<P> {
         Ok(Ended::Well)
     }
 
-    /// Whatever is refused, the person goes on.
+    /// Runs the interactive loop, which continues after a refused command.
     async fn converse(&mut self) -> anyhow::Result<Ended> {
         let mut prompt = Prompt::open()?;
         output::line_to_stderr("help lists the commands, quit or Ctrl-D ends the console");
@@ -111,7 +111,7 @@ impl<P: Place> Console<P> {
         Ok(if reply.is_refused { Ended::Wrong } else { Ended::Well })
     }
 
-    /// What has a code of FISCO's is an answer as FISCO's console gives it; the rest is an error of ours.
+    /// Prints a refusal with a FISCO code as FISCO's console does, and any other as an Althing error.
     fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<Ended> {
         match (self.format, refusal.code()) {
             (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", plain(&refusal.to_string()))),

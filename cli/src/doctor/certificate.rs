@@ -370,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_of_another_chain_is_named_also_when_the_names_are_equal() {
+    fn foreign_certificate_is_reported_when_chain_names_match() {
         for edition in EDITIONS {
             assert_eq!(
                 whats(&folder(edition, "other", (2026, 2030))),

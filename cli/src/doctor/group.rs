@@ -14,7 +14,7 @@ const CLOCK_OFF_MS: f64 = 5_000.0;
 const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 /// Further than any leader may be ahead of the other sealers.
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
-/// What the log says where the disk is the cause and the data are sound.
+/// Log messages that indicate a disk problem rather than corrupt data.
 const DISK_WORDS: [&str; 6] = [
     "No space left",
     "Disk quota exceeded",
@@ -24,7 +24,7 @@ const DISK_WORDS: [&str; 6] = [
     "Permission denied",
 ];
 
-/// What several nodes together show.
+/// Finds problems that show only across several nodes.
 pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(facts, group).or_else(|| standstill(facts, group));
@@ -82,7 +82,7 @@ fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
     steps + "Where too many are lost for ever, the committee lets the group go on with the others: althing recover"
 }
 
-/// What a node says about its groups, and what its files do.
+/// Checks the state that a node reports for its groups, and their files.
 pub(super) fn examine_member(patient: &Patient<'_>) -> Vec<Finding> {
     let groups = &patient.node.process.groups;
     let differs = groups.iter().filter_map(|group| genesis::examine(patient, group));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_halted_by_a_full_disk_keeps_its_data_and_a_damaged_one_moves_them_away() {
+    fn advice_keeps_data_on_full_disk_and_moves_damaged_data() {
         let full = halted_by("append to the vote log: No space left on device (os error 28)");
         assert!(full.why.contains("No space left"));
         assert!(full.advice.contains("leave them where they are") && full.advice.contains("kill 4711"));
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_that_is_five_minutes_off_is_told_once_with_what_it_costs() {
+    fn clock_skew_is_reported_once_with_its_effect() {
         let told = |of_1: &str, of_2: &str| {
             let samples = [
                 format!("althing_clock_offset_milliseconds{{group=\"1\"}} {of_1}"),

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 /// Bytes of a log's end that are searched.
 const TAIL_BYTES: u64 = 256 * 1024;
 
-/// What a node begins the one line with that says why it did not start.
+/// Prefix of the line that a node prints when it fails to start.
 const START_ERROR: &str = "althing-node: ";
 
 /// The last lines a node said, on its output or in its newest log, whichever was written last: at most `count`, and of a start

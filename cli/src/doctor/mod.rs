@@ -43,14 +43,14 @@ pub enum Severity {
 pub struct Finding {
     /// A problem makes the command fail; a warning does not.
     pub severity: Severity,
-    /// What is wrong.
+    /// The symptom.
     pub what: String,
     /// The node, group, file or port.
     #[serde(rename = "where")]
     pub place: String,
-    /// What it comes from.
+    /// The cause.
     pub why: String,
-    /// What to do.
+    /// The suggested remedy.
     pub advice: String,
 }
 

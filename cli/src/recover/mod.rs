@@ -31,7 +31,7 @@ const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 pub struct Recover {
     /// The Group that lost its quorum
     group: String,
-    /// Who seals from then on: Nodes by name, or nodeIDs, with commas between them
+    /// The sealers after the recovery: a comma-separated list of Node names or nodeIDs
     #[arg(
         long,
         value_name = "NODES",
@@ -39,16 +39,16 @@ pub struct Recover {
         required_unless_present = "documents"
     )]
     sealers: Vec<String>,
-    /// A document that was made already: it is checked, and signed with --as. Given several times, their signatures are put together
+    /// An existing recovery document to check, and to sign with --as; if given several times, the signatures are merged
     #[arg(long = "document", value_name = "FILE", conflicts_with_all = ["sealers", "replaces"])]
     documents: Vec<PathBuf>,
-    /// As which own agency to sign; may be given several times
+    /// Sign as this agency of yours; may be given several times
     #[arg(long = "as", value_name = "AGENCY")]
     agencies: Vec<String>,
-    /// The digest of an earlier recovery from the same block that led nowhere
+    /// The digest of an earlier, failed recovery from the same block
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
-    /// Goes on although the group seems well, a member does not answer, or the sealers named seem unable to vote
+    /// Continue even if the group seems healthy, a member does not respond, or the named sealers seem unable to vote
     #[arg(long)]
     force: bool,
 }
@@ -260,7 +260,7 @@ impl Weighed {
         })
     }
 
-    /// What the document says and lacks, in words.
+    /// Describes the document and the signatures that it still needs.
     fn sentence(&self) -> String {
         let lacks = match self.needed.saturating_sub(self.signed) {
             0 => "enough: it counts as soon as the nodes have it, in spec.recovery of the Group of every agency"

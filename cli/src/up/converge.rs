@@ -23,7 +23,7 @@ const STARTS_MAX: u32 = 3;
 /// Rounds with steps: keys, certificates, genesis, files, processes, and one for every node that restarts in turn.
 const ROUNDS_MAX: u32 = 1000;
 
-/// What is not done when nothing more can be done, in words.
+/// Descriptions of the work that remains when no further step is possible.
 #[derive(Debug, Default)]
 pub(super) struct Rest {
     /// Objects whose own manifest must change.
@@ -34,7 +34,7 @@ pub(super) struct Rest {
     pub(super) undecided: Vec<String>,
     /// Leases that own agencies still have, for nodes that are not back yet.
     pub(super) leases: Vec<String>,
-    /// What the rollover of a chain certificate waits for.
+    /// The reasons why rollovers of a chain certificate are waiting.
     pub(super) rollovers: Vec<String>,
 }
 
@@ -130,7 +130,7 @@ async fn vote(
             }
         }
         waits.extend(plan.acts.iter().map(ToString::to_string));
-        // Whoever did not take it is asked again; at the end of the patience the reason is told.
+        // A failed submission is retried; its error is reported on timeout.
         if let Err(error) = chain::bring(view, &plan.namespace, &plan.acts).await {
             waits.push(format!("{error:#}"));
         }
@@ -182,7 +182,7 @@ fn held(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// What is done so often that only the number is kept in sight.
+/// The counter label for a step that is too frequent to report individually.
 const fn small_step(step: &Step) -> Option<&'static str> {
     match step {
         Step::MakeKey(_) => Some("keys made"),
@@ -204,7 +204,7 @@ fn count_start(starts: &mut BTreeMap<NodeName, u32>, step: &Step) -> Option<Node
     (*count > STARTS_MAX).then(|| process.node.clone())
 }
 
-/// Whatever waits for its turn, and why.
+/// The blocked disruptions, each with its reason.
 fn blocked(plans: &[NamespacePlan]) -> Vec<String> {
     let disruptions = plans.iter().flat_map(|plan| &plan.disruptions);
     disruptions

@@ -9,7 +9,7 @@ use anyhow::{Context, bail};
 
 /// Objects that name no namespace are in this one, as `kubectl` has it.
 const DEFAULT_NAMESPACE: &str = "default";
-/// What counts as a manifest in a folder.
+/// File extensions of manifests.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 
 /// Reads one file, or every manifest directly in a folder, in the order of their names.
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_folder_is_read_in_the_order_of_names_and_only_its_manifests() {
+    fn folder_yields_only_manifests_in_name_order() {
         let folder = tempfile::tempdir().unwrap();
         for name in ["b.yaml", "a.yml", "README.md", "kustomization.yaml", "c.json"] {
             fs::write(folder.path().join(name), "").unwrap();

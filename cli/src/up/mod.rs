@@ -25,13 +25,13 @@ pub(crate) struct Options {
     /// The node's binary [default: beside this program, else on PATH]
     #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY")]
     node_binary: Option<PathBuf>,
-    /// Moves all ports up; fixed when the first node is placed
+    /// Add this offset to all ports; it cannot change after the first node is created
     #[arg(long, value_name = "N", env = "ALTHING_PORT_OFFSET", default_value_t = 0)]
     port_offset: u16,
     /// How long to wait for the groups' first blocks and for each node's turn to restart, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
-    /// Renews certificates although the clock has jumped since the last run
+    /// Renew certificates even if the clock has jumped since the last run
     #[arg(long)]
     accept_clock: bool,
 }

@@ -74,7 +74,7 @@ pub(super) async fn for_first_blocks(
     }
 }
 
-/// What was sent to one group.
+/// Tracks the last transaction sent to one group.
 #[derive(Debug, Default)]
 struct Sender {
     /// At which height, and when.
@@ -121,7 +121,7 @@ async fn send(view: &LocalView, group: &GroupFacts, height: u64) -> bool {
     false
 }
 
-/// What is still waited for, in words.
+/// Describes the conditions that are not met yet.
 fn missing(facts: &Facts) -> Vec<String> {
     let nodes = facts
         .nodes
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn each_of_the_first_blocks_gets_one_transaction_and_a_group_past_them_none() {
+    fn sender_submits_once_for_each_first_block_only() {
         let now = Instant::now();
         let mut sender = Sender::default();
         assert_eq!(sender.height_to_leave(&group(0, 4), now), Some(0));
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_quorum_nothing_is_sent_and_what_was_lost_is_sent_again() {
+    fn sender_waits_for_quorum_and_resends_lost_transaction() {
         let now = Instant::now();
         let sender = Sender { last: Some((1, now)) };
         assert_eq!(sender.height_to_leave(&group(1, 2), now + SEND_AGAIN), None);

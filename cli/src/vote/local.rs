@@ -18,7 +18,7 @@ pub(crate) struct Look {
     /// The namespace of the agencies [default: the only one]
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
-    /// Manifests whose declared changes are shown too, beside those that have votes already
+    /// Also list the changes declared in these manifests, not only those that already have votes
     #[arg(short, long, value_name = "DIR")]
     file: Option<PathBuf>,
 }
@@ -65,7 +65,7 @@ impl Here {
     }
 }
 
-/// What a namespace of this machine is known by; what its manifests declare is not recorded here.
+/// The nodes and accounts of a local namespace, without the changes that its manifests declare.
 pub(crate) fn known(local: &LocalView, namespace: &Namespace) -> anyhow::Result<Known> {
     let nodes = local.nodes()?.into_iter().map(|node| node.process);
     let nodes = nodes.filter(|process| process.namespace == *namespace);

@@ -20,42 +20,40 @@ pub(crate) use local::{Here, Look, Vote, approvals, known, vote};
 use crate::output::{self, Format};
 use scene::Scene;
 
-/// What a person decides.
+/// Arguments of `vote`.
 #[derive(Debug, Args)]
 pub struct Decision {
-    /// The change, by the first letters of its id: approvals shows them
+    /// The id of the change, or a prefix of it, as listed by approvals
     change: String,
-    /// Which agency votes [default: the only one that has a seat and has not voted]
+    /// The agency that votes [default: the only one that has a seat and has not voted]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
-    /// Take the vote back instead
+    /// Withdraw the vote instead of casting it
     #[arg(long)]
     withdraw: bool,
 }
 
-/// What a namespace is known by, its chains apart.
+/// The namespace's nodes, accounts and declared changes, without chain state.
 #[derive(Debug)]
 pub struct Known {
-    /// The namespace.
     pub namespace: Namespace,
-    /// Its Nodes.
     pub nodes: BTreeMap<NodeName, NodeId>,
     /// Its Agencies' accounts.
     pub accounts: BTreeMap<AgencyName, Address>,
     /// Those of them that may vote from here.
     pub own: BTreeSet<AgencyName>,
-    /// What its manifests declare, group by group.
+    /// The state that the manifests declare for each group.
     pub agreed: BTreeMap<GroupName, Agreed>,
-    /// What agencies without a seat ask for.
+    /// Changes requested by agencies without a seat.
     pub asks: BTreeMap<GroupName, Vec<Ask>>,
-    /// What starts its nodes, when none answers.
+    /// Advice on starting the nodes, shown when none responds.
     pub remedy: &'static str,
 }
 
 /// Where chains are asked and votes are brought.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Place {
-    /// What holds on each chain: of each, what the own node with the most blocks says. A group of which none answers is missing.
+    /// Reads each group's chain state from the namespace's node with the highest block. Omits groups for which no node responds.
     async fn hear(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>>;
 
     /// The recorded genesis of a group.

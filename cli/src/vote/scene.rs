@@ -1,4 +1,4 @@
-//! What can be voted on in a namespace, and by whom.
+//! The changes open to a vote in a namespace, and the eligible agencies.
 
 use std::time::{Duration, Instant};
 

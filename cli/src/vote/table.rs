@@ -1,4 +1,4 @@
-//! What can be voted on, as a table.
+//! Renders the changes open to a vote as a table.
 
 use althing_governance::ChangeId;
 use althing_operator::governance::short;

@@ -83,7 +83,7 @@ fn assert_says(text: &str, words: &[&str]) {
 }
 
 #[test]
-fn a_node_that_did_not_start_is_explained_with_the_one_line_it_said() {
+fn doctor_quotes_start_error_when_node_did_not_start() {
     let sample = Sample::new();
     assert_eq!(sample.up.code, Some(1));
     assert_says(
@@ -157,7 +157,7 @@ fn an_expired_certificate_is_explained_with_its_date() {
 }
 
 #[test]
-fn a_genesis_that_differs_is_explained_by_field_until_it_is_put_back() {
+fn doctor_names_changed_genesis_field_until_restored() {
     let sample = Sample::new();
     let file = sample.node("conf/group.1.genesis");
     let sound = fs::read_to_string(&file).unwrap();

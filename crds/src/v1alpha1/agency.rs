@@ -64,18 +64,19 @@ pub struct AgencySpec {
     /// Somebody else's agency: public facts only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalAgency>,
-    /// What the agency votes for without being asked; `Manifest` unless given.
+    /// Selects the changes that the agency votes for automatically. Defaults to `Manifest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn. Without meaning on one machine.
+    /// Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn.
+    /// Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
 
-/// What an agency votes for without being asked.
+/// The policy for an agency's automatic votes.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Approval {
-    /// What its manifests declare.
+    /// Vote for the changes that the agency's manifests declare.
     Manifest,
     /// Only changes whose ids a person approved.
     Manual,
@@ -98,7 +99,7 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
-    /// What all of its nodes trust and show, while a chain certificate rolls over.
+    /// The chain certificates that all of the agency's nodes trust and present. Used during a rollover of the chain certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
     /// Its signature over these facts. Needed beside a certificate; a request is confirmed by its fingerprint.
@@ -109,14 +110,14 @@ pub struct ExternalAgency {
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub genesis: Vec<SignedGenesis>,
-    /// What it asks for in groups in which it has no seat, each signed by itself. Only a seat's own manifest votes for it.
+    /// The agency's signed requests to groups in which it has no seat. A seat votes for a request only if its own manifest declares it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
     pub wishes: Vec<SignedWishes>,
 }
 
-/// What all running nodes of an agency say that they trust and show.
+/// The chain certificates that all running nodes of an agency report as trusted and presented.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyTrust {
@@ -128,7 +129,7 @@ pub struct AgencyTrust {
     pub issuer: String,
 }
 
-/// What an agency asks for in one group: a role of its own nodes, a seat of its own.
+/// An agency's requests to one group: roles for its nodes, or a committee seat for itself.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct SignedWishes {
@@ -151,7 +152,7 @@ pub struct SignedWishes {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct WishedSeat {
-    /// The weight.
+    /// Voting weight of the requested committee seat.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
     /// The number of this change of this subject.
@@ -177,7 +178,7 @@ pub struct SignedGenesis {
     pub attestation: Attestation,
 }
 
-/// What is known of an agency.
+/// The observed state of an agency.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyStatus {
@@ -193,7 +194,7 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
-    /// What the registrar is to sign, in PEM, when the chain key is elsewhere.
+    /// The certificate signing request for the registrar, in PEM, when the chain key is elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate_signing_request: Option<String>,

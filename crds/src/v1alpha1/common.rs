@@ -1,4 +1,4 @@
-//! What several kinds share.
+//! Types shared by several kinds.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -15,7 +15,7 @@ pub struct Attestation {
     pub signature: String,
 }
 
-/// What happens to keys and data when their manifest is deleted.
+/// Whether keys and data are retained or deleted when their manifest is deleted.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DeletionPolicy {
     /// They stay.

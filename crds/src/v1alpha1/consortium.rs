@@ -63,7 +63,8 @@ pub struct ConsortiumSpec {
     /// The registrar's signed, growing list of what is no longer trusted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn. Without meaning on one machine.
+    /// Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn.
+    /// Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
@@ -78,7 +79,7 @@ pub enum Cryptography {
     SM,
 }
 
-/// Who keeps the chain key, and whose certificates it signs.
+/// The registrar holds the chain key and signs the certificates of admitted agencies.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[x_kube(cel, validation = Rule::new("has(self.managed) != has(self.secretName)").message("exactly one of managed and secretName must be given"))]
 #[serde(rename_all = "camelCase")]
@@ -160,7 +161,7 @@ pub struct TrustWaiver {
     /// The Agency of this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// Until when.
+    /// The time at which the waiver expires and a rollover waits for the agency again.
     #[serde(deserialize_with = "super::moment::required")]
     pub until: Time,
 }
@@ -194,7 +195,7 @@ pub struct Revocations {
     pub signature: Option<String>,
 }
 
-/// What is known of a consortium.
+/// The observed state of a consortium.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct ConsortiumStatus {

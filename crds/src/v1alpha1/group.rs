@@ -11,8 +11,8 @@ use super::agency::SignedWishes;
 use super::common::Attestation;
 use super::node::ServiceType;
 
-/// Not recorded yet; or equal as a whole; or its hash is added and every other field is as it was, optional ones absent where they were
-/// absent. What differs from the record can be taken back. A test holds this list to the fields that exist.
+/// Accepts a genesis that is not recorded yet, is unchanged, or only gains its hash (absent optional fields must stay absent). A genesis
+/// that differs from the record may be reverted. A test checks that the rule lists every field.
 const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) \
     || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) \
     || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) \
@@ -70,7 +70,8 @@ pub struct GroupSpec {
     pub group_id: i32,
     /// The fixed config, rendered once into a canonical document. From then on immutable as a whole, but for a hash that is added.
     pub genesis: GroupGenesis,
-    /// What this namespace wants to hold on chain. Every entry is explicit and numbered; absence is no opinion.
+    /// The on-chain state that this namespace votes for. Every entry is explicit and numbered; a missing entry never causes a vote, a
+    /// withdrawal or a removal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<Agreed>,
     /// The document by which this group goes on that lost its quorum for ever, as `althing recover` makes it and the committee signed
@@ -107,7 +108,7 @@ pub struct GroupGenesis {
     /// How blocks are agreed on.
     #[serde(default)]
     pub consensus: GenesisConsensus,
-    /// What the state root commits to.
+    /// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
     #[serde(default)]
     pub state: StateType,
     /// The chain id Ethereum clients see; `chainId · 32768 + groupId` unless given.
@@ -125,7 +126,7 @@ pub struct GroupGenesis {
     /// The hash inside the EVM.
     #[serde(default)]
     pub evm_hash: EvmHash,
-    /// Who votes on changes; without it any account may propose them, as in FISCO.
+    /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub committee: Option<GenesisCommittee>,
     /// Contracts that exist from block 0 on.
@@ -201,7 +202,7 @@ pub enum ConsensusType {
     Aura,
 }
 
-/// What the state root commits to.
+/// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum StateType {
     /// A digest of each block's changes, chained.
@@ -268,7 +269,7 @@ const fn weight() -> i32 {
     1
 }
 
-/// What this namespace wants to hold on chain.
+/// The on-chain state that this namespace votes for.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Agreed {
@@ -296,7 +297,7 @@ pub struct AgreedMember {
     /// The Node of this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub node: String,
-    /// The role.
+    /// The desired role of the node in the group.
     pub role: MemberRole,
     /// The number of this change of this subject: one more than the chain has counted.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
@@ -306,7 +307,7 @@ pub struct AgreedMember {
     pub force: bool,
 }
 
-/// What a node is to a group.
+/// The role of a node in a group.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberRole {
     /// Takes part in consensus.
@@ -339,7 +340,7 @@ pub struct AgreedSetting {
     /// The key, such as `tx_count_limit`.
     #[schemars(length(min = 1, max = 64), regex(pattern = "^[a-z][a-z0-9_]*$"))]
     pub key: String,
-    /// The value.
+    /// The desired value of the setting, as a string.
     #[schemars(length(min = 1, max = 64))]
     pub value: String,
     /// The number of this change of this subject.
@@ -405,7 +406,7 @@ pub struct GroupService {
     pub client_networks: Vec<String>,
 }
 
-/// What is known of a group.
+/// The observed state of a group.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupStatus {
@@ -450,21 +451,21 @@ pub struct GroupStatus {
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub attestations: Vec<GenesisAttestation>,
-    /// What own agencies without a seat ask for, as others take it into the external Agency.
+    /// Requests of this namespace's agencies that have no seat, in the form that other namespaces import into the external Agency.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub wishes: Vec<AgencyWishes>,
 }
 
-/// What one own agency asks for in a group.
+/// The requests that one agency of this namespace makes to a group.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyWishes {
     /// The Agency of this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// What it asks for, signed.
+    /// The requested roles and seat, signed by the agency.
     pub wishes: SignedWishes,
 }
 
@@ -483,16 +484,16 @@ pub struct GenesisAttestation {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeStatus {
-    /// Its id.
+    /// The identifier of the proposed change.
     #[schemars(length(max = 66))]
     pub id: String,
     /// The nodeID, seat or key it changes.
     #[schemars(length(max = 160))]
     pub subject: String,
-    /// What holds now.
+    /// The current value on the chain.
     #[schemars(length(max = 64))]
     pub from: String,
-    /// What would hold.
+    /// The proposed value.
     #[schemars(length(max = 64))]
     pub to: String,
     /// The weight that voted for it.
@@ -502,7 +503,7 @@ pub struct ChangeStatus {
     /// Where it stands.
     #[schemars(length(max = 32))]
     pub state: String,
-    /// What it waits for.
+    /// The reason why the change cannot proceed yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024))]
     pub blocked_by: Option<String>,

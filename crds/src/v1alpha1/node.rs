@@ -73,14 +73,14 @@ pub struct NodeSpec {
     /// The Agency of this namespace whose node it is. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The container image; the operator's own version unless given. Without meaning on one machine.
+    /// The container image; the operator's own version unless given. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// What the container asks for. Without meaning on one machine.
+    /// Resource requests and limits of the node's container. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
-    /// Metadata and placement of the objects made for it, over the Agency's. A change restarts nodes in turn. Without meaning on one machine.
+    /// Metadata and placement of the objects made for it, over the Agency's. A change restarts nodes in turn. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
     /// Where the ledger's data lies.
@@ -98,10 +98,10 @@ pub struct NodeSpec {
     /// Metrics and health.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<NodeListener>,
-    /// What the node writes about itself.
+    /// Logging settings of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<NodeLog>,
-    /// What happens to the key and the data when this manifest is deleted; `Retain` unless given.
+    /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
     /// Somebody else's node: public facts only.
@@ -149,7 +149,7 @@ pub struct NodeStorage {
     pub engine: Option<StorageEngine>,
 }
 
-/// The storage engine.
+/// The database in which a node stores its ledgers.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StorageEngine {
     /// RocksDB, one database per group.
@@ -197,7 +197,7 @@ pub enum ServiceType {
     ClusterIP,
     /// A port of every machine.
     NodePort,
-    /// A load balancer.
+    /// Reachable through an external load balancer.
     LoadBalancer,
 }
 
@@ -209,7 +209,7 @@ pub struct NodeRpc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// Further names or IPv4 addresses in its certificate, such as that of a load balancer. Without meaning on one machine.
+    /// Further names or IPv4 addresses in its certificate, such as that of a load balancer. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 16),
@@ -219,7 +219,7 @@ pub struct NodeRpc {
         )
     )]
     pub dns_names: Vec<String>,
-    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port. Without meaning on one machine.
+    /// Other namespaces whose pods with the label `althing.dev/client: "true"` may reach this port. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 64),
@@ -238,7 +238,7 @@ pub struct NodeListener {
     pub port: Option<i32>,
 }
 
-/// What the node writes about itself.
+/// Logging settings of the node.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLog {
@@ -258,11 +258,11 @@ pub enum LogLevel {
     Trace,
     /// For finding faults.
     Debug,
-    /// What happens.
+    /// Informational messages about normal operation.
     Info,
-    /// What may go wrong.
+    /// Conditions that may lead to a failure.
     Warning,
-    /// What went wrong.
+    /// Operations that failed.
     Error,
 }
 
@@ -290,7 +290,7 @@ pub struct ExternalNode {
     pub attestation: Option<Attestation>,
 }
 
-/// What is known of a node.
+/// The observed state of a node.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStatus {

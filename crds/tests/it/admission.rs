@@ -92,7 +92,7 @@ fn live_group() -> Value {
 }
 
 #[test]
-fn a_live_node_and_a_live_group_are_not_deleted_and_the_refusal_says_what_to_do() {
+fn policy_refuses_deletion_when_node_or_group_is_live() {
     for (plural, object, words) in [
         (
             "ledgernodes",
@@ -217,7 +217,7 @@ fn policies_touch_objects_of_others_only_when_they_are_kept() {
 }
 
 #[test]
-fn our_definitions_are_not_deleted_and_those_of_others_are_nobody_s_business() {
+fn policy_protects_only_althing_definitions() {
     let plural = "customresourcedefinitions";
     for definition in definitions() {
         let mut definition = serde_json::to_value(definition).unwrap();

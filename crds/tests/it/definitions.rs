@@ -57,7 +57,7 @@ fn a_list_of_any_kind_tells_ready_why_and_since_when() {
 
 /// kubectl shows a `date` as the time since then: of a time to come it says `<invalid>`.
 #[test]
-fn a_column_counts_from_what_has_been_and_shows_what_is_to_come_as_it_is() {
+fn column_shows_past_times_as_age_and_future_times_verbatim() {
     for crd in definitions() {
         let columns = crd.spec.versions[0].additional_printer_columns.iter().flatten();
         for column in columns {

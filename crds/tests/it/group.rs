@@ -113,7 +113,7 @@ fn a_genesis_hash_is_added_once_and_nothing_slips_in_with_it() {
 }
 
 #[test]
-fn every_field_of_the_genesis_is_held_by_the_rule_and_by_these_tests() {
+fn rule_and_tests_cover_every_genesis_field() {
     let schema = serde_json::to_value(&althing_crds::definitions()[2].spec.versions[0].schema).unwrap();
     let pointer = "/openAPIV3Schema/properties/spec/properties/genesis/properties";
     for field in schema

@@ -1,4 +1,4 @@
-//! What a case knows of the cluster: a namespace of its own, a client, and a few verbs.
+//! A test case's access to the cluster: its own namespace, a client and helper methods.
 
 use std::fmt::Debug;
 use std::future::Future;

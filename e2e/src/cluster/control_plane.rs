@@ -87,7 +87,6 @@ pub(super) fn controller_manager(network: Network) -> Program {
     )
 }
 
-/// The scheduler.
 pub(super) fn scheduler() -> Program {
     Program::built(
         "kube-scheduler",

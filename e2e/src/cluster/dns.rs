@@ -2,11 +2,9 @@
 
 use super::network::Network;
 
-/// Its image.
 pub(super) const IMAGE: &str = "localhost/althing-e2e/coredns:e2e";
 /// Where it and its Service are.
 pub(super) const NAMESPACE: &str = "kube-system";
-/// Its Deployment.
 pub(super) const DEPLOYMENT: &str = "coredns";
 
 /// Account, role, configuration, Deployment and Service. Answers are not cached: they are as fresh as the API server's.

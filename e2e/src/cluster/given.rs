@@ -42,7 +42,7 @@ impl Target {
     pub(super) async fn start(name: &str, machines: usize, say: Say<'_>) -> anyhow::Result<Self> {
         let layout = Layout::new(name, None)?;
         STARTED.lock().await.insert(name.to_owned());
-        // What an earlier run left behind, killed before it could stop it, is no place for these cases.
+        // Remove any cluster that a killed earlier run left behind.
         down(&layout).await?;
         let cluster = up(&layout, None, machines, say).await?;
         for image in cluster.load_built().await? {
@@ -79,8 +79,8 @@ impl Target {
         &self.kubeconfig
     }
 
-    /// What makes a kubectl or a Helm speak to this cluster. What they keep of a cluster they keep by its address, which is
-    /// the same for every cluster of this machine: so it goes into a folder that goes with the cluster.
+    /// Environment variables that point kubectl and Helm at this cluster. They cache by server address, which all clusters of this machine
+    /// share, so each cluster gets its own cache folder.
     pub fn environment(&self) -> Vec<(&'static str, PathBuf)> {
         let mut environment = vec![("KUBECONFIG", self.kubeconfig.clone())];
         if self.cluster.is_some() {

@@ -23,15 +23,13 @@ use super::objects::sentence;
 const PATIENCE: Duration = Duration::from_secs(900);
 /// The variable with another patience, in seconds, for cases that were told to do more than usual.
 const PATIENCE_VARIABLE: &str = "ALTHING_PATIENCE";
-/// What a program killed by Ctrl-C ends with.
+/// Exit code after Ctrl-C.
 const INTERRUPTED: i32 = 130;
 
 /// A case with its name, which is the promise that it keeps.
 #[derive(Debug, Clone, Copy)]
 pub struct Named {
-    /// The name.
     pub name: &'static str,
-    /// What it does.
     pub run: fn(Case) -> BoxFuture<'static, anyhow::Result<()>>,
     /// Whether no other case may run meanwhile: it stops programs of the cluster, or changes what all cases share.
     pub alone: bool,
@@ -48,7 +46,6 @@ pub struct Plan {
     pub at_once: usize,
 }
 
-/// What the cases share.
 struct Shared {
     plan: Plan,
     /// The one cluster of all; a start that failed is not tried again for each of them.

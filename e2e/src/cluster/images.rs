@@ -12,7 +12,7 @@ use super::{containerd, dns};
 
 /// The image of the cases: see `e2e/cluster/tools/lookup`.
 pub const LOOKUP: &str = "localhost/althing-e2e/lookup:e2e";
-/// Who runs in an image made here, unless the pod says otherwise: nobody in particular.
+/// The unprivileged default user of the images built here.
 const USER: u64 = 65532;
 
 /// A pod of the cases' own image that passes Pod Security `restricted`.
@@ -52,7 +52,7 @@ pub(super) async fn load_own(layout: &Layout) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Gives containerd an image: a docker-archive, or an OCI layout in a tar file. What is there under its name is replaced.
+/// Imports a docker-archive or a tarred OCI layout into containerd, replacing any image of the same name.
 pub(super) async fn import(layout: &Layout, archive: &Path) -> anyhow::Result<()> {
     let file = archive.display().to_string();
     ctr(layout, &["import", &file])

@@ -104,12 +104,12 @@ impl Layout {
         self.cache.join("cluster/failed").join(&self.name)
     }
 
-    /// What a person's kubectl is given.
+    /// The kubeconfig for interactive use.
     pub fn kubeconfig(&self) -> PathBuf {
         self.state.join("kubeconfig")
     }
 
-    /// What the cluster is: its name and number, written first.
+    /// The file with the cluster's name and number, which is written first.
     pub fn record(&self) -> PathBuf {
         self.state.join("cluster.json")
     }

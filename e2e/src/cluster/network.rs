@@ -97,7 +97,7 @@ impl Network {
         format!("https://{}:6443", self.node())
     }
 
-    /// What makes namespace, pair, addresses and routes, in order: the arguments of `ip`.
+    /// Arguments of the `ip` commands that create the namespace, veth pair, addresses and routes, in order.
     fn making(self, name: &str) -> Vec<String> {
         let outer = interface(name);
         let (gateway, node) = (self.gateway(), self.node());
@@ -124,7 +124,7 @@ impl Network {
         )
     }
 
-    /// What lays a wire to another cluster's machine: the two meet there and nowhere else, as those of two companies would.
+    /// The commands that link this machine to another cluster's. As between two companies, the link is their only connection.
     fn wiring(self, name: &str, other: Self, other_name: &str) -> Vec<String> {
         let end = |from: Self, from_name: &str, to: Self, to_name: &str| {
             let (own, far, wire) = (from.node(), to.node(), format!("to-{to_name}"));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn two_clusters_meet_at_their_machines_addresses_and_nowhere_else() {
+    fn two_clusters_connect_only_at_machine_addresses() {
         let (one, two) = (Network::new(0).unwrap(), Network::new(1).unwrap());
         let lines = one.wiring("blue", two, "red");
         assert_eq!(

@@ -9,7 +9,7 @@ use kube::core::GroupVersionKind;
 use kube::discovery::{Scope, pinned_kind};
 use kube::{Api, Client, Config};
 
-/// Who the suite is to the API server: the owner of the fields it applies.
+/// Field manager for server-side apply.
 pub const FIELD_MANAGER: &str = "althing-e2e";
 
 /// A client of the cluster that this kubeconfig names.

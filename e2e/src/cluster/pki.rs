@@ -16,7 +16,6 @@ const GRACE: Duration = Duration::hours(1);
 /// A certificate and its key, both PEM.
 #[derive(Clone)]
 pub(super) struct Credential {
-    /// The certificate.
     pub(super) certificate: String,
     /// Its private key, PKCS#8.
     pub(super) key: String,
@@ -37,7 +36,6 @@ pub(super) struct TokenKey {
 }
 
 impl Authority {
-    /// A new one.
     pub(super) fn new(cluster: &str) -> anyhow::Result<Self> {
         let key = KeyPair::generate().context("make the authority's key")?;
         let mut params = params(&format!("{cluster} cluster authority"), &[], &[])?;
@@ -50,7 +48,7 @@ impl Authority {
         })
     }
 
-    /// What everybody trusts, PEM.
+    /// The root certificate, in PEM.
     pub(super) fn certificate(&self) -> &str {
         &self.certificate
     }
@@ -87,7 +85,6 @@ impl Authority {
 }
 
 impl TokenKey {
-    /// A new one.
     pub(super) fn new() -> anyhow::Result<Self> {
         let key = KeyPair::generate().context("make the key for tokens")?;
         Ok(Self {

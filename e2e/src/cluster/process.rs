@@ -80,9 +80,8 @@ fn state_and_start(stat: &str) -> Option<(char, u64)> {
     Some((state, fields.nth(18)?.parse().ok()?))
 }
 
-/// Starts a command that starts one process and waits for it, as `unshare --fork` and `nsenter --pid` do; gives that process, once it
-/// runs a program of its own. Before that its surroundings are half made: `unshare` cuts its mounts off from the machine's only after the
-/// fork, and whoever enters them earlier unmounts the machine's own. What it says goes to this file.
+/// Runs a wrapper that forks one child, such as `unshare --fork` or `nsenter --pid`, with its output in `log`. Returns the child only after
+/// its exec: `unshare` makes its mounts private after the fork, so entering them earlier would unmount the host's file systems.
 pub(super) async fn start(command: &mut Command, log: &Path) -> anyhow::Result<Process> {
     let name = command.as_std().get_program().to_string_lossy().into_owned();
     let file = open_log(log)?;
@@ -145,8 +144,8 @@ pub(super) fn last_lines(log: &Path) -> String {
     format!("the end of {name}:\n{}", last.join("\n"))
 }
 
-/// Kills every process whose network namespace is this one, and waits until none is left. Nobody but the cluster's programs
-/// is in it, whether or not it was noted down that they were started.
+/// Kills every process in this network namespace and waits until none is left. The namespace contains only the cluster's programs,
+/// including any that were never recorded as started.
 pub(super) async fn empty(namespace: &Path) -> anyhow::Result<()> {
     let Ok(wanted) = fs::metadata(namespace) else {
         return Ok(());
@@ -199,7 +198,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_process_has_started_when_it_runs_its_own_program_and_not_before() {
+    async fn process_counts_as_started_only_after_exec() {
         let folder = tempfile::tempdir().unwrap();
         let [here, go] = ["here", "go"].map(|name| folder.path().join(name));
         let mut command = Command::new("sh");

@@ -7,7 +7,7 @@ use super::layout::BIN;
 /// A program and its arguments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Program {
-    /// What it is called: its log and its process are noted under this name.
+    /// Names the program's log and process record.
     pub(super) name: &'static str,
     /// Where the cluster finds it.
     pub(super) path: String,

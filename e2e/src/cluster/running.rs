@@ -28,7 +28,7 @@ pub struct Cluster {
     network: Network,
 }
 
-/// What is written down of a cluster before anything of it is made.
+/// Written before any part of the cluster is created.
 #[derive(Serialize, Deserialize)]
 struct Record {
     name: String,

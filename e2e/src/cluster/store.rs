@@ -1,4 +1,4 @@
-//! What the store holds, asked of etcd itself: the API server shows it only through what it thinks of it.
+//! Reads etcd directly, because the API server converts stored objects before returning them.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -28,7 +28,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 const KUBELET_PATIENCE: Duration = Duration::from_secs(45);
 /// How long to wait before looking again.
 const GLANCE: Duration = Duration::from_millis(100);
-/// What the machine's packages bring.
+/// Programs that the system's packages must provide.
 const INSTALLED: [&str; 8] = [
     "containerd",
     "ctr",
@@ -100,7 +100,7 @@ pub async fn up(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'
     })
 }
 
-/// What cannot be repaired here is told before anything is made.
+/// Checks the prerequisites before anything is created.
 fn check(layout: &Layout) -> anyhow::Result<()> {
     ensure!(
         rustix::process::geteuid().is_root(),

@@ -32,7 +32,6 @@ sol! {
     function addObserver(string node) returns (int256);
 }
 
-/// The peer.
 #[derive(Debug)]
 pub struct Peer {
     network: NetworkHandle,

@@ -34,7 +34,6 @@ pub struct LyingSealer {
 /// The number of messages whose body was changed.
 #[derive(Debug, Default)]
 pub struct Lies {
-    /// Proposals.
     pub proposals: AtomicUsize,
     /// Answers to a node that fetches blocks.
     pub answers: AtomicUsize,

@@ -49,7 +49,6 @@ struct Written {
     lasting: BTreeMap<String, Vec<String>>,
     /// The fields whose effect nobody sees before something else happens.
     unseen: BTreeMap<String, Vec<String>>,
-    /// The values.
     values: BTreeMap<String, BTreeMap<String, BTreeMap<Class, Value>>>,
 }
 

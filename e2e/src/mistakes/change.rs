@@ -16,7 +16,6 @@ pub type Manifest = BTreeMap<(String, String), Value>;
 /// One field that gets another value.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Edit {
-    /// The kind.
     pub kind: String,
     /// The object.
     pub name: String,
@@ -55,7 +54,7 @@ impl Edit {
             .map(|(name, _)| name.as_str());
         let texts = lists.chain(field).chain(named).chain(self.value.as_str());
         let texts = texts.filter(|text| text.len() > 2).map(str::to_owned);
-        // Who takes the last field away leaves no spec, which is all that the API server says.
+        // Removing the last field removes the spec, and the API server reports only that.
         let no_spec = self.value.is_null().then(|| "spec: invalid value: \"null\"".to_owned());
         texts
             .chain(no_spec)

@@ -133,7 +133,7 @@ impl Audit {
                 Some(write) => write.age()?,
                 None => self.begun.elapsed(),
             };
-            // What has just happened is answered first.
+            // Give the operator time to react to the latest change.
             let missing = length
                 .saturating_sub(quiet)
                 .max(REACTION.saturating_sub(asked.elapsed()));

@@ -1,4 +1,4 @@
-//! What objects say of themselves: conditions and events.
+//! Reads the conditions and events of objects.
 
 use std::time::Duration;
 
@@ -26,17 +26,14 @@ impl<'a> Object<'a> {
         Self { case, plural, name }
     }
 
-    /// A Node.
     pub const fn node(case: &'a Case, name: &'a str) -> Self {
         Self::of(case, "ledgernodes", name)
     }
 
-    /// A Group.
     pub const fn group(case: &'a Case, name: &'a str) -> Self {
         Self::of(case, "ledgergroups", name)
     }
 
-    /// An Agency.
     pub const fn agency(case: &'a Case, name: &'a str) -> Self {
         Self::of(case, "agencies", name)
     }

@@ -75,7 +75,6 @@ impl Inventory {
             .collect()
     }
 
-    /// The objects.
     pub fn objects(&self) -> impl Iterator<Item = (&str, &Value)> {
         self.0.iter().map(|(name, object)| (name.as_str(), object))
     }
@@ -104,9 +103,8 @@ impl Inventory {
         self
     }
 
-    /// What is the same wherever and whenever the same manifests are applied: no uids, versions, times, addresses, keys,
-    /// certificates, hashes or namespaces, and not how often something was signed: an agency signs again what its nodes say, and
-    /// which of them was heard first is what happened on the way.
+    /// Keeps only the data that the manifests determine. Drops uids, versions, times, addresses, keys, certificates, hashes, namespaces and
+    /// attestation sequences, which depend on the order in which nodes reported.
     pub fn essence(&self) -> Self {
         Self(
             self.0
@@ -277,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn how_often_something_was_signed_is_no_difference_and_what_was_signed_is_one() {
+    fn inventory_compares_signed_facts_but_not_sequence() {
         let signed = |object: &str, sequence: u32| {
             let record =
                 json!({object: {"sequence": sequence, "facts": "a1".repeat(32), "signature": "b2".repeat(64)}});

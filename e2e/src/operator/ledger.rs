@@ -90,7 +90,7 @@ impl Ledger {
 
     async fn trust(&self, node: &str) -> anyhow::Result<ClientConfig> {
         let secrets: kube::Api<Secret> = kube::Api::namespaced(self.case.client(), &self.namespace);
-        // What its clients trust lies beside its listener's certificate, which is the node's own where it has no other.
+        // The clients' trust root is stored beside the listener's certificate, which defaults to the node's own.
         let name = format!("{node}-certificate");
         let (listener, own) = tokio::join!(self.listener(node), secrets.get(&name));
         let secret = listener?.map_or(own, Ok)?;

@@ -99,7 +99,7 @@ pub struct PodWatch {
     task: JoinHandle<anyhow::Result<PodHistory>>,
 }
 
-/// What it saw.
+/// Pod replacements and outages observed during a watch.
 #[derive(Clone, Debug, Default)]
 pub struct PodHistory {
     /// The nodes whose pods were deleted, in order, each as often as it was.
@@ -151,7 +151,7 @@ impl PodWatch {
     }
 }
 
-/// What is known of the pods at one moment.
+/// The current pods and their history.
 #[derive(Debug, Default)]
 struct Seen {
     pods: BTreeMap<String, (String, bool)>,

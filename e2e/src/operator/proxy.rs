@@ -44,7 +44,6 @@ type Schedule = dyn Fn(&Call) -> Fate + Send + Sync;
 pub struct Call {
     /// Its number among all calls, from 0.
     pub number: u64,
-    /// The method.
     pub method: Method,
     /// Path and query.
     pub path: String,
@@ -65,7 +64,7 @@ impl Call {
     }
 }
 
-/// What becomes of a call.
+/// The proxy's action on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// It is forwarded, and its answer passed on as it comes.

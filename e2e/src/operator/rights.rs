@@ -1,4 +1,4 @@
-//! What an operator may do: the very Roles that are installed, for a ServiceAccount of the case's namespace.
+//! Grants the operator's shipped Roles to a ServiceAccount in the case's namespace.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

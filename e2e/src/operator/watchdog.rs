@@ -23,7 +23,7 @@ pub struct Watchdog {
     task: JoinHandle<anyhow::Result<Watched>>,
 }
 
-/// What it saw.
+/// The watchdog's observations.
 #[derive(Clone, Debug, Default)]
 pub struct Watched {
     /// Every transaction whose receipt a client was given.

@@ -24,7 +24,7 @@ use tokio::process::Command;
 
 /// How long git may take.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// What of ours a consortium's repository holds.
+/// The paths of this project that are copied into a consortium's repository.
 const CONTENTS: [&str; 4] = [
     "crds/manifests",
     "crds/policies",
@@ -32,7 +32,6 @@ const CONTENTS: [&str; 4] = [
     "deploy/samples/four-agencies",
 ];
 
-/// The repository.
 #[derive(Debug)]
 pub(crate) struct Repository {
     folder: TempDir,

@@ -37,14 +37,13 @@ const KUBECTL: Duration = Duration::from_secs(120);
 /// How long one call of Helm may take.
 const HELM: Duration = Duration::from_secs(200);
 
-/// A Helm.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Helm {
     Four,
     Three,
 }
 
-/// Whose operator it is.
+/// The operator's installation mode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     /// One for all namespaces, in a namespace of its own.
@@ -122,7 +121,6 @@ impl Site {
         &self.case
     }
 
-    /// Whose operator it is.
     pub(crate) const fn form(&self) -> Form {
         self.form
     }
@@ -223,7 +221,6 @@ impl Site {
         Ok(())
     }
 
-    /// All of it.
     pub(crate) async fn is_whole(&self) -> anyhow::Result<()> {
         self.is_ready().await?;
         self.is_past_block_1().await?;

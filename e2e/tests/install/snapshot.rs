@@ -9,12 +9,12 @@ use serde_json::{Map, Value, json};
 
 use crate::site::Site;
 
-/// What is compared. Pods are not among them: they are what their StatefulSets say.
+/// The kinds to compare. Pods are omitted because their StatefulSets determine them.
 const KINDS: &str = "consortiums,agencies,ledgergroups,ledgernodes,secrets,configmaps,services,serviceaccounts,\
                      persistentvolumeclaims,statefulsets,poddisruptionbudgets,networkpolicies";
-/// What Kubernetes puts into every namespace.
+/// Objects that Kubernetes creates in every namespace.
 const OF_EVERY_NAMESPACE: [&str; 2] = ["ConfigMap kube-root-ca.crt", "ServiceAccount default"];
-/// What keeps a namespace's objects apart by who applied or bound them.
+/// Prefixes of metadata keys that depend on the tool that applied or bound an object.
 const MARKS: [&str; 4] = [
     "kubectl.kubernetes.io/",
     "kustomize.toolkit.fluxcd.io/",

@@ -93,7 +93,7 @@ async fn both(a: &Home, b: &Home) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_agencies_that_share_only_bundles_form_a_group_and_change_it_by_votes() {
+async fn two_agencies_form_and_change_group_through_bundles() {
     let _room = room::enter().await;
     let (at_a, at_b) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let folders = [&at_a, &at_b].map(|home| home.path().join("manifests"));

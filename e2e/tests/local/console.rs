@@ -17,7 +17,6 @@ const COMMAND: Duration = Duration::from_secs(60);
 /// Proofs of life come every ten seconds while a change waits for them.
 const CARRIED_OUT: Duration = Duration::from_secs(60);
 
-/// What one run of the program came to.
 struct Outcome {
     code: Option<i32>,
     out: String,
@@ -101,7 +100,7 @@ fn listed(value: &Value) -> Vec<&str> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_chain_command_of_the_console_answers_about_a_running_group() {
+async fn console_answers_every_chain_command() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     // A block with a transaction in it: a vote.
@@ -197,7 +196,7 @@ async fn pipes(scene: &Scene) {
     assert!(outcome.err.contains("line 2"), "{}", outcome.err);
 }
 
-/// What is not accepted.
+/// Checks the errors for invalid commands.
 async fn mistakes(scene: &Scene) {
     let long = "ab".repeat(64);
     for (line, exit, code, words) in [
@@ -225,10 +224,10 @@ async fn mistakes(scene: &Scene) {
         assert_eq!(told.get("code").and_then(Value::as_i64), code, "{line}: {told}");
         assert!(told.to_string().replace('\\', "").contains(words), "{line}: {told}");
     }
-    // Who has no seat decides nothing.
+    // An agency without a seat cannot vote.
     let outcome = scene.told("agency-d", "removeNode node-0").await;
     assert_eq!((outcome.code, &outcome.value()["code"]), (Some(1), &json!(-50_000)));
-    // Who did not say as whom is asked to; who names a node that is not there is told which are.
+    // Without --as the error asks for an agency; for an unknown node it lists the existing ones.
     let outcome = scene.run(&["--", "removeNode", "node-0"], "").await;
     assert_eq!(outcome.code, Some(1), "{}", outcome.out);
     assert!(
@@ -314,7 +313,7 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn groups_of_a_node_are_stopped_started_and_made_from_the_console() {
+async fn console_stops_starts_and_creates_groups() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     assert_eq!(scene.json("queryGroupStatus node-4 2").await["status"], "RUNNING");
@@ -375,7 +374,7 @@ async fn groups_of_a_node_are_stopped_started_and_made_from_the_console() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rights_are_given_and_taken_and_a_contract_is_frozen_from_the_console() {
+async fn console_grants_and_revokes_rights_and_freezes_contract() {
     /// Multicall3, which is there from block 0 on and has no manager.
     const CONTRACT: &str = "0xcA11bde05977b3631167028862bE2a173976CA11";
     let _room = room::enter().await;

@@ -88,7 +88,7 @@ async fn roles_and_seats_change_as_the_page_says() {
         .await;
 
     reader.declares(groups, "group-2", &reader.block(join, "yaml", 0));
-    // What it waits for is told beside what it prints.
+    // The reason for waiting goes to standard error.
     let said = reader
         .types(&format!("exec 2>&1\n{}", reader.block(join, "sh", 0)))
         .await;

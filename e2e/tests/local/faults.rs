@@ -17,7 +17,7 @@ async fn block_comes(account: &Account, nonce: u64, rpc: &Rpc) -> anyhow::Result
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_of_four_dead_goes_on_two_stop_without_a_fork_and_both_back_go_on() {
+async fn group_survives_one_fault_and_resumes_unforked_after_two() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let nodes = consortium.members().unwrap();

@@ -53,7 +53,7 @@ impl Scene {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_identity_that_runs_twice_costs_the_group_nothing_and_the_second_is_kept_out() {
+async fn duplicate_identity_is_refused_and_group_continues() {
     // FISCO-BCOS #3617.
     let _room = room::enter().await;
     let mut scene = Scene::start().await;
@@ -85,7 +85,7 @@ async fn an_identity_that_runs_twice_costs_the_group_nothing_and_the_second_is_k
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_node_on_a_restored_older_disk_abstains_until_it_is_safe_and_then_votes_again() {
+async fn node_abstains_until_safe_when_older_disk_is_restored() {
     let _room = room::enter().await;
     let mut scene = Scene::start().await;
     scene.blocks(3).await;

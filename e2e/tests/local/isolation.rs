@@ -8,7 +8,7 @@ use althing_e2e::{Consortium, Manifests, until};
 use crate::room;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_group_halted_by_corruption_leaves_the_nodes_other_group_running() {
+async fn corrupt_group_halts_while_other_group_runs() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 2)).await.unwrap();
     let sick = consortium.member(3).unwrap();

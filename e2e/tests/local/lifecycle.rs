@@ -7,7 +7,7 @@ use althing_e2e::{Consortium, repository};
 use crate::room;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_sample_comes_up_with_its_table_again_in_seconds_and_down_without_a_trace() {
+async fn sample_starts_restarts_quickly_and_is_removed_cleanly() {
     let _room = room::enter().await;
     let sample = repository().join("deploy").join("samples").join("four-agencies");
     let consortium = Consortium::start_folder(&sample).await.unwrap();

@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 /// How long one transaction is tried before the next account takes over.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// What was acknowledged: a receipt was returned.
+/// The transactions for which a receipt was returned.
 pub(crate) type Acknowledged = BTreeMap<B256, Receipt>;
 
 /// A running load.
@@ -79,7 +79,7 @@ async fn include(account: &Account, nonce: u64, nodes: &[Rpc], first: usize, sto
     while started.elapsed() < PATIENCE {
         let (to, from) = (&nodes[turn % nodes.len()], &nodes[(turn + 1) % nodes.len()]);
         turn += 1;
-        // Whatever it says: dead, known already, mined already. The receipt decides.
+        // Ignore errors (node down, already known, already mined): only the receipt counts.
         let _ = to.send_raw(&raw).await;
         let look = || async { from.receipt(hash).await.ok().flatten() };
         if let Ok(receipt) = althing_e2e::until_some("a receipt", Duration::from_secs(1), look).await {

@@ -1,4 +1,4 @@
-//! Who seals, by votes on the chain (GOVERNANCE.md 1, LEDGER.md 4).
+//! Changes of the sealer set by votes on the chain (GOVERNANCE.md 1, LEDGER.md 4).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -92,7 +92,7 @@ impl Scene {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn removing_a_sealer_while_another_is_down_waits_for_it_and_the_group_goes_on() {
+async fn sealer_removal_waits_when_another_sealer_is_down() {
     // FISCO-BCOS #3876.
     let _room = room::enter().await;
     let scene = Scene::start().await;
@@ -155,7 +155,7 @@ async fn two_removals_in_one_block_take_two_and_the_group_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sealer_that_is_not_there_does_not_join_and_the_group_goes_on() {
+async fn absent_sealer_does_not_join_and_group_continues() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     let nobody = "ab".repeat(64);
@@ -173,7 +173,7 @@ async fn a_sealer_that_is_not_there_does_not_join_and_the_group_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_wiped_sealer_of_an_idle_group_votes_again_without_any_client() {
+async fn wiped_sealer_votes_again_when_group_is_idle() {
     let _room = room::enter().await;
     let scene = Scene::start().await;
     scene.commits("before").await;
@@ -239,7 +239,7 @@ async fn an_observer_that_is_removed_while_it_is_away_learns_of_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_sealer_becomes_an_observer_and_a_sealer_again_by_votes_while_blocks_go_on() {
+async fn votes_demote_and_promote_sealer_while_blocks_continue() {
     let _room = room::enter().await;
     let Scene {
         consortium,
@@ -250,7 +250,7 @@ async fn a_sealer_becomes_an_observer_and_a_sealer_again_by_votes_while_blocks_g
     let node = id(&nodes[3]);
     let stranger = consortium.account("a stranger", &rpc).await.unwrap();
 
-    // Who has no seat is told so and changes nothing.
+    // A vote from an account without a seat is refused and has no effect.
     let call = addObserverCall { node: node.clone() }.abi_encode();
     send(&rpc, &stranger, 0, call.clone()).await;
     assert_eq!(listed(&rpc, "getSealerList").await.len(), 4);

@@ -91,7 +91,7 @@ impl Scene {
         file
     }
 
-    /// What a document is called, as the command that checks it says.
+    /// The digest that `althing recover` prints for a document.
     async fn digest(&self, document: &Path) -> String {
         let mut command = self.consortium.althing().unwrap();
         command.args(["recover", "group-1", "--document"]).arg(document);
@@ -208,7 +208,7 @@ async fn a_group_that_lost_its_quorum_goes_on_by_its_committees_word() {
     assert_eq!(scene.sealers(1).await, 2);
     scene.commits(1).await;
 
-    // Who was lost comes back with its old disk and without the document: it follows, and does not vote.
+    // The lost node returns with its old disk and without the document: it follows but does not vote.
     let mut back = scene.start_again(3).await;
     scene.become_equal(&[0, 1, 3]).await;
     assert_eq!(scene.sealers(3).await, 2);
@@ -231,7 +231,7 @@ async fn a_group_that_lost_its_quorum_goes_on_by_its_committees_word() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_recovery_that_led_nowhere_is_followed_by_the_one_that_replaces_it() {
+async fn failed_recovery_is_superseded_by_its_replacement() {
     const BOTH: [&str; 4] = ["--as", "agency-a", "--as", "agency-b"];
     let _room = room::enter().await;
     let mut scene = Scene::start().await;
@@ -268,7 +268,7 @@ async fn a_recovery_that_led_nowhere_is_followed_by_the_one_that_replaces_it() {
     scene.commits(0).await;
     assert_eq!(scene.sealers(0).await, 1);
 
-    // Who was lost comes back with its old disk, and follows.
+    // The lost node returns with its old disk and follows.
     let mut back = scene.start_again(1).await;
     scene.become_equal(&[0, 1]).await;
     assert_eq!(scene.sealers(1).await, 1);

@@ -161,7 +161,7 @@ fn compare(what: &str, usual: &Intervals, during: &Intervals) {
 }
 
 #[tokio::test]
-async fn years_pass_and_every_certificate_is_renewed_without_a_lost_session_or_transaction() {
+async fn certificate_renewals_lose_no_session_or_transaction() {
     let _room = room::enter().await;
     let mut scene = Scene::start().await.unwrap();
     let usual = scene.usual().await.unwrap();
@@ -169,7 +169,7 @@ async fn years_pass_and_every_certificate_is_renewed_without_a_lost_session_or_t
         let issuers = scene.told("issuer").await.unwrap();
         let before = scene.load.count();
         scene.consortium.set_ahead(days).unwrap();
-        // Nobody has renewed anything yet: what is connected stays connected, whatever its dates say.
+        // Nothing is renewed yet: existing connections stay open regardless of certificate dates.
         scene.is_well(before).await.unwrap();
         let pace = scene.pace().unwrap();
         scene.renew().await.unwrap();
@@ -182,7 +182,7 @@ async fn years_pass_and_every_certificate_is_renewed_without_a_lost_session_or_t
 }
 
 #[tokio::test]
-async fn the_chain_key_rolls_over_without_a_lost_session_or_transaction() {
+async fn chain_key_rollover_loses_no_session_or_transaction() {
     let _room = room::enter().await;
     let mut scene = Scene::start().await.unwrap();
     let usual = scene.usual().await.unwrap();

@@ -29,7 +29,7 @@ impl Dice {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_acknowledged_transaction_is_lost_and_ledgers_are_equal_whatever_is_killed() {
+async fn kills_lose_no_acknowledged_transaction_and_cause_no_fork() {
     let _room = room::enter().await;
     let rounds = setting("ALTHING_TORTURE_ROUNDS").unwrap_or(ROUNDS_DEFAULT);
     let now = SystemTime::now()

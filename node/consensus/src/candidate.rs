@@ -21,7 +21,7 @@ pub struct Candidate {
     pub bytes: Bytes,
 }
 
-/// What a block's bytes say about themselves.
+/// Metadata decoded from a block's bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Described {
     /// The block's height.

@@ -15,7 +15,6 @@ pub struct VoteCertificate {
     pub slot: Slot,
     /// [`Phase::Prepare`] or [`Phase::Commit`].
     pub phase: Phase,
-    /// The block.
     pub block: B256,
     /// The signatures.
     pub votes: Vec<SignedBy>,
@@ -77,7 +76,6 @@ pub enum CertificateError {
     /// Too few sealers signed.
     #[error("the certificate of height {height} has {found} signatures, the quorum is {quorum}")]
     TooFew {
-        /// The height.
         height: u64,
         /// How many there are.
         found: usize,
@@ -87,7 +85,6 @@ pub enum CertificateError {
     /// More signatures than sealers, sealers not ascending, or one twice.
     #[error("the signatures of the certificate of height {height} must ascend by sealer, at {sealer} they do not")]
     Unordered {
-        /// The height.
         height: u64,
         /// The first sealer out of order.
         sealer: u64,
@@ -95,7 +92,6 @@ pub enum CertificateError {
     /// A position outside the set of that height.
     #[error("the certificate of height {height} names sealer {sealer}, there are {sealers}")]
     NoSuchSealer {
-        /// The height.
         height: u64,
         /// The position.
         sealer: u64,
@@ -105,9 +101,8 @@ pub enum CertificateError {
     /// A signature that does not hold.
     #[error("sealer {} did not sign the certificate of height {height}", node.short())]
     Signature {
-        /// The height.
         height: u64,
-        /// Whose signature it should be.
+        /// The claimed signer.
         node: Box<NodeId>,
     },
 }

@@ -18,7 +18,6 @@ const ENVELOPE_BYTES: usize = 33;
 /// A height that is decided under a recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Recovered {
-    /// The height.
     pub height: u64,
     /// The digest of the recovery.
     pub digest: B256,
@@ -65,7 +64,7 @@ impl Domains {
         recovered.map(|recovered| recovered.digest)
     }
 
-    /// What signatures of a height are made over in the place of the genesis hash.
+    /// The signing domain of a height: the genesis hash, or a separate domain if a recovery decides the height.
     pub fn at(&self, height: u64, hash: HashFn) -> B256 {
         match self.recovery_of(height) {
             None => self.genesis,
@@ -120,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_of_the_recovered_height_names_its_recovery_and_no_other_does() {
+    fn message_names_recovery_only_at_the_recovered_height() {
         let message = Bytes::from_static(&[2, 9]);
         let wrapped = recovered().wrap(5, message.clone());
         assert_eq!(unwrap(&wrapped), (Some(DIGEST), message.clone()));

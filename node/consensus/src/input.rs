@@ -1,4 +1,4 @@
-//! What the shell tells a consensus.
+//! Inputs from the shell to a consensus.
 
 use alloy_primitives::B256;
 use althing_types::{CommitCertificate, NodeId, SealerSet};
@@ -45,7 +45,7 @@ pub enum Timer {
     Round,
     /// The pause after the parent's proposal is over, a block may be built.
     Seal,
-    /// What this node said in a later view is sent again.
+    /// Time to resend this node's messages of a later view.
     Resend,
     /// Others seem to be at a higher height: time to ask for what is missing.
     Behind,
@@ -78,7 +78,7 @@ pub enum Outcome {
     },
     /// To something else, or not at all.
     Invalid {
-        /// What differs, for logs.
+        /// A description of the mismatch, for logs.
         reason: String,
     },
 }
@@ -92,7 +92,7 @@ pub struct Fresh {
     pub next_sealers: SealerSet,
 }
 
-/// What a consensus starts from.
+/// The initial state of a consensus.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Start {
     /// The last block of the ledger.
@@ -112,7 +112,7 @@ pub struct Start {
     pub recovered: Option<Recovered>,
 }
 
-/// What the shell tells a consensus.
+/// An event that the shell passes to a consensus.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// The first input. Given again it replaces everything the consensus knew; connected peers are to be told again.
@@ -151,7 +151,6 @@ pub enum Input {
     },
     /// A reason to do something came or went.
     Work {
-        /// The reason.
         reason: Reason,
         /// Whether it holds now.
         on: bool,

@@ -11,7 +11,6 @@ use crate::{Candidate, Phase, Slot, VoteCertificate};
 /// One sealer's signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SignedBy {
-    /// Who signed.
     pub sealer: NodeId,
     /// r‖s.
     pub signature: [u8; 64],
@@ -30,7 +29,7 @@ pub struct Vote {
     pub by: SignedBy,
 }
 
-/// What a round change claims: the highest view in which its sender was prepared, and the block.
+/// The claim in a round change: the highest view in which the sender was prepared, and the block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PreparedClaim {
     /// The view of the prepared certificate.
@@ -44,7 +43,7 @@ pub struct PreparedClaim {
 pub struct RoundChange {
     /// The round its sender enters.
     pub slot: Slot,
-    /// What its sender is locked on.
+    /// The sender's lock, if any.
     pub claim: Option<PreparedClaim>,
     /// The sender.
     pub by: SignedBy,
@@ -65,7 +64,6 @@ pub struct RoundChangeMessage {
 /// PRE-PREPARE: the leader's block, and for a view above 0 why it may be this one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
-    /// The view.
     pub view: u64,
     /// The block, which names its height.
     pub candidate: Candidate,
@@ -84,7 +82,6 @@ pub struct Committed {
     pub certificate: Arc<VoteCertificate>,
 }
 
-/// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
     /// PRE-PREPARE.
@@ -98,7 +95,7 @@ pub enum Message {
 }
 
 impl RoundChange {
-    /// What a round change's [`crate::Tag`] names as its subject: the hash of the claim, zero when nothing is claimed.
+    /// The subject of a round change's [`crate::Tag`]: the hash of the claim, or zero without one.
     pub fn subject(&self, hash: HashFn) -> B256 {
         match self.claim {
             None => B256::ZERO,
@@ -133,7 +130,7 @@ impl Message {
         }
     }
 
-    /// Who signed the message; none for a relayed certificate.
+    /// The message's signer; `None` for a relayed certificate.
     pub fn sender(&self) -> Option<NodeId> {
         match self {
             Self::Proposal(proposal) => Some(proposal.by.sealer),

@@ -1,11 +1,11 @@
-//! What a consensus asks of the shell.
+//! Requests from a consensus to the shell.
 
 use alloy_primitives::{B256, Bytes};
 use althing_types::{CommitCertificate, NodeId};
 
 use crate::{Candidate, Head, PersistId, Phase, Slot, Timer};
 
-/// Who a message is for.
+/// The recipients of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum To {
     /// Every connected peer of the group but this node: sealers, and observers, who follow by the same messages.
@@ -26,15 +26,13 @@ pub struct SignedTag {
 /// Proof that a sealer signed two different things of one height, view and phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Evidence {
-    /// Who signed.
     pub offender: NodeId,
     /// The round.
     pub slot: Slot,
-    /// The phase.
     pub phase: Phase,
-    /// What came first (and counts).
+    /// The statement received first, which counts.
     pub first: SignedTag,
-    /// What came second (and does not).
+    /// The conflicting statement, which does not count.
     pub second: SignedTag,
 }
 
@@ -75,7 +73,7 @@ impl Refusal {
     }
 }
 
-/// What a consensus asks of the shell, to be begun in this order.
+/// An action for the shell. Actions must be started in the order in which they are emitted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Output {
     /// Append to the vote log and make durable, then answer [`crate::Input::Persisted`]. Records of one step may share one
@@ -92,23 +90,18 @@ pub enum Output {
     Send {
         /// To whom.
         to: To,
-        /// The message.
         message: Bytes,
         /// The record it must wait for.
         after: Option<PersistId>,
     },
     /// Wake this timer after so many milliseconds, instead of when it was set to before.
     Timer {
-        /// The timer.
         timer: Timer,
         /// From now.
         after_ms: u64,
     },
     /// Do not wake this timer.
-    Cancel {
-        /// The timer.
-        timer: Timer,
-    },
+    Cancel { timer: Timer },
     /// Build a block on this parent and answer [`crate::Input::Built`]. In view 0 never an empty one; in a later view an
     /// empty one if there is nothing else. A question about a newer slot replaces an older one.
     Build {
@@ -145,26 +138,20 @@ pub enum Output {
         height: u64,
         /// The block's hash, where it is certified.
         hash: Option<B256>,
-        /// Who should have it.
+        /// The nodes expected to have it.
         from: Vec<NodeId>,
     },
     /// A sealer lied provably.
     Evidence(Box<Evidence>),
     /// A message was not taken.
-    Refused {
-        /// Its sender.
-        sender: NodeId,
-        /// Why.
-        reason: Refusal,
-    },
+    Refused { sender: NodeId, reason: Refusal },
     /// A block with a valid certificate is not what this node executed: the group halts on this node, with an alarm.
     /// Nothing is answered after it.
     Halt {
-        /// The height.
         height: u64,
         /// The certified block.
         hash: B256,
-        /// What differs.
+        /// A description of the mismatch, for logs.
         reason: String,
     },
 }

@@ -1,4 +1,4 @@
-//! What the vote log holds: everything a node signed, and what it is locked on. Durable before it leaves (LEDGER.md 3).
+//! Vote log records: everything a node signed, and its lock. Each is durable before its message is sent (LEDGER.md 3).
 
 use std::sync::Arc;
 
@@ -18,7 +18,6 @@ pub enum Record {
     Prepare(Vote),
     /// Before COMMIT: the vote, the prepared certificate it stands on, and the full block.
     Commit {
-        /// The vote.
         vote: Vote,
         /// The lock.
         certificate: Arc<VoteCertificate>,
@@ -33,9 +32,8 @@ pub enum Record {
         /// The last height without a vote; 0 when votes are free; `u64::MAX` while it is not known yet.
         through: u64,
     },
-    /// Before the first vote at the height that a recovery decides: the recovery. What the log says of that height before it was said to
-    /// the sealers of before, in other words; from here on this node follows this recovery there and no other one, but one that replaces
-    /// it.
+    /// Written before the first vote at the height that a recovery decides. Earlier records of that height were signed for the old sealer
+    /// set, under another domain. From here on the node follows only this recovery at that height, or one that replaces it.
     Recovered(Box<Recovery>),
 }
 
@@ -94,7 +92,7 @@ impl Record {
         !matches!(self, Self::Abstain { .. } | Self::Recovered(_))
     }
 
-    /// What a log says that still binds: of a height that a recovery decides, only what was signed since this node took that up.
+    /// Returns the records that are still binding. At a recovered height, these are the ones signed since the recovery was adopted.
     pub fn in_force(log: Vec<Self>) -> Vec<Self> {
         let mut signed: Vec<Self> = Vec::new();
         for record in log {

@@ -1,4 +1,4 @@
-//! What genesis, votes and the node's configuration say to the consensus.
+//! Consensus settings from genesis, votes and the node's configuration.
 
 /// The numbers of a group's consensus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_round_lasts_three_seconds_times_one_and_a_half_to_the_view_and_at_most_sixty_seconds() {
+    fn round_timeout_grows_by_half_per_view_from_3_s_to_60_s() {
         let settings = Settings::default();
         let rounds: Vec<u64> = (0..5).map(|view| settings.round_ms(view)).collect();
         assert_eq!(rounds, [3_000, 4_500, 6_750, 10_125, 15_188]);

@@ -13,7 +13,7 @@ pub struct ConsensusStatus {
     pub height: u64,
     /// The view inside it.
     pub view: u64,
-    /// Who leads this view; none when nobody seals.
+    /// The leader of this view; `None` if there are no sealers.
     pub leader: Option<NodeId>,
     /// The sealers of this height.
     pub sealers: SealerSet,

@@ -1,4 +1,4 @@
-//! What every signature of a sealer is made over.
+//! The payload of every sealer signature.
 
 use alloy_primitives::B256;
 use alloy_rlp::{Encodable, RlpEncodable};
@@ -7,7 +7,7 @@ use althing_crypto::HashFn;
 /// The domain of PBFT's signatures: no signature made for another purpose is a vote, nor the other way round.
 pub(crate) const DOMAIN: &str = "althing/pbft/v1";
 
-/// What a sealer signs in a round. Each at most once per height and view.
+/// The kinds of message that a sealer signs, each at most once per height and view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Phase {
@@ -39,11 +39,8 @@ impl Phase {
 pub struct Tag {
     /// Which ledger: its genesis hash, or [`crate::Domains::at`] of the height.
     pub genesis: B256,
-    /// The height.
     pub height: u64,
-    /// The view.
     pub view: u64,
-    /// The phase.
     pub phase: Phase,
     /// The block's hash; for a round change [`crate::RoundChange::subject`].
     pub subject: B256,

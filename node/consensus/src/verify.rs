@@ -11,7 +11,6 @@ use crate::{Domains, Message, Phase, Proposal, RoundChange, RoundChangeMessage, 
 pub struct Verified(Message);
 
 impl Verified {
-    /// The message.
     pub const fn message(&self) -> &Message {
         &self.0
     }
@@ -29,11 +28,9 @@ pub enum Refused {
     Signature {
         /// The part.
         what: &'static str,
-        /// Its height.
         height: u64,
-        /// Its view.
         view: u64,
-        /// Whose signature it should be.
+        /// The claimed signer.
         sealer: Box<NodeId>,
     },
     /// Sealers of a proof that do not ascend, or one twice.
@@ -41,9 +38,7 @@ pub enum Refused {
     Unordered {
         /// The part.
         what: &'static str,
-        /// Its height.
         height: u64,
-        /// Its view.
         view: u64,
     },
     /// A part that belongs to another height, view, phase or block than the message it is in.

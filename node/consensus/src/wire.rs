@@ -46,7 +46,6 @@ pub enum WireError {
         what: &'static str,
         /// The number found.
         found: u8,
-        /// What is accepted.
         accepted: &'static str,
     },
     /// Too many parts.
@@ -352,7 +351,7 @@ pub fn read_message(bytes: &[u8], limits: Limits) -> Result<Undescribed, WireErr
 }
 
 impl Undescribed {
-    /// Whether a peer may send it: its own words, or a commit certificate. Nobody relays what others signed.
+    /// Whether `peer` may send this message: it must be the signer, because only commit certificates are relayed.
     pub fn is_of(&self, peer: &NodeId) -> bool {
         let by = match &self.0 {
             Wire::Proposal(proposal) => &proposal.by,

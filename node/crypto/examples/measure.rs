@@ -1,4 +1,4 @@
-//! What an edition costs: hashing, signing, verifying, the root of a block's transactions. Medians, one thread.
+//! Measures each edition's hashing, signing, verification and transaction root. Reports medians on one thread.
 //!
 //! `cargo run -p althing-crypto --example measure`
 

@@ -1,12 +1,12 @@
-//! Signatures of certificates, requests and revocation lists in both editions: one answer, whoever asks.
+//! Signature verification for certificates, requests and revocation lists in both editions, shared by all callers.
 //!
 //! ```text
 //! SEQUENCE { body, algorithm, signature } ─┐
 //! SubjectPublicKeyInfo of the signer ──────┴─▶ verify_signed ─▶ it holds, or why it does not
 //! ```
 //!
-//! What commercial authorities write is taken in both of its forms: an SM2 key named by `id-ecPublicKey` and the curve or by the curve
-//! alone, an SM2 signature with NULL for parameters or with none.
+//! Both encodings used by commercial authorities are accepted: an SM2 key identified by `id-ecPublicKey` and the curve or by the curve
+//! alone, and an SM2 signature with NULL or absent parameters.
 
 use std::fmt;
 
@@ -100,7 +100,6 @@ pub fn is_signature_in_der(bytes: &[u8]) -> bool {
 /// A key that a certificate or request is over, when it can be an identity's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CertifiedKey {
-    /// Its curve.
     pub curve: Curve,
     /// X‖Y, a point of the curve.
     pub point: [u8; 64],
@@ -289,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_that_openssl_signed_holds_link_by_link_and_no_other_way() {
+    fn openssl_chain_verifies_only_link_by_link() {
         let verify = |object: &str, signer: &str| verify_signed(&der(object), &spki(signer));
         assert_eq!(verify(ROOT, ROOT), Ok(()));
         assert_eq!(verify(INTERMEDIATE, ROOT), Ok(()));
@@ -324,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn an_algorithm_of_one_edition_and_a_key_of_the_other_are_refused() {
+    fn verify_fails_when_algorithm_and_key_editions_differ() {
         let p256 = p256::SecretKey::from_slice(&[7; 32]).unwrap();
         let p256 = key_of(&[EC, P256_CURVE], &p256.public_key().to_sec1_bytes());
         for (algorithm, key) in [

@@ -1,4 +1,4 @@
-//! What is asked of a curve beyond what its library answers: its numbers, and which of them a refused signature broke.
+//! Curve constants, and range checks that explain a refused signature, which the curve libraries do not provide.
 
 use alloy_primitives::{U256, uint};
 use p256::pkcs8::ObjectIdentifier;

@@ -14,7 +14,7 @@ pub enum KeyError {
     Malformed {
         /// The curve that is wanted.
         curve: &'static str,
-        /// What the reader met.
+        /// The decoder's error message.
         why: String,
     },
     /// A private key, but on another curve: another edition's, or an account's key where a node's belongs.

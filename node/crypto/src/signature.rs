@@ -10,15 +10,12 @@ const PUBLIC_KEY_FORM: usize = 128;
 /// An account's signature over a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AccountSignature {
-    /// r.
     pub r: U256,
-    /// s.
     pub s: U256,
-    /// What the signer is found by.
     pub signer: Signer,
 }
 
-/// What a signer is found by. Each edition has one form and refuses the other, so that who carries a signature need not know it.
+/// The data that identifies a signer. Each edition accepts only its own form, so callers can treat it as opaque.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Signer {
     /// The public key is computed from the signature; this is whether y of the curve's point is odd.
@@ -99,13 +96,13 @@ pub enum SignatureError {
     Length {
         /// Its bytes.
         found: usize,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: &'static str,
     },
     /// It names its signer as another edition does.
     #[error("the signature does not name its signer {accepted}")]
     Form {
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: &'static str,
     },
     /// r or s is not between 1 and the order of the curve less 1.
@@ -131,10 +128,7 @@ pub enum SignatureError {
     Mismatch,
     /// It holds, for somebody else.
     #[error("the signature is one of account {found}")]
-    OtherAccount {
-        /// Whose it is.
-        found: Address,
-    },
+    OtherAccount { found: Address },
 }
 
 impl SignatureError {

@@ -1,4 +1,4 @@
-//! What the rest of the project may ask of an edition.
+//! The cryptographic interface that each edition implements.
 
 use std::fmt::Debug;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! What an ERC-20 transfer costs in a block of 1000 over a state in memory: verifying, building, and without events.
+//! Measures an ERC-20 transfer in a block of 1000 over an in-memory state: verifying, building, and without events.
 //!
 //! `cargo run -p althing-execution --example transfer_cost`
 

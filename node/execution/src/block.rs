@@ -15,7 +15,7 @@ use crate::state::{Ancestors, StateCache};
 use crate::transaction::{check_group, environment, reason};
 use crate::{BlockContext, InvalidReason, Limit, Rules};
 
-/// What a block did.
+/// The result of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Executed {
     /// One receipt per transaction, in order.
@@ -38,17 +38,15 @@ pub enum ExecutionError {
     InvalidTransaction {
         /// Its place in the block.
         index: usize,
-        /// Why.
         reason: InvalidReason,
     },
     /// The block holds more than it may: it is invalid.
     #[error("the block is invalid: {found} {limit}, at most {accepted} are accepted")]
     OverLimit {
-        /// Which limit.
         limit: Limit,
-        /// What the block holds; for gas, at the transaction that went over it.
+        /// The block's total; for gas, the total at the transaction that exceeded the limit.
         found: u64,
-        /// What is accepted.
+        /// The maximum allowed.
         accepted: u64,
     },
     /// The state could not be read: this node's fault, and the end of the group here.
@@ -162,7 +160,7 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// What a FISCO transaction has in place of an account nonce: a group, a limit that the block is within, and a randomid of its own.
+    /// Checks the replay protection that a FISCO transaction has in place of a nonce: group, block limit and an unused randomid.
     fn check_fisco(&self, fisco: &FiscoTransaction, recovered: &Recovered) -> Result<RandomId, InvalidReason> {
         check_group(&self.block.ids, fisco)?;
         check_block_limit(fisco, self.block.number)?;
@@ -232,7 +230,7 @@ fn size(recovered: &Recovered) -> u64 {
     recovered.transaction.raw().len() as u64
 }
 
-/// What became of a transaction offered to a [`BlockBuilder`].
+/// The result of offering a transaction to a [`BlockBuilder`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PushOutcome {
     /// It is in the block.

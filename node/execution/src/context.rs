@@ -1,14 +1,14 @@
-//! What a block says to its transactions before any of them ran.
+//! The block environment, fixed before any transaction executes.
 
 use althing_governance::SystemConfig;
 use althing_types::{Address, Genesis, GroupId, HashFn, NodeId};
 
 use crate::prices::CODE_BYTES_MAX;
 
-/// What a block may hold (LEDGER.md 2): as genesis says, and what was voted on since.
+/// Block limits (LEDGER.md 2): the genesis values, as amended by votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Transactions.
+    /// Maximum number of transactions.
     pub transactions: u32,
     /// Bytes of all transactions as they were signed.
     pub bytes: u64,
@@ -92,7 +92,6 @@ pub struct ChainIds {
     pub evm: u64,
     /// The consortium's chain id.
     pub chain: u64,
-    /// The group.
     pub group: GroupId,
 }
 
@@ -114,11 +113,11 @@ pub struct BlockContext {
     pub number: u64,
     /// Time in milliseconds since 1970; contracts see whole seconds.
     pub unix_ms: u64,
-    /// What `COINBASE` gives: [`beneficiary`] of the proposer. Nothing is ever paid to it.
+    /// The value of `COINBASE`: the proposer's [`beneficiary`]. No fees are paid to it.
     pub beneficiary: Address,
-    /// Whose transactions it may hold; `CHAINID` gives the EVM's.
+    /// The ids that transactions must match; `CHAINID` returns the EVM chain id.
     pub ids: ChainIds,
-    /// What the block may hold; `GASLIMIT` gives the gas.
+    /// `GASLIMIT` returns the gas limit from here.
     pub limits: Limits,
 }
 

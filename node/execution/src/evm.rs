@@ -127,7 +127,7 @@ impl FromStringError for TransactError {
     }
 }
 
-/// Whose work this is.
+/// The kind of execution, which determines the checks on the sender.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// A signed transaction of a block.
@@ -333,7 +333,7 @@ impl<'a> Handler for Feeless<'a> {
     }
 }
 
-/// What a call needs of its sender: the value it sends. An account that does not exist will do.
+/// Checks that the sender of a call can cover its value. The account need not exist.
 fn admit_call(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let (_, transaction, _, journal, _, _) = evm.ctx.all_mut();
     let mut caller = journal.load_account_with_code_mut(transaction.caller())?.data;
@@ -344,8 +344,8 @@ fn admit_call(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     Ok(())
 }
 
-/// What a transaction without an account nonce needs of its sender: no code (EIP-3607), and the value it sends. A call leaves the
-/// account's nonce alone; a creation counts it where the EVM begins it.
+/// Checks that the sender of a transaction without a nonce has no code (EIP-3607) and can cover the value. A call leaves the account's
+/// nonce unchanged; for a creation, the EVM increments it.
 fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let (_, transaction, cfg, journal, _, _) = evm.ctx.all_mut();
     let caller = journal.load_account_with_code_mut(transaction.caller())?.data;

@@ -1,7 +1,6 @@
-//! The hash of a group's EVM, as its genesis says, and what is named by it: addresses of contracts, and their code.
+//! The EVM hash function set by a group's genesis, and the contract addresses and code hashes derived with it.
 //!
-//! What is not named by it: storage of the ledger's own contracts, blooms, and the constant that stands for no code. They have
-//! Keccak-256 in every group (ADR 0029).
+//! System contract storage, blooms and the empty code hash use Keccak-256 in every group (ADR 0029).
 
 use alloy_rlp::{Encodable, Header};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
@@ -17,7 +16,7 @@ pub(crate) fn hash_of(evm_hash: EvmHash) -> HashFn {
     }
 }
 
-/// What the state knows code by.
+/// The key under which the state stores `code`.
 pub(crate) fn code_hash(hash: HashFn, code: &[u8]) -> B256 {
     if code.is_empty() { EMPTY_CODE_HASH } else { hash(code) }
 }

@@ -22,10 +22,10 @@ use crate::{prices, rights};
 
 /// Gas of `JUMPDEST`, as Ethereum charges it.
 const JUMPDEST_GAS: u16 = 1;
-/// What `TSTORE` and an event cost at Ethereum; an event charges for its topics and data by itself.
+/// Ethereum's static gas for `TSTORE` and for an event; the event instruction charges for topics and data itself.
 const TRANSIENT_GAS: u16 = gas::WARM_STORAGE_READ_COST as u16;
 const EVENT_GAS: u16 = gas::LOG as u16;
-/// What `EXTCODEHASH` costs beside what it charges for an account that is not warm.
+/// The static gas of `EXTCODEHASH`, excluding the surcharge for a cold account.
 const CODE_HASH_GAS: u16 = gas::WARM_STORAGE_READ_COST as u16;
 
 type Context<'c, 'a> = InstructionContext<'c, Host<'a>, EthInterpreter>;
@@ -60,7 +60,7 @@ fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     Ok(())
 }
 
-/// `SSTORE`, where it is asked who may write. Who may not sees the call frame revert.
+/// `SSTORE` with a write permission check. The call frame reverts if permission is denied.
 fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let (interpreter, host) = (context.interpreter, context.host);
     count_write(host)?;

@@ -1,5 +1,5 @@
-//! What operations cost here that Ethereum sells below the time they take. Nobody pays for gas on this ledger, so that one client could
-//! fill every block with them.
+//! Higher gas prices for operations that Ethereum underprices relative to their execution time. Gas is free on this ledger, so one client
+//! could fill every block with them.
 //!
 //! A block may use as much gas as executes within its part of a round (LEDGER.md 2) when each unit takes 7.5 ns. `make bench PART=gas`
 //! measures every operation against that. The prices are those of a 2.0 GHz Skylake without SHA extensions (ADR 0043).
@@ -62,7 +62,7 @@ pub(crate) fn table(spec: SpecId) -> GasParams {
     table
 }
 
-/// What an event with so many bytes of data costs beside Ethereum's price.
+/// The surcharge on Ethereum's price for an event with `bytes` bytes of data.
 pub(crate) const fn of_large_event(bytes: usize) -> u64 {
     (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_GAS)
 }

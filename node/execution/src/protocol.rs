@@ -19,8 +19,7 @@ use crate::{BlockContext, prices};
 /// Contract code a version-1 account may hold: FISCO's 256 KiB.
 const CODE_BYTES_MAX: usize = 0x4_0000;
 
-/// What the randomness opcode gives. The ledger has no randomness every sealer agrees on before the block exists, so the
-/// opcode is defined and says nothing, rather than something a proposer chooses.
+/// A constant, because the sealers share no randomness before the block exists and the proposer must not choose the value.
 const PREVRANDAO: B256 = B256::ZERO;
 
 /// A protocol version this code does not speak.
@@ -85,7 +84,7 @@ impl Rules {
         &self.suite
     }
 
-    /// What the EVM hashes with: the opcode, addresses of contracts, hashes of their code, selectors and topics of the ledger's own.
+    /// The hash function for the hash opcode, contract addresses, code hashes, and system contract selectors and topics.
     pub(crate) const fn evm_hash(&self) -> HashFn {
         self.evm_hash
     }
@@ -106,7 +105,7 @@ impl Rules {
         cfg
     }
 
-    /// What the block opcodes show.
+    /// The values returned by the block opcodes.
     pub(crate) fn block_env(&self, block: &BlockContext) -> BlockEnv {
         BlockEnv {
             number: U256::from(block.number),

@@ -11,8 +11,8 @@ use althing_types::{Address, BLOCK_LIMIT_BLOCKS, FiscoTransaction, HashFn, U256}
 
 use crate::InvalidReason;
 
-/// An account's randomid, by 16 bytes of its hash: a busy group remembers a million of them. Whoever finds two that collide can only
-/// keep transactions of its own from being taken.
+/// A hash of account and randomid, truncated to 16 bytes because a busy group stores a million of them. An attacker who finds a collision
+/// can block only their own transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct RandomId([u8; 16]);
 
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_randomid_is_remembered_for_a_thousand_blocks_and_forgotten_then() {
+    fn randomid_expires_after_1000_blocks() {
         let mut used = RandomIds::after(7);
         used.follow([id(1), id(2)]);
         used.follow([]);

@@ -1,11 +1,11 @@
-//! What a contract said when it reverted: Solidity's `Error(string)` and `Panic(uint256)`.
+//! Decodes revert data: Solidity's `Error(string)` and `Panic(uint256)`.
 
 use alloy_sol_types::{Panic, Revert, SolError};
 use althing_types::U256;
 
 use crate::selectors::canonical;
 
-/// What is read.
+/// Signatures of the errors that can be decoded.
 pub(crate) const ERRORS: [&str; 2] = [Revert::SIGNATURE, Panic::SIGNATURE];
 
 /// The text of a revert, none where the data is neither `Error(string)` nor `Panic(uint256)` in the contract ABI, with the selector

@@ -1,6 +1,5 @@
-//! Who may do what, asked at every border where it matters: a transaction's account, a contract that is called, a contract that is
-//! created, a word that is written. The lists are the contracts' in `system/`; asking leaves no trace, and where nobody made a rule it
-//! reads a word or two for a whole block.
+//! Permission checks on every transaction, call, creation and storage write. The contracts in `system/` own the lists. Checks have no side
+//! effects, and read only a word or two per block when no rules exist.
 
 use std::sync::atomic::AtomicBool;
 
@@ -17,13 +16,13 @@ use crate::receipt::status;
 use crate::selectors::selector;
 use crate::system;
 
-/// What the machine knows beside block, transaction and state.
+/// EVM context in addition to block, transaction and state.
 pub(crate) struct Chain<'a> {
     /// The protocol version.
     pub(crate) version: u32,
     /// Raised when the work is to stop.
     pub(crate) cancel: &'a AtomicBool,
-    /// What the EVM hashes with.
+    /// The group's EVM hash function.
     pub(crate) hash: HashFn,
     /// Why the transaction as a whole is refused.
     pub(crate) denied: Option<Denied>,
@@ -81,9 +80,9 @@ pub(crate) enum Denied {
         "account {account:#x} may not write to contract {contract:#x}; one of its managers can let it (grantWrite of 0x1005)"
     )]
     Write {
-        /// Who signed.
+        /// The transaction's signer.
         account: Address,
-        /// Whose words they are.
+        /// The owner of the storage.
         contract: Address,
     },
 }
@@ -106,10 +105,10 @@ impl Denied {
     }
 }
 
-/// What a call or a creation lacks, before it begins. Who signed is who acts, however deep.
+/// Returns the reason to deny a call or creation, if any. The signer's permissions apply at every call depth.
 pub(crate) fn lacking(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<Denied>, StateError> {
     let account = host.tx.caller();
-    // What carries its own signatures is nobody's act who brings it.
+    // Liveness proofs and recoveries are authorised by the signatures inside them, not by the sender.
     let is_own_act = frame.depth == 0 && !system::speaks_for_itself(&host.tx);
     if is_own_act && system::is_account_frozen(host, account)? {
         return Ok(Some(Denied::Account(account)));
@@ -130,7 +129,7 @@ pub(crate) fn lacking(host: &mut Host<'_>, frame: &FrameInit) -> Result<Option<D
     }
 }
 
-/// What the signer lacks to write to a contract.
+/// Returns the reason to deny the signer a write to `contract`, if any.
 pub(crate) fn lacking_to_write(host: &mut Host<'_>, contract: Address) -> Result<Option<Denied>, StateError> {
     if !host.chain.has_write_rules {
         return Ok(None);

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_selector_of_one_hash_is_one_of_the_other_hash_or_of_another_function() {
+    fn selectors_are_unique_across_functions_and_hashes() {
         let signatures: BTreeSet<&str> = known().collect();
         let of = |hash: HashFn| signatures.iter().map(move |signature| selector(hash, signature));
         let all: BTreeSet<_> = of(SmSuite.hash_fn()).chain(of(StandardSuite.hash_fn())).collect();

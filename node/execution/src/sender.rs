@@ -1,5 +1,4 @@
-//! Who signed a transaction. Recovering costs twelve times the EVM's work of a token transfer: it is done once per node,
-//! off the consensus path.
+//! Sender recovery. It costs twelve times the EVM execution of a token transfer, so it runs once per node, off the consensus path.
 
 use std::sync::Arc;
 

@@ -17,7 +17,7 @@ pub(crate) struct ReadError(#[from] pub(crate) StateError);
 
 impl DBErrorMarker for ReadError {}
 
-/// What a missing ancestor hash means.
+/// How to treat a missing ancestor hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ancestors {
     /// A fault of this node: with it the block would execute to something else here than elsewhere.
@@ -26,8 +26,8 @@ pub(crate) enum Ancestors {
     MayBeMissing,
 }
 
-/// The parent's state. What was read of it is the old value every net change is measured against; the machine's journal
-/// remembers what it read for the whole block, so a key is read once.
+/// The parent's state. Values read from it are the baseline for net changes. The EVM journal caches reads for the whole block, so each key
+/// is read once.
 pub(crate) struct StateCache<'a> {
     reader: &'a dyn StateReader,
     ancestors: Ancestors,

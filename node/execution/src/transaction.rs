@@ -102,17 +102,14 @@ pub enum InvalidReason {
     },
     /// Contracts sign nothing (EIP-3607).
     #[error("sender not an eoa: {sender} holds code")]
-    SenderHasCode {
-        /// The sender.
-        sender: Address,
-    },
+    SenderHasCode { sender: Address },
     /// Anything else the EVM refuses.
     #[error("{0}")]
     Other(String),
 }
 
-/// The EVM's view of a signed transaction. The price is 0, whatever was offered (LEDGER.md 5). Who asks for no more gas than a block names
-/// is given what one transaction may use.
+/// The EVM's view of a signed transaction. The gas price is always 0 (LEDGER.md 5). A gas limit that is within the block's is capped at the
+/// limit for one transaction.
 pub(crate) fn environment(recovered: &Recovered, limits: &Limits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);
     let gas_limit = match asked.gas_limit > limits.gas {
@@ -185,7 +182,7 @@ pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
     gas.initial_total_gas().max(gas.floor_gas())
 }
 
-/// What a pool can refuse without any state: such a transaction can never be in a block of this group.
+/// The checks that a pool can run without state. A transaction that fails them is invalid in every block of this group.
 pub fn check_stateless(
     rules: &Rules,
     limits: &Limits,

@@ -6,12 +6,11 @@ use althing_types::NodeId;
 
 use crate::{Ballot, ChangeId, LeaseWish, Subject, Wish};
 
-/// Its address.
 pub const ADDRESS: althing_types::Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
 
 sol! {
     #![sol(extra_derives(Debug))]
-    /// What the contract is asked.
+    /// The functions of the governance contract.
     interface Interface {
         /// Votes for a role: 0 free, 1 observer, 2 sealer. `number` is the number of the change among those of the node,
         /// `seen` the height of the newest block that was known when it was decided: where the account has voted on it or taken its vote back

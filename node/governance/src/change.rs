@@ -1,4 +1,4 @@
-//! What can be voted on, and the identity of a change (GOVERNANCE.md 1).
+//! The subjects of votes, and the identity of a change (GOVERNANCE.md 1).
 
 use alloy_primitives::keccak256;
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
@@ -12,7 +12,7 @@ pub type ChangeId = B256;
 /// Keeps the hash apart from every other one.
 const DOMAIN: &str = "althing/vote/v1";
 
-/// What a change is about. One counter each.
+/// The target of a change. Each subject has its own counter.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Subject {
     /// A node's role.
@@ -60,7 +60,7 @@ impl Subject {
     }
 }
 
-/// What a subject is, or is to be.
+/// The current or requested value of a subject.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Value {
     /// Of a node.
@@ -94,7 +94,7 @@ impl Value {
     }
 }
 
-/// What somebody wants. A subject and a value that is of its kind.
+/// A requested change: a subject and a value of the matching kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Wish {
     /// That a node has this role.
@@ -125,7 +125,6 @@ impl Wish {
         })
     }
 
-    /// What it is about.
     pub fn subject(&self) -> Subject {
         match self {
             Self::Role(node, _) => Subject::Node(*node),
@@ -137,7 +136,7 @@ impl Wish {
         }
     }
 
-    /// What it is to be.
+    /// The requested value.
     pub fn to(&self) -> Value {
         match self {
             Self::Role(_, role) => Value::Role(*role),
@@ -151,11 +150,11 @@ impl Wish {
 /// A change in all that makes it this one and no other.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// What is wanted.
+    /// The subject and its requested value.
     pub wish: Wish,
     /// Its number among the changes of its subject, from 1.
     pub number: u64,
-    /// What the subject was when it was voted on.
+    /// The subject's value at the time of the vote.
     pub from: Value,
     /// Whether it is carried out without proofs of life.
     pub force: bool,

@@ -74,7 +74,7 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), Refusal> {
     }
 }
 
-/// What somebody wrote, as far as a sentence has room for it.
+/// Truncates user input for an error message.
 fn shortened(text: &str) -> String {
     text.chars().take(64).collect()
 }
@@ -88,7 +88,7 @@ pub struct Setting {
     pub since: u64,
 }
 
-/// What a block is held to: genesis' values, where nothing else was voted on.
+/// The limits on a block: the genesis values, unless changed by a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SystemConfig {
     /// Transactions of the block.
@@ -126,7 +126,7 @@ impl SystemConfig {
 }
 
 impl Governance {
-    /// What the next block is held to, in a group with these values in its genesis.
+    /// The configuration for the next block: `genesis` with the voted settings applied.
     pub fn system_config(&self, genesis: &SystemConfig) -> SystemConfig {
         let voted = |key| self.setting(key).and_then(|setting| setting.value.parse::<u64>().ok());
         let transactions = voted(TX_COUNT_LIMIT).and_then(|count| u32::try_from(count).ok());
@@ -138,7 +138,7 @@ impl Governance {
         }
     }
 
-    /// What was voted on for a key; none where genesis' value holds, or there is no such key.
+    /// The voted setting of a key; `None` if the genesis value applies or the key is unknown.
     pub fn setting(&self, key: &str) -> Option<&Setting> {
         self.config.get(key)
     }

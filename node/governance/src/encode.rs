@@ -52,7 +52,7 @@ struct Document {
     epoch_since: u64,
 }
 
-/// What votes on an account came to, as an operator or as a frozen one.
+/// The result of votes on an account's operator or frozen status.
 #[derive(RlpEncodable, RlpDecodable)]
 struct AccountRow {
     kind: u8,
@@ -190,10 +190,10 @@ impl Governance {
         })
     }
 
-    /// The value that has these bytes.
+    /// Decodes a stored governance state.
     ///
     /// # Errors
-    /// What [`Self::encode`] does not write.
+    /// The bytes are not an output of [`Self::encode`].
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let Some((&LAYOUT, mut rest)) = bytes.split_first() else {
             return Err(DecodeError::Layout {

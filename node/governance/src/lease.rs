@@ -11,9 +11,8 @@ pub const LEASE_MS_MAX: u64 = 3_600_000;
 /// The right to disturb a node, or the wish for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lease {
-    /// Which node.
     pub node: NodeId,
-    /// Who asked, and may give it back.
+    /// The account that requested the lease and may return it.
     pub holder: Address,
     /// Why, for people.
     pub reason: String,
@@ -23,14 +22,13 @@ pub struct Lease {
     pub pause: bool,
     /// Whether the node may be disturbed; until then it is a wish that waits for proofs of life.
     pub granted: bool,
-    /// When it was asked for. What was seen after a block is told apart by the height: nothing of a block changes later.
+    /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
     pub asked: Moment,
 }
 
-/// What somebody asks for who wants to disturb a node.
+/// A request for a lease to disrupt a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeaseWish {
-    /// Which node.
     pub node: NodeId,
     /// Why, for people.
     pub reason: String,
@@ -43,11 +41,11 @@ pub struct LeaseWish {
 }
 
 impl Governance {
-    /// A seat asks to disturb a node. It is granted at once when the proofs of life allow it, else as soon as they do.
+    /// Requests a lease to disrupt a node. It is granted as soon as the liveness proofs allow, possibly at once.
     ///
     /// # Errors
-    /// Who has no seat, a node in no list, another lease than the one that was seen, a bound that is passed, and a group that tolerates
-    /// no fault unless the pause is announced.
+    /// The holder has no seat, the node is not a member, the lease differs from the one seen, a bound is exceeded, or the group tolerates
+    /// no fault and no pause is announced.
     pub fn ask_lease(&mut self, now: Moment, holder: Address, wish: &LeaseWish) -> Result<Outcome, Refusal> {
         let &LeaseWish {
             node, until_ms, pause, ..
@@ -103,10 +101,10 @@ impl Governance {
         }
     }
 
-    /// Whoever asked gives the lease back, because the node is in sync again or the wish is gone.
+    /// Returns the holder's lease, once the node is in sync again or the lease is no longer needed.
     ///
     /// # Errors
-    /// When this account holds none on this node, or one that it asked for in another block.
+    /// The account holds no lease on this node, or requested it in another block.
     pub fn return_lease(
         &mut self,
         now: Moment,
@@ -171,7 +169,7 @@ impl Governance {
     /// The lease of a node that is no member any more, too.
     pub(crate) fn end_lease(&mut self) {
         if let Some(lease) = self.lease.take() {
-            // What it proved before it was disturbed says nothing about now.
+            // A proof from before the disruption does not show that the node is live now.
             if lease.granted {
                 self.proofs.remove(&lease.node);
             }

@@ -1,4 +1,4 @@
-//! Who takes part in a group, and who decides it: votes, changes, proofs of life, leases (GOVERNANCE.md 1 and 2, LEDGER.md 4).
+//! Group membership and its governance: votes, changes, liveness proofs, leases (GOVERNANCE.md 1 and 2, LEDGER.md 4).
 //!
 //! ```text
 //! vote ─▶ tally ─▶ Change approved ─▶ its next Step ─┬─ quorum lives without and with it ─▶ members, config, committee
@@ -6,8 +6,8 @@
 //! lease ─▶ asked ─▶ granted to one node at a time ─▶ returned, or expired
 //! ```
 //!
-//! [`Governance`] is a value: every call of a system contract turns it into another one or is refused and leaves it as it was. It
-//! knows no state, signature or clock; the block in which a call executes is its [`Moment`]. All sealers compute the same.
+//! [`Governance`] is a value: a system contract call either updates it or is refused and leaves it unchanged. It accesses no storage,
+//! signature or clock; time is the [`Moment`] of the executing block. All sealers compute the same result.
 
 pub mod abi;
 mod change;

@@ -9,7 +9,7 @@ use crate::{Ballot, ChangeId, Event, Governance, Lapse, Moment, Outcome, Refusal
 /// For how long a step waits for what it needs before others have their turn, milliseconds of block time.
 pub const PATIENCE_MS: u64 = 600_000;
 
-/// What a step lacks.
+/// The reason why a step cannot be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Blocked {
     /// The node that is to seal has not proved lately that it lives.
@@ -26,7 +26,7 @@ pub enum Blocked {
     /// The sealers change once in a block.
     #[error("the sealers have changed in this block already")]
     OnceABlock,
-    /// Nobody would seal.
+    /// No sealer would remain.
     #[error("nobody would seal")]
     LastSealer,
 }
@@ -63,13 +63,12 @@ pub(crate) struct Lapsed {
 pub struct Pending {
     /// Its identity.
     pub id: ChangeId,
-    /// Whose role it changes.
     pub node: NodeId,
     /// The role that was voted on.
     pub to: Role,
     /// Whether it gave way to others, and waits to be advanced.
     pub gave_way: bool,
-    /// What its next step lacks at this moment.
+    /// The reason why the next step is currently blocked, if any.
     pub lacks: Option<Blocked>,
 }
 
@@ -80,8 +79,8 @@ impl Approved {
 }
 
 impl Governance {
-    /// Whether this passed under this number, lapsed before it was carried out, and nothing else was decided about its subject since.
-    /// Who still declares it does not declare an older state of things: it wants what was decided last (ADR 0021).
+    /// Whether this ballot passed under its number, lapsed before it was applied, and is still the latest decision on its subject. A
+    /// declaration that still requests it is therefore not stale (ADR 0021).
     pub fn has_lapsed(&self, ballot: &Ballot) -> bool {
         let Wish::Role(node, to) = ballot.wish else {
             return false;
@@ -106,10 +105,10 @@ impl Governance {
         pending.collect()
     }
 
-    /// A seat has a change looked at again that gave way to others.
+    /// Retries an approved change that yielded to others.
     ///
     /// # Errors
-    /// Who has no seat, and a change that is not approved, or not any more.
+    /// The account has no seat, or the change is not currently approved.
     pub fn advance(&mut self, now: Moment, account: Address, id: ChangeId) -> Result<Outcome, Refusal> {
         self.admit(&account)?;
         self.expire(now);

@@ -7,13 +7,12 @@ use crate::{Blocked, ChangeId, Role, Subject};
 /// The block in which a call executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// Its height.
     pub height: u64,
     /// Its time, milliseconds since 1970.
     pub unix_ms: u64,
 }
 
-/// What became of a call that was not refused.
+/// The result of an accepted call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     /// It is recorded, and waits for more votes or for proofs of life. FISCO's interfaces return 0.
@@ -22,51 +21,37 @@ pub enum Outcome {
     Passed,
 }
 
-/// What happened, in order, for the logs of a block.
+/// A governance event, emitted in order into the logs of a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// A seat voted.
     Voted {
-        /// Who.
         account: Address,
         /// For which change.
         id: ChangeId,
     },
     /// A seat took its vote back.
     Withdrawn {
-        /// Who.
         account: Address,
         /// About what.
         subject: Subject,
     },
     /// A change has its votes.
-    Passed {
-        /// Which.
-        id: ChangeId,
-    },
+    Passed { id: ChangeId },
     /// A step of a change was carried out.
     Stepped {
         /// Of which change.
         id: ChangeId,
-        /// Whose role it is.
         node: NodeId,
-        /// What it was.
+        /// The previous role.
         from: Role,
-        /// What it is from the next block on.
+        /// The role from the next block on.
         to: Role,
     },
     /// A change is carried out as a whole.
-    Done {
-        /// Which.
-        id: ChangeId,
-    },
+    Done { id: ChangeId },
     /// A change is not carried out.
-    Lapsed {
-        /// Which.
-        id: ChangeId,
-        /// Why.
-        why: Lapse,
-    },
+    Lapsed { id: ChangeId, why: Lapse },
     /// The group goes on from here by its committee's word.
     Recovered {
         /// The digest of the recovery.
@@ -76,22 +61,18 @@ pub enum Event {
     },
     /// A node may be disturbed.
     LeaseGranted {
-        /// Which.
         node: NodeId,
         /// Until then at most, milliseconds since 1970.
         until_ms: u64,
     },
     /// A lease, or the wish for one, is over.
-    LeaseEnded {
-        /// Of which node.
-        node: NodeId,
-    },
+    LeaseEnded { node: NodeId },
 }
 
 /// Why a change is not carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lapse {
-    /// What its step needs was not there for [`crate::PATIENCE_MS`]; it stays approved, `advance` tries again.
+    /// The step was blocked for [`crate::PATIENCE_MS`]. The change stays approved, and `advance` retries it.
     Step(Blocked),
     /// Its approval is too old.
     Expired,

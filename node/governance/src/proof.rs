@@ -11,11 +11,10 @@ pub const PROOF_BLOCKS: u64 = 256;
 /// For so long, milliseconds of block time, a proof shows that its node lives.
 pub const FRESH_MS: u64 = 60_000;
 
-/// That a node held a block of this group. Whoever makes one has verified the node's signature over the genesis hash, the height
-/// and the hash, and that the hash is the chain's.
+/// Evidence that a node held a block of this group. Before constructing one, the caller must verify the node's signature over the genesis
+/// hash, height and block hash, and that the block is on the chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proof {
-    /// Whose it is.
     pub node: NodeId,
     /// The height of the block.
     pub height: u64,
@@ -47,7 +46,7 @@ impl Governance {
         Ok(Outcome::Passed)
     }
 
-    /// Who has proved lately to live. Who may be disturbed by a lease does not count, whatever it proved before.
+    /// The nodes with a recent liveness proof. A node under a granted lease is excluded regardless of its proofs.
     pub fn live(&self, now: Moment) -> BTreeSet<NodeId> {
         let leased = self
             .lease

@@ -21,9 +21,9 @@ pub enum RecoveryFault {
     /// Of another ledger.
     #[error("it is for the ledger of genesis hash {found}; this one's is {accepted}")]
     Genesis {
-        /// What it names.
+        /// The hash in the recovery.
         found: B256,
-        /// What this ledger has.
+        /// The hash in this ledger.
         accepted: B256,
     },
     /// For another place in the chain.
@@ -35,10 +35,9 @@ pub enum RecoveryFault {
         found: B256,
         /// The newest block.
         height: u64,
-        /// Its hash.
         hash: B256,
     },
-    /// Nobody could have signed.
+    /// The group has no committee to sign a recovery.
     #[error("this group was made without a committee, so nobody can sign for it; rebuild it from its data")]
     NoCommittee,
     /// A new sealer that does not follow the group.
@@ -58,11 +57,11 @@ pub enum RecoveryFault {
 }
 
 impl Governance {
-    /// Whether a recovery counts on this block, the newest one, after which this is the state. `signers` are the accounts that signed
-    /// it, whether or not they have a seat.
+    /// Validates a recovery against the newest block; `self` is the state after that block. `signers` are the accounts that signed it, with
+    /// or without a seat.
     ///
     /// # Errors
-    /// What it lacks, in a sentence.
+    /// The requirement that the recovery does not meet.
     pub fn check_recovery(
         &self,
         recovery: &Recovery,
@@ -103,11 +102,11 @@ impl Governance {
         weights.map(|weight| u64::from(*weight)).sum()
     }
 
-    /// Carries out a recovery that was checked: exactly its nodes seal from the next block on. Who sealed before and is not named
-    /// becomes an observer: it may come back with its disk and follows, and only a vote makes it more or less than that.
+    /// Applies a checked recovery: exactly its nodes seal from the next block on. Other former sealers become observers, so they can follow
+    /// the chain if they return with their disks; only a vote changes that role.
     ///
-    /// What was open is void, as after a change of the committee: votes, approved changes, the lease, the proofs of life. All of it
-    /// was about sealers that are not those of now.
+    /// As after a committee change, pending state is void: votes, approved changes, the lease and liveness proofs all refer to the old
+    /// sealer set.
     pub fn recover(&mut self, now: Moment, recovery: &Recovery, id: B256) -> Result<Outcome, Refusal> {
         self.expire(now);
         self.end_lease();
@@ -130,7 +129,7 @@ impl Governance {
     }
 }
 
-/// Whose role a recovery changes, and how.
+/// The role changes that a recovery makes, as `(node, from, to)`.
 fn turns(members: &BTreeMap<NodeId, Role>, recovery: &Recovery) -> Vec<(NodeId, Role, Role)> {
     let to = |node: &NodeId| match recovery.sealers.contains(node) {
         true => Role::Sealer,

@@ -13,41 +13,38 @@ pub enum Refusal {
     /// The number is not the next one of its subject.
     #[error("change {found} of this subject is not the next one: {next} is; an older one is a stale manifest")]
     Number {
-        /// What was named.
+        /// The number in the ballot.
         found: u64,
-        /// What is next.
+        /// The subject's next number.
         next: u64,
     },
     /// Nothing would change.
     #[error("it is so already")]
     NoChange,
-    /// Nobody would seal.
+    /// No sealer would remain.
     #[error("it would take the last sealer")]
     LastSealer,
     /// There is no committee that could be changed.
     #[error("this group was made without a committee, which its genesis settled for ever")]
     NoCommittee,
-    /// Nobody would vote.
+    /// No seat would remain.
     #[error("it would take the last seat")]
     LastSeat,
     /// The value is out of its range.
     #[error("{what} is {found}, accepted is {accepted}")]
     Range {
-        /// Of what.
+        /// The name of the value.
         what: &'static str,
-        /// What was asked for.
         found: u64,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: &'static str,
     },
     /// A system configuration key that does not exist, or a value it does not take.
     #[error("{key} = {value:?} is no system configuration; accepted is {accepted}")]
     Config {
-        /// The key.
         key: String,
-        /// The value.
         value: String,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: &'static str,
     },
     /// There is no such vote, change or lease.
@@ -56,7 +53,7 @@ pub enum Refusal {
     /// It rests on what is not so any more.
     #[error("the {what} is of block {found}, and not of block {seen} any more: what this rested on has changed since")]
     Changed {
-        /// Of what.
+        /// The kind of record that changed.
         what: &'static str,
         /// The block that was named.
         seen: u64,
@@ -72,7 +69,7 @@ pub enum Refusal {
         seen: u64,
         /// The block since.
         height: u64,
-        /// What happened there.
+        /// The event in that block that voids the vote.
         what: &'static str,
     },
     /// It was decided longer ago than is remembered what makes it void.
@@ -90,7 +87,7 @@ pub enum Refusal {
     /// There is as much as may be.
     #[error("there are {found} {what}, at most {accepted} are accepted")]
     Full {
-        /// Of what.
+        /// The kind of item counted.
         what: &'static str,
         /// How much there is.
         found: usize,
@@ -113,7 +110,6 @@ pub enum Refusal {
     /// Another node is disturbed, or waits to be.
     #[error("node {} has the lease until {until_ms}", node.short())]
     LeaseHeld {
-        /// Which.
         node: NodeId,
         /// Until when at most, milliseconds since 1970.
         until_ms: u64,
@@ -127,10 +123,10 @@ pub enum Refusal {
     /// An operator would decide who are operators.
     #[error("{0} is an operator; it can have a seat once it is none any more")]
     OperatorHasNoSeat(Address),
-    /// Who decides is not silenced.
+    /// An account with a seat cannot be frozen.
     #[error("{0} has a seat in the committee, which cannot be frozen; its seat can be taken first")]
     SeatIsNotFrozen(Address),
-    /// Who cannot act cannot decide.
+    /// A frozen account cannot be given a seat.
     #[error("{0} is frozen; it can have a seat once it is not any more")]
     FrozenHasNoSeat(Address),
     /// A recovery that does nothing.

@@ -10,7 +10,7 @@ use crate::moment::{Event, Lapse, Moment};
 use crate::vote::Vote;
 use crate::{Ballot, Refusal, Setting, Subject, Value};
 
-/// What a node is in a group.
+/// A node's role in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum Role {
@@ -57,7 +57,7 @@ impl Limits {
     pub const VOTES_OF_AN_ACCOUNT: usize = 16;
     /// Approved changes that are not carried out yet.
     pub const APPROVED: usize = 64;
-    /// Operators.
+    /// Maximum number of operator accounts.
     pub const OPERATORS: usize = 256;
     /// Accounts that a change was ever about, as operators and as frozen ones: each keeps its number for good.
     pub const ACCOUNTS: usize = 4_096;
@@ -68,7 +68,7 @@ impl Limits {
     pub const BYTES: usize = 1 << 20;
 }
 
-/// Who takes part and what is being decided, after some block.
+/// A group's membership and pending decisions after a given block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Governance {
     pub(crate) genesis: B256,
@@ -82,11 +82,11 @@ pub struct Governance {
     /// The number of the last change that passed, of each subject that ever had one.
     pub(crate) counters: BTreeMap<Subject, u64>,
     pub(crate) votes: BTreeMap<Subject, BTreeMap<Address, Vote>>,
-    /// Whose vote on what was taken back or expired lately, and the last block in which that account said something about it.
+    /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject.
     pub(crate) ended: BTreeMap<(Subject, Address), u64>,
     /// In the order in which they passed.
     pub(crate) approved: VecDeque<Approved>,
-    /// What was decided last about a node, where that lapsed.
+    /// The latest decision on each node, if it lapsed.
     pub(crate) lapsed: BTreeMap<NodeId, Lapsed>,
     /// The time of the newest block that each node has shown to hold, milliseconds since 1970.
     pub(crate) proofs: BTreeMap<NodeId, u64>,
@@ -96,7 +96,7 @@ pub struct Governance {
     pub(crate) frozen: BTreeSet<Address>,
     /// The last block that changed the sealers of the next one.
     pub(crate) sealers_changed_at: Option<u64>,
-    /// What happened since [`Self::take_events`]; not part of the state.
+    /// Events since the last [`Self::take_events`]; not part of the state.
     pub(crate) events: Vec<Event>,
 }
 
@@ -152,7 +152,7 @@ impl Governance {
         &self.members
     }
 
-    /// What a node is.
+    /// Returns [`Role::Free`] for a node that is not a member.
     pub fn role(&self, node: &NodeId) -> Role {
         self.members.get(node).copied().unwrap_or(Role::Free)
     }
@@ -240,7 +240,7 @@ impl Governance {
         !self.approved.is_empty() || self.lease.is_some()
     }
 
-    /// What a subject is to be: what was approved last, where that is not carried out yet, else what it is.
+    /// A subject's target value: the latest approved one if it is still pending, otherwise the current one.
     pub fn decided(&self, subject: &Subject) -> Value {
         let Subject::Node(node) = subject else {
             return self.value(subject);
@@ -249,7 +249,7 @@ impl Governance {
         approved.map_or_else(|| self.value(subject), |found| Value::Role(found.to))
     }
 
-    /// What a subject is now.
+    /// A subject's current value.
     pub fn value(&self, subject: &Subject) -> Value {
         match subject {
             Subject::Node(node) => Value::Role(self.role(node)),
@@ -261,12 +261,12 @@ impl Governance {
         }
     }
 
-    /// What happened since the last call, in order.
+    /// Drains the events recorded since the last call, in order.
     pub fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
     }
 
-    /// Whoever may decide: a seat, or anybody where there is no committee, as in FISCO.
+    /// Checks that the account has a seat. Without a committee every account is admitted, as in FISCO.
     pub(crate) fn admit(&self, account: &Address) -> Result<(), Refusal> {
         match self.may_decide(account) {
             true => Ok(()),

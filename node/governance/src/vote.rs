@@ -16,10 +16,10 @@ const THRESHOLDS: std::ops::RangeInclusive<u32> = 50..=99;
 /// The weights of a seat.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=1_000_000;
 
-/// What somebody puts in the box.
+/// The content of a vote.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ballot {
-    /// What is wanted.
+    /// The subject and its requested value.
     pub wish: Wish,
     /// The number of the change. FISCO's interfaces know none: for them it is the next one.
     pub number: u64,
@@ -30,7 +30,7 @@ pub struct Ballot {
 /// A vote that counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Vote {
-    /// What the subject is to be.
+    /// The requested value.
     pub to: Value,
     /// Whether without proofs of life.
     pub force: bool,
@@ -50,11 +50,11 @@ pub(crate) const fn holds(at: Moment, now: Moment) -> bool {
 }
 
 impl Governance {
-    /// A seat votes for a change; the newest vote of a seat on a subject is the one that counts. `seen` is the height of the newest block
-    /// that it knew when it decided: a copy of a vote that was signed before the account said something else is no vote (ADR 0030).
+    /// Casts a vote; only a seat's newest vote on a subject counts. `seen` is the newest height that the voter had read, so that a vote
+    /// signed before the account's later action cannot be replayed (ADR 0030).
     ///
     /// # Errors
-    /// Who has no seat, a number that is not the next one, what came too late, what is so already, and what nobody may want.
+    /// The account has no seat, the number is not the next one, the vote is stale, or the change is invalid or has no effect.
     pub fn vote(&mut self, now: Moment, account: Address, ballot: &Ballot, seen: u64) -> Result<Outcome, Refusal> {
         self.admit(&account)?;
         self.expire(now);
@@ -87,10 +87,10 @@ impl Governance {
         Ok(Outcome::Passed)
     }
 
-    /// A seat takes its vote on a subject back: that of the block of this height, and none that it gave since.
+    /// Withdraws the vote on a subject that a seat cast at the given height, never a later one.
     ///
     /// # Errors
-    /// Who has no vote there, or another one.
+    /// The account has no vote on the subject, or cast it at another height.
     pub fn withdraw(
         &mut self,
         now: Moment,
@@ -159,7 +159,7 @@ impl Governance {
             .retain(|_, height| now.height.saturating_sub(*height) <= BLOCK_LIMIT_BLOCKS);
     }
 
-    /// What was open is void under another committee, and so is whatever was signed under this one and comes later.
+    /// A committee change voids open votes, as well as votes signed before it that arrive later.
     pub(crate) fn begin_epoch(&mut self, now: Moment) {
         self.epoch += 1;
         self.epoch_since = Some(now.height);
@@ -198,7 +198,7 @@ impl Governance {
         all == 0 || agreed * 100 > u64::from(self.threshold) * all
     }
 
-    /// What may be wanted at all.
+    /// Checks that the requested change is allowed.
     fn check(&self, wish: &Wish) -> Result<(), Refusal> {
         // Before anything is compared: what was never set is no value that there is already.
         if let Wish::Config(key, value) = wish {
@@ -331,10 +331,10 @@ impl Governance {
         let subject = change.wish.subject();
         self.counters.insert(subject.clone(), change.number);
         self.votes.remove(&subject);
-        // Whatever was signed before has an older number now.
+        // Votes signed earlier now carry an outdated number.
         self.ended.retain(|(found, _), _| *found != subject);
         self.events.push(Event::Passed { id });
-        // What was approved about the same subject before is not what is wanted any more.
+        // This change supersedes earlier approvals on the same subject.
         self.drop_approved(&subject);
         match &change.wish {
             Wish::Role(node, role) => {

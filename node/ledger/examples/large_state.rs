@@ -3,7 +3,6 @@
 //! `cargo run -p althing-ledger --example large_state [millions of slots]`
 
 #![allow(
-    missing_docs,
     dead_code,
     clippy::unwrap_used,
     clippy::print_stdout,

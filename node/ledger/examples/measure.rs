@@ -1,9 +1,8 @@
-//! What a block of 1000 token transfers costs the ledger, and what opening a chain of 100,000 transactions costs.
+//! Measures the ledger's cost for a block of 1000 token transfers, and for opening a chain of 100,000 transactions.
 //!
 //! `cargo run -p althing-ledger --example measure [storage|mpt] [blocks]`
 
 #![allow(
-    missing_docs,
     dead_code,
     clippy::unwrap_used,
     clippy::print_stdout,
@@ -21,7 +20,6 @@ use althing_types::transaction::Transaction;
 use althing_types::{B256, ChangeSet, Log, Receipt, StateReader, U256};
 use support::{Content, account, address, assemble, contract, open, receipt, transaction};
 
-/// What is measured.
 const EDITION: Cryptography = Cryptography::Standard;
 /// Transfers of a block.
 const TRANSFERS: u64 = 1000;

@@ -1,4 +1,4 @@
-//! What can go wrong with a ledger. None of it is ever papered over with a default.
+//! Ledger errors. None is ever masked by a default value.
 
 use std::path::PathBuf;
 
@@ -14,9 +14,9 @@ pub enum OpenError {
     Folder {
         /// The ledger's folder.
         folder: PathBuf,
-        /// What the system said.
+        /// The operating system's error message.
         why: String,
-        /// What to do.
+        /// A suggested remedy.
         advice: &'static str,
     },
     /// The engine failed.
@@ -24,7 +24,6 @@ pub enum OpenError {
     Storage {
         /// The ledger's folder.
         folder: PathBuf,
-        /// What the engine met.
         source: StorageError,
     },
     /// The folder is in a format this program does not read.
@@ -50,9 +49,9 @@ pub enum OpenError {
         folder: PathBuf,
         /// Which part of the identity differs: nodeID, chain id, group id or genesis hash.
         what: &'static str,
-        /// What the folder says.
+        /// The value stored in the folder.
         found: String,
-        /// What this node is.
+        /// This node's value.
         expected: String,
     },
     /// The genesis cannot make a block 0, or the stored one cannot be read back.
@@ -60,7 +59,6 @@ pub enum OpenError {
     Genesis {
         /// The ledger's folder.
         folder: PathBuf,
-        /// What is wrong.
         why: String,
     },
     /// The data does not fit together.
@@ -71,7 +69,6 @@ pub enum OpenError {
     Damaged {
         /// The ledger's folder.
         folder: PathBuf,
-        /// What was found.
         source: LedgerError,
     },
 }
@@ -82,9 +79,8 @@ pub enum LedgerError {
     /// The engine failed.
     #[error("{action}: {source}")]
     Storage {
-        /// What was being done.
+        /// The operation that failed.
         action: &'static str,
-        /// What the engine met.
         source: StorageError,
     },
     /// A stored value is missing or is not what it must be.
@@ -92,7 +88,6 @@ pub enum LedgerError {
     Corrupt {
         /// The thing, with its key.
         what: String,
-        /// What was found.
         why: String,
     },
     /// An earlier write failed; what is on disk is unknown until the ledger is opened again.
@@ -105,9 +100,7 @@ pub enum LedgerError {
         height: u64,
         /// The part that differs.
         what: &'static str,
-        /// What was found.
         found: String,
-        /// What fits.
         expected: String,
     },
     /// The block the changes were prepared on is no longer the head.

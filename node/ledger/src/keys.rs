@@ -16,11 +16,10 @@ pub(crate) const IDENTITY: &[u8] = b"identity";
 pub(crate) const FORMAT: &[u8] = b"format";
 /// The canonical genesis document.
 pub(crate) const GENESIS: &[u8] = b"genesis";
-/// The head.
 pub(crate) const HEAD: &[u8] = b"head";
 /// The height and the hash of the state that was hashed last.
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";
-/// What sealer sets' keys start with.
+/// The key prefix of sealer sets.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
 
 /// A block.
@@ -58,8 +57,8 @@ pub(crate) fn parse_slot(key: &[u8]) -> Option<(Address, U256)> {
     Some((Address::from(address), U256::from_be_bytes(*index)))
 }
 
-/// What the history of one account's or slot's state key starts with. Both kinds share the column: the length tells
-/// them apart, the leading byte keeps one kind's keys from being another's prefix.
+/// The key prefix of the history of one account or slot. Both kinds share a column and differ in key length; the leading length byte keeps
+/// a key of one kind from being a prefix of the other.
 pub(crate) fn history_prefix(state_key: &[u8]) -> Vec<u8> {
     let mut key = Vec::with_capacity(1 + state_key.len() + HEIGHT);
     key.push(state_key.len() as u8);

@@ -16,7 +16,7 @@ pub(crate) fn decode<T: Decodable>(what: impl Fn() -> String, bytes: &[u8]) -> R
     alloy_rlp::decode_exact(bytes).map_err(|e| LedgerError::corrupt(what(), e))
 }
 
-/// Whose ledger a folder holds.
+/// Identifies the owner of the ledger in a folder.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(crate) struct Identity {
     pub(crate) node_id: Bytes,
@@ -25,7 +25,7 @@ pub(crate) struct Identity {
     pub(crate) genesis_hash: B256,
 }
 
-/// What moves with every block.
+/// Rewritten with every block.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub(crate) struct HeadRecord {
     pub(crate) height: u64,
@@ -43,7 +43,6 @@ pub struct StoredHeader {
     pub transactions: u32,
     /// The section that the header's `extraData` is the hash of.
     pub section: Section,
-    /// The header.
     pub header: Header,
 }
 
@@ -130,7 +129,6 @@ pub struct StoredReceipt {
     pub transaction_hash: B256,
     /// The index in the block of its first log.
     pub first_log_index: u64,
-    /// The receipt.
     pub receipt: Receipt,
 }
 

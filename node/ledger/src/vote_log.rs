@@ -1,20 +1,20 @@
-//! The log of a node's votes in one group: what consensus makes durable before a message leaves (LEDGER.md 3).
+//! The log of a node's votes in one group, made durable before a consensus message is sent (LEDGER.md 3).
 //!
 //! ```text
 //! file:   magic (8 bytes) ‖ record ‖ record ‖ …
 //! record: payload length u32 ‖ height u64 ‖ CRC-32C of those 12 bytes ‖ CRC-32C of the payload ‖ payload (big-endian)
 //! ```
 //!
-//! Invariants: what was appended and synced is read back, or opening fails. Only a last record that a power failure can
-//! have torn is cut off; any other damage is [`VoteLogError::Corrupt`], for a node that forgot a vote may cast it twice. What
-//! an empty log means is for consensus to say, which writes into a new one before anything else that it abstains.
+//! Invariants: every appended and synced record is read back, or opening fails. Only a last record that a power failure may have torn is
+//! truncated; any other damage is [`VoteLogError::Corrupt`], because a node that lost a vote may vote twice. Interpreting an empty log is
+//! left to the consensus, which writes an abstention as the first record of a new one.
 
 use std::fs::{File, OpenOptions};
 use std::io::{Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// What a vote log starts with; the last byte is its format.
+/// The file header; the last byte is the format version.
 const MAGIC: &[u8; 8] = b"althvot\x01";
 /// Bytes before a record's payload.
 const HEADER_BYTES: usize = 20;
@@ -29,11 +29,9 @@ pub enum VoteLogError {
     /// The system refused.
     #[error("{action} the vote log {file}: {source}; free space, or mend the disk and restart the node")]
     Io {
-        /// What was being done.
+        /// The operation that failed.
         action: &'static str,
-        /// The file.
         file: PathBuf,
-        /// What the system said.
         source: std::io::Error,
     },
     /// A record that was written is damaged.
@@ -42,11 +40,9 @@ pub enum VoteLogError {
          the node then abstains until voting is safe again"
     )]
     Corrupt {
-        /// The file.
         file: PathBuf,
         /// Where the damaged record starts.
         offset: u64,
-        /// What was found.
         why: String,
     },
     /// A payload above the bound.
@@ -57,10 +53,7 @@ pub enum VoteLogError {
     },
     /// An earlier append or sync failed; what is on disk is unknown until the log is opened again.
     #[error("the vote log {file} takes no more records since a write failed; mend the cause, then restart the group")]
-    Halted {
-        /// The file.
-        file: PathBuf,
-    },
+    Halted { file: PathBuf },
 }
 
 /// A record that was read back.
@@ -68,7 +61,6 @@ pub enum VoteLogError {
 pub struct Record {
     /// The height it belongs to.
     pub height: u64,
-    /// What was appended.
     pub payload: Vec<u8>,
 }
 
@@ -409,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_tail_is_cut_off_wherever_it_was_torn_and_what_came_before_stays() {
+    fn torn_tail_is_truncated_and_earlier_records_survive() {
         let folder = folder();
         let path = folder.path().join("votes.log");
         written(&path);
@@ -429,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_before_the_tail_is_an_error_for_a_forgotten_vote_may_be_cast_twice() {
+    fn open_fails_when_damage_precedes_the_tail() {
         let folder = folder();
         let path = folder.path().join("votes.log");
         written(&path);

@@ -35,7 +35,7 @@ impl Lane {
     }
 }
 
-/// Who a peer is, as its verified certificate says.
+/// A peer's identity, taken from its verified certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerIdentity {
     /// The key.
@@ -66,17 +66,16 @@ pub struct ServedGroup {
 /// A frame that arrived for a registered module of a group.
 #[derive(Debug)]
 pub struct Inbound {
-    /// Whose key sent it.
+    /// The authenticated sender.
     pub peer: NodeId,
     /// On which lane.
     pub lane: Lane,
     /// Counts the frames its sender meant for us on this lane; a gap is what the sender's full queue dropped.
     pub sequence: u32,
-    /// What was sent.
     pub payload: Bytes,
 }
 
-/// What became of a frame given to [`NetworkHandle::send`](crate::NetworkHandle::send).
+/// The result of passing a frame to [`NetworkHandle::send`](crate::NetworkHandle::send).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use]
 pub enum SendOutcome {
@@ -102,7 +101,6 @@ impl SendOutcome {
 /// A connected peer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerInfo {
-    /// Whose key it is.
     pub node_id: NodeId,
     /// Its agency's name.
     pub agency: String,
@@ -126,24 +124,19 @@ pub struct PeerInfo {
     pub since_unix_ms: u64,
 }
 
-/// What happens to peers. A receiver that lags asks [`NetworkHandle::peers`](crate::NetworkHandle::peers).
+/// A change in a peer's state. A lagging receiver resynchronises with [`NetworkHandle::peers`](crate::NetworkHandle::peers).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NetworkEvent {
-    /// Both lanes are up. What was sent before this event may be lost; what the peer sent may arrive before it.
+    /// Both lanes are up. Frames sent before this event may be lost; the peer's frames may arrive before it.
     PeerUp {
-        /// Whose key.
         node_id: NodeId,
         /// Which groups it says it serves.
         groups: Vec<ServedGroup>,
     },
     /// A lane of a peer that was up is gone or was replaced (then an up follows at once).
-    PeerDown {
-        /// Whose key.
-        node_id: NodeId,
-    },
+    PeerDown { node_id: NodeId },
     /// A peer that is up serves other groups than before.
     GroupsChanged {
-        /// Whose key.
         node_id: NodeId,
         /// All groups it now says it serves.
         groups: Vec<ServedGroup>,

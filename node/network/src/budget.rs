@@ -1,4 +1,4 @@
-//! What a peer may cost: rates of its bulk lane, and how long it stays out after offences.
+//! Per-peer rate limits, and ban durations after offences.
 
 use std::time::Duration;
 

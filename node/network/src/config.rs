@@ -1,4 +1,4 @@
-//! What stays fixed while the network runs: where it listens, and a limit on everything.
+//! Configuration that is fixed while the network runs: the listen address and resource limits.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::edition::TlsEdition;
 
-/// The fixed configuration of a node's network. What may change while it runs is in [`Settings`](crate::Settings).
+/// The fixed configuration of a node's network. Reloadable values are in [`Settings`](crate::Settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
     /// How this node and its peers speak TLS.
@@ -53,10 +53,10 @@ pub struct Limits {
     pub queue_bytes: usize,
     /// Received bytes waiting for a module of a group; above it whoever sent most of them loses the oldest.
     pub inbound_bytes: usize,
-    /// What a peer may send on a lane, bytes a second; above it that lane of that peer is read more slowly.
+    /// The byte rate limit per peer and lane; reads are throttled above it.
     pub bytes_per_second: u64,
-    /// What a peer may send on a lane, frames a second; above it that lane of that peer is read more slowly. Far above
-    /// what votes come to, so that only a flood is held back on the consensus lane.
+    /// The frame rate limit per peer and lane; reads are throttled above it. It is far above the rate of votes, so only a flood is
+    /// throttled on the consensus lane.
     pub frames_per_second: u64,
 }
 

@@ -25,13 +25,13 @@ use crate::shown::Shown;
 use crate::tls::VerifiedPeer;
 use crate::verify::verify_peer;
 
-/// What one read asks for; the buffer grows by this as bytes arrive, never by what a header promises.
+/// The size of one read. The buffer grows by this as bytes arrive, never by the length that a header declares.
 const READ_BYTES: usize = 16 << 10;
 
 /// Payloads from this length on are written from where they are instead of being copied into the batch.
 const WRITE_DIRECT_BYTES: usize = 16 << 10;
 
-/// What certificates shown again are charged as, frames: checking a chain costs as much as reading that many.
+/// The rate limit charge for re-presented certificates: verifying a chain costs as much as reading this many frames.
 const SHOWN_COST_FRAMES: usize = 500;
 
 /// How long a closing connection has to say so to its peer.
@@ -54,9 +54,9 @@ pub(crate) struct Origin {
 pub(crate) struct Connection {
     pub(crate) id: u64,
     pub(crate) lane: Lane,
-    /// Whose key is at the far end; it stays for as long as the connection.
+    /// The peer's nodeID, fixed for the life of the connection.
     pub(crate) node_id: NodeId,
-    /// What it showed last.
+    /// The certificates that the peer presented last.
     peer: ArcSwap<VerifiedPeer>,
     pub(crate) origin: Origin,
     pub(crate) address: SocketAddr,
@@ -272,7 +272,7 @@ impl Connection {
         let credentials = shared.credentials.load();
         let (direction, time) = (shared.direction(self.origin), unix_ms() / 1_000);
         if shared.table.set_trust(&self.node_id, shown.trust_hash) {
-            // What it did not trust before, it may trust now.
+            // The peer's trust set changed, so it may now accept certificates that it rejected before.
             shared.show_to(&self.node_id, &credentials);
         }
         let verified = verify_peer(&shown.chain, &credentials.trust, &credentials.lists, time, direction);

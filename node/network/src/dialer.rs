@@ -75,7 +75,7 @@ impl Unreached {
     }
 }
 
-/// What a round of dials came to.
+/// The result of one round of dialling.
 enum Round {
     Known(NodeId),
     Ourselves,
@@ -132,7 +132,7 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
                 if unreached.told.is_some() {
                     shared.unreached.lock().insert(peer.clone(), why);
                 }
-                // Whoever moved in at this address may be another peer now.
+                // A different peer may be at this address now.
                 known = peer.node_id;
                 dials = 0;
                 tokio::time::sleep(backoff.pause()).await;

@@ -1,4 +1,4 @@
-//! What an edition brings to the network, as values: nothing else in here asks which edition it is.
+//! The edition-specific parts of the network, as values, so that no other module branches on the edition.
 
 use std::fmt;
 use std::sync::Arc;

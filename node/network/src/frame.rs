@@ -28,7 +28,7 @@ const COPY_BELOW_BYTES: usize = 4 << 10;
 
 /// The modules of the network's own frames.
 pub(crate) mod control {
-    /// Who I am, on which lane, which groups I serve: the first frame in either direction.
+    /// The first frame in each direction: the sender's identity, lane and groups.
     pub(crate) const HELLO: u16 = 1;
     /// Instead of the answering hello: the reason why not.
     pub(crate) const REFUSE: u16 = 2;
@@ -42,7 +42,6 @@ pub(crate) mod control {
     pub(crate) const SHOWN: u16 = 6;
 }
 
-/// One frame.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(crate) group: u32,

@@ -12,7 +12,7 @@ pub fn frame(data: &[u8]) {
     while let Ok(Some(_)) = take_frame(&mut buffer, |_, _| 1 << 16) {}
 }
 
-/// What peers say of themselves, at first and later.
+/// Fuzzes the decoders of a peer's hello and of its later updates.
 pub fn handshake(data: &[u8]) {
     let bytes = || Bytes::copy_from_slice(data);
     let _ = Hello::decode(bytes());

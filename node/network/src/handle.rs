@@ -40,9 +40,8 @@ pub enum StartError {
     Listen {
         /// The configured address.
         address: SocketAddr,
-        /// What the system said.
         source: std::io::Error,
-        /// What to do.
+        /// A suggested remedy.
         advice: &'static str,
     },
     /// The software version is too long to be told to peers.
@@ -53,7 +52,7 @@ pub enum StartError {
     },
 }
 
-/// What a reload did at once.
+/// The immediate effects of a reload.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Reloaded {
     /// Our certificate now.
@@ -115,7 +114,7 @@ const fn advice(kind: std::io::ErrorKind) -> &'static str {
 /// Looks after all live connections: one task, however many peers.
 async fn tend(shared: Arc<Shared>) {
     let timing = &shared.config.timing;
-    // Whoever is asked for a sign of life gets the time to give one.
+    // Leave a peer enough time to answer a heartbeat.
     let idle = timing.idle.max(timing.heartbeat * 2);
     let mut ticks = tokio::time::interval((timing.heartbeat / 2).max(std::time::Duration::from_millis(10)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -147,7 +146,7 @@ impl NetworkHandle {
         self.shared.own
     }
 
-    /// What our certificate says.
+    /// The identity in this node's certificate.
     pub fn identity(&self) -> PeerIdentity {
         self.shared.credentials.load().identity.clone()
     }
@@ -258,7 +257,7 @@ impl NetworkHandle {
             .unwrap_or_default()
     }
 
-    /// What happens to peers from now on.
+    /// Subscribes to future peer events.
     pub fn events(&self) -> broadcast::Receiver<NetworkEvent> {
         self.shared.table.events()
     }

@@ -19,7 +19,7 @@ use crate::shared::{Shared, unix_ms};
 use crate::table::Admission;
 use crate::tls::{self, Credentials, HandshakeFailure, VerifiedPeer, Verifier};
 
-/// What a dial came to, when it did not fail.
+/// The result of a successful dial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dialled {
     /// The lane to this peer is up.
@@ -53,7 +53,7 @@ impl Attempt {
         Frame::control(control::HELLO, hello.encode())
     }
 
-    /// What a peer's hello has to agree with.
+    /// Validates a hello from a peer with a verified certificate.
     fn check_hello(&self, peer: &VerifiedPeer, hello: &Hello) -> Result<(), Refusal> {
         let node_id = peer.identity.node_id;
         if hello.node_id != node_id {

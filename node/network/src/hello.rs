@@ -1,4 +1,4 @@
-//! What two nodes tell each other before the first frame of a group.
+//! The hello message, exchanged before the first frame of any group.
 //!
 //! | bytes | field |
 //! | --- | --- |

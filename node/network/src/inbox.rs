@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use crate::api::Inbound;
 
-/// What a waiting frame takes beyond its bytes.
+/// The memory overhead of a queued frame.
 const FRAME_BYTES: usize = 128;
 /// How far ahead of the others a sender's costs count: a pause of the machine during its turn is not its fault.
 const AHEAD_MAX: Duration = Duration::from_millis(100);
@@ -55,7 +55,7 @@ pub(crate) struct Lines<K, T> {
 struct Line<T> {
     items: VecDeque<(T, usize)>,
     bytes: usize,
-    /// What it cost, counted from where the others were when it came.
+    /// Processing time charged to this sender, starting from the other senders' level when it joined.
     spent: Duration,
 }
 
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn two_who_always_have_something_get_the_same_time_not_the_same_number() {
+    fn busy_senders_get_equal_time_rather_than_equal_counts() {
         let mut lines = lines();
         let mut served = HashMap::from([('a', 0), ('f', 0)]);
         for _ in 0..600 {
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn senders_that_are_gone_are_forgotten_and_the_idle_save_up_nothing() {
+    fn departed_senders_are_dropped_and_idle_ones_earn_no_credit() {
         let mut lines = lines();
         lines.push('i', 0, 1);
         lines.take();

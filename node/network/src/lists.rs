@@ -1,4 +1,4 @@
-//! Who is let in beyond a good certificate: the blacklist, then the whitelist.
+//! Admission of peers with a valid certificate: the blacklist is checked first, then the whitelist.
 
 use std::collections::BTreeSet;
 use std::fmt;

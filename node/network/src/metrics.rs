@@ -1,4 +1,4 @@
-//! What is counted, with bounded labels: reasons, lanes and directions, never a peer's name.
+//! Network metrics. Labels are bounded: reasons, lanes and directions, never a peer's name.
 
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;

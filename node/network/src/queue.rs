@@ -12,13 +12,12 @@ use crate::frame::Frame;
 /// Signs of life and announcements that wait, at most; more than a few never do.
 const MAX_CONTROL: usize = 64;
 
-/// What one wake of the writer takes at most, bytes: enough to fill a socket buffer, little enough to stay fair.
+/// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
 const BATCH_BYTES: usize = 256 << 10;
 
-/// What one wake of the writer takes at most, frames.
+/// Maximum frames per wake-up of the writer.
 const BATCH_FRAMES: usize = 1_024;
 
-/// The queue.
 #[derive(Debug)]
 pub(crate) struct OutQueue {
     lane: Lane,
@@ -36,7 +35,7 @@ struct Waiting {
     sequence: u32,
 }
 
-/// What became of a pushed frame, and how many frames were lost for it.
+/// The outcome of a push, and the number of frames dropped because of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Pushed {
     pub(crate) outcome: SendOutcome,
@@ -145,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_bulk_queue_drops_the_new_frame_and_its_number_is_missed() {
+    fn full_bulk_queue_drops_new_frame_and_skips_its_number() {
         let queue = OutQueue::new(Lane::Bulk, 2, 1_000);
         assert_eq!(
             push(&queue, 1),

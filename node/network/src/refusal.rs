@@ -29,7 +29,7 @@ pub enum RefusalReason {
     ProtocolVersion,
     /// Its identity already has a live connection of this lane from another process.
     Duplicate,
-    /// What it sent is not what the protocol says.
+    /// The peer's data violates the protocol.
     Malformed,
     /// A limit is reached: peers, or handshakes at once.
     Limit,
@@ -135,9 +135,9 @@ impl EncodeLabelValue for RefusalReason {
 pub struct Refusal {
     /// The reason, as counted by `althing_network_refused_total`.
     pub reason: RefusalReason,
-    /// What was found and what is accepted, in one line.
+    /// One line with the value found and the values accepted.
     pub detail: String,
-    /// Whose certificate it was, when its key could be read.
+    /// The nodeID in the certificate, if its key could be parsed.
     pub node_id: Option<NodeId>,
 }
 

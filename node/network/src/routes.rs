@@ -11,16 +11,16 @@ use crate::api::{Inbound, Lane};
 use crate::frame::Frame;
 use crate::inbox::{Inbox, Lines};
 
-/// What became of a received frame.
+/// The result of routing a received frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Delivery {
     /// It waits; so many others were dropped for it.
     Delivered { dropped: usize },
-    /// Nobody registered for it, or does so no longer.
+    /// No receiver is currently registered for the frame.
     Unclaimed,
 }
 
-/// Who listens to a module of a group.
+/// A receiver of frames for one module of a group.
 pub trait Listener: Send + Sync + 'static {
     /// Whether frames of this peer are taken. It is asked for each, by the thread that read it.
     fn hears(&self, peer: &NodeId) -> bool;

@@ -1,5 +1,5 @@
-//! What may change while the network runs: certificates, chain certificates, lists, peers. Texts come in; reading and
-//! watching files is the shell's business.
+//! Reloadable settings: certificates, chain certificates, lists and peers. They are passed in as text; the shell reads and watches the
+//! files.
 
 use std::fmt;
 use std::str::FromStr;
@@ -27,7 +27,7 @@ impl PemText {
         }
     }
 
-    /// What to call it in errors.
+    /// The file name used in error messages.
     pub fn file(&self) -> &str {
         &self.file
     }
@@ -51,7 +51,7 @@ impl fmt::Debug for PemText {
 pub struct PeerAddress {
     /// `host:port`, `10.0.0.1:30300` or `[::1]:30300`.
     pub address: String,
-    /// Who has to answer there; without it whoever our lists let in.
+    /// The node expected at this address; `None` accepts any node that the lists admit.
     pub node_id: Option<NodeId>,
 }
 
@@ -94,7 +94,7 @@ pub struct Settings {
     pub roots: Vec<PemText>,
     /// Blacklist and whitelist.
     pub lists: Lists,
-    /// Whom to dial; others may dial us.
+    /// The peers to dial. Unlisted peers may still connect to this node.
     pub peers: Vec<PeerAddress>,
 }
 
@@ -105,11 +105,9 @@ pub enum SettingsError {
     /// A file holds no PEM block of the wanted kind, or broken ones.
     #[error("{file}: found {found}, accepted is {accepted}")]
     Pem {
-        /// The file.
         file: String,
-        /// What was found instead.
         found: String,
-        /// What is accepted.
+        /// A description of the valid values.
         accepted: &'static str,
     },
     /// No chain certificate was given at all.
@@ -118,19 +116,15 @@ pub enum SettingsError {
     /// A chain certificate is none.
     #[error("{file}: certificate {number} is no chain certificate: {found}; accepted is a CA certificate (CA:TRUE)")]
     Root {
-        /// The file.
         file: String,
         /// Which one in the file, from 1.
         number: usize,
-        /// What was found.
         found: String,
     },
     /// The private key cannot be used.
     #[error("{file}: the private key cannot be used: {found}; accepted is an unencrypted {curve} key, PKCS#8 or SEC 1")]
     Key {
-        /// The file.
         file: String,
-        /// What was found.
         found: String,
         /// The curve of the edition's nodes.
         curve: Curve,
@@ -152,9 +146,9 @@ pub enum SettingsError {
     NodeId {
         /// The certificate's file.
         file: String,
-        /// Whose it is.
+        /// The nodeID in the certificate.
         found: NodeId,
-        /// Who we are.
+        /// The running node's nodeID.
         expected: NodeId,
     },
     /// Every peer would refuse our own certificate.
@@ -162,7 +156,6 @@ pub enum SettingsError {
     OwnCertificate {
         /// The certificate's file.
         file: String,
-        /// Why.
         refusal: Refusal,
     },
 }

@@ -1,4 +1,4 @@
-//! What the listener, the dialers, the connections and the handle hold in common.
+//! State shared by the listener, dialers, connections and handle.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};

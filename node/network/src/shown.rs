@@ -1,5 +1,5 @@
-//! What a node shows its peers again after a reload: its chain certificates' hash and its own certificates, so that a live
-//! connection stands on what is valid now and not on what was shown when it began.
+//! The message that a node sends its peers after a reload: the hash of its chain certificates, and its own certificates. It lets a live
+//! connection rely on current certificates rather than those of its handshake.
 //!
 //! The connection has proven possession of the node's key, and a renewal keeps the key: certificates over the same key need
 //! no new proof.
@@ -17,7 +17,7 @@ use crate::frame::CONTROL_PAYLOAD_BYTES;
 use crate::refusal::{Refusal, RefusalReason};
 use crate::tls::Credentials;
 
-/// What was shown.
+/// The trust hash and certificates that a node presents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Shown {
     pub(crate) trust_hash: [u8; 32],
@@ -26,7 +26,6 @@ pub(crate) struct Shown {
 }
 
 impl Shown {
-    /// What `credentials` show.
     pub(crate) fn of(credentials: &Credentials) -> Self {
         Self {
             trust_hash: *credentials.trust.hash(),

@@ -1,4 +1,4 @@
-//! Who is connected: at most one connection per identity and lane, whoever dialled.
+//! The table of connected peers: at most one connection per identity and lane, regardless of which side dialled.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,7 +15,6 @@ use crate::metrics::Metrics;
 /// Events kept for a receiver that is behind.
 const EVENTS: usize = 1_024;
 
-/// The table.
 #[derive(Debug)]
 pub(crate) struct PeerTable {
     own: NodeId,
@@ -81,7 +80,7 @@ impl Peer {
     }
 }
 
-/// What a new connection meets.
+/// The result of adding a connection to the table.
 #[derive(Debug)]
 pub(crate) enum Admission {
     /// It is the connection of its identity and lane now.
@@ -380,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_simultaneous_dials_both_ends_keep_that_of_the_smaller_node_id() {
+    fn smaller_node_id_wins_when_both_ends_dial_at_once() {
         for (own, peer) in [(SMALL, LARGE), (LARGE, SMALL)] {
             let (ours, theirs) = (origin(1, true), origin(1, false));
             let ours_wins = own == SMALL;
@@ -390,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_dials_again_takes_the_place_of_its_lost_connection() {
+    fn redial_replaces_lost_connection_of_the_same_process() {
         for dialled_by_us in [true, false] {
             assert!(takes_over(
                 origin(1, dialled_by_us),

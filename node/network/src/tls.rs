@@ -27,7 +27,7 @@ use crate::settings::{Settings, SettingsError};
 use crate::trust::{TrustSet, certificates};
 use crate::verify::{verify_as_of, verify_peer};
 
-/// Who we are and whom we let in, as of the last settings.
+/// This node's identity and admission rules, from the latest settings.
 #[derive(Debug)]
 pub(crate) struct Credentials {
     pub(crate) identity: PeerIdentity,
@@ -147,7 +147,7 @@ impl Verifier {
         })
     }
 
-    /// What was decided: nothing, when the handshake never came to a certificate.
+    /// Takes the verification result; `None` if the handshake ended before a certificate arrived.
     pub(crate) fn outcome(&self) -> Option<Result<VerifiedPeer, Refusal>> {
         self.outcome.lock().take()
     }
@@ -373,7 +373,7 @@ pub(crate) enum HandshakeFailure {
     Lost(String),
 }
 
-/// What a TLS error means: whose refusal, for which reason.
+/// Determines from a TLS error which side refused the handshake, and why.
 pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> HandshakeFailure {
     if let Some(Err(refusal)) = verifier.outcome() {
         return HandshakeFailure::Refused(refusal);
@@ -401,9 +401,9 @@ pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> Handshake
     }
 }
 
-/// What is said where two ends have nothing in common.
+/// The message for a handshake without common TLS parameters.
 const EDITIONS: &str = "nodes of the standard and of the SM edition do not speak with each other";
-/// What is said of a peer that shows nothing, as one does whose key is of a kind that was not asked for.
+/// The message for a peer that presents no certificate, as happens when its key type was not requested.
 pub(crate) const NO_CERTIFICATE: &str =
     "no certificate presented, or one with a key that this edition does not sign with";
 

@@ -1,4 +1,4 @@
-//! Who a peer is: the one function both sides of a connection, our own certificate and every reload go through.
+//! Certificate verification, shared by both sides of a connection, the check of our own certificate and every reload.
 //!
 //! Invariant: pure. Bytes, trust, lists and a time come in; an identity or a refusal goes out.
 
@@ -79,16 +79,15 @@ pub(crate) fn verify_as_of(
     Ok(identity)
 }
 
-/// Who a client of another listener is (JSON-RPC), as its verified certificate says: any kind of key, one usage.
+/// The identity of a client of another listener (JSON-RPC), from its verified certificate: any key type, one usage.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientIdentity {
-    /// What the certificate is for, as its organisational unit says: `sdk`, `admin`, `node`; none when it does not say.
+    /// The certificate's organisational unit, if present: `sdk`, `admin` or `node`.
     pub role: Option<String>,
     /// The common name of the certificate right under the chain certificate; of the chain certificate if there is none.
     pub agency: String,
     /// The common name of the certificate itself.
     pub name: String,
-    /// Its serial.
     pub serial: Serial,
     /// The last second (since 1970) of its validity.
     pub not_after: u64,

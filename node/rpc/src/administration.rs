@@ -1,5 +1,5 @@
-//! What only administrators ask: see [`client`](crate::client) for who they are. All of it reads; what changes the groups of a node
-//! is FISCO's ([`fisco`](crate::fisco)).
+//! Read-only methods for administrators, as defined in [`client`](crate::client). The methods that change a node's groups are in
+//! [`fisco`](crate::fisco).
 
 use std::collections::BTreeMap;
 

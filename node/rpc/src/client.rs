@@ -1,10 +1,10 @@
-//! Who asks, and whether it may administer the node.
+//! Identifies a client and decides whether it may administer the node.
 //!
-//! | listener | who administers |
+//! | listener | administrators |
 //! | --- | --- |
-//! | plain, on loopback | programs that show the admin token; no web page, with it or without |
-//! | plain, elsewhere | nobody |
-//! | TLS | who shows the *admin* certificate of the node's own agency |
+//! | plain, on loopback | programs that present the admin token; never web pages |
+//! | plain, elsewhere | none |
+//! | TLS | clients that present the *admin* certificate of the node's own agency |
 
 use std::collections::HashMap;
 use std::fmt::Debug;
@@ -24,16 +24,16 @@ use crate::token::AdminToken;
 
 /// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.
 pub trait ListenerTls: Send + Sync + Debug {
-    /// What the next handshake uses.
+    /// The configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
-    /// Who showed these certificates (leaf first), by what is in force now; in words why not, when they are refused.
+    /// Identifies the client from its certificates (leaf first) under the current settings, or returns the reason for refusing it.
     fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String>;
 }
 
 /// A client with a verified certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
-    /// What its certificate is for: `sdk`, `admin`, `node`; none when it does not say.
+    /// The role in the certificate, if any: `sdk`, `admin` or `node`.
     pub role: Option<String>,
     /// The agency that issued it, by its name.
     pub agency: String,
@@ -46,7 +46,7 @@ pub struct Client {
 /// The role whose certificates administer nodes.
 const ADMIN: &str = "admin";
 
-/// What a connection may do beyond reading and submitting.
+/// A connection's privileges beyond reading and submitting.
 #[derive(Clone, Debug)]
 pub(crate) enum Access {
     /// A plain listener on loopback.

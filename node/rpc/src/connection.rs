@@ -85,7 +85,6 @@ pub(crate) struct Connection {
     /// The state that all connections share.
     pub(crate) shared: Arc<Shared>,
     pub(crate) shutdown: CancellationToken,
-    /// Its number.
     pub(crate) number: u64,
     /// Its rights.
     pub(crate) access: Access,

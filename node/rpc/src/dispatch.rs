@@ -87,7 +87,7 @@ pub(crate) fn session_of(request: &Request<'_>) -> Option<Arc<Session>> {
     request.extensions().get::<Arc<Session>>().cloned()
 }
 
-/// What a request without a connection is told: the listener put none beside it.
+/// The error for a request to which the listener attached no session.
 pub(crate) fn no_session(request: Request<'_>) -> MethodResponse {
     MethodResponse::error(
         request.id,
@@ -267,7 +267,6 @@ async fn run(
 
 const TIMED_OUT: &str = "request timed out";
 
-/// What is told when the time of a request is over.
 pub(crate) fn timed_out(session: &Session) -> RpcError {
     let seconds = session.limits().request_timeout.as_secs_f64();
     RpcError::new(UNAVAILABLE, format!("{TIMED_OUT} after {seconds} s"))

@@ -1,4 +1,4 @@
-//! What a client is told when it gets no result: codes and texts that Ethereum's and FISCO's tools know.
+//! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
 use jsonrpsee::types::ErrorObjectOwned;
 
@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_revert_carries_its_reason_as_text_and_its_data_as_a_hex_string() {
+    fn revert_carries_text_reason_and_hex_data() {
         let output = Bytes::from_static(&[1, 2, 3]);
         for (reason, message) in [
             (Some("too little".to_owned()), "execution reverted: too little"),

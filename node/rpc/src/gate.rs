@@ -1,6 +1,5 @@
-//! Back-pressure on one connection: while too much of what it sent is still being answered, or its answers are not
-//! taken, nothing more is read from it. What a WebSocket client can make this node hold is thereby bounded. A gate can also
-//! be shut for good: the connection then ends.
+//! Back-pressure on one connection: reading pauses while too many of its requests are in flight or its responses are unread. This bounds
+//! the memory that a WebSocket client can occupy. Shutting a gate ends the connection.
 
 use std::io;
 use std::pin::Pin;
@@ -213,7 +212,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_is_read_while_as_many_requests_as_accepted_are_on_their_way() {
+    async fn gate_stops_reading_when_request_limit_is_reached() {
         let (mut client, server) = tokio::io::duplex(64);
         client.write_all(b"abc").await.unwrap();
         let gate = Arc::new(Gate::new(2, 1000));
@@ -227,7 +226,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nothing_is_read_while_as_many_bytes_as_accepted_are_on_their_way() {
+    async fn gate_stops_reading_when_byte_limit_is_reached() {
         let (mut client, server) = tokio::io::duplex(64);
         client.write_all(b"abcd").await.unwrap();
         let gate = Arc::new(Gate::new(9, 1));

@@ -15,7 +15,7 @@
 //! - Administrative methods need the admin certificate of the node's own agency, or on a plain loopback port the [`AdminToken`].
 //! - Invariant: nothing a client sends panics or grows without a bound; every bound is in [`Limits`].
 //! - Invariant: a transaction, a receipt, code or events are read in `blocking` only, because a client chooses their size.
-//! - Invariant: answers are never cut. What is too much is an error that says how much is accepted.
+//! - Invariant: answers are never cut. An oversized answer becomes an error that states the limit.
 
 mod administration;
 pub mod backend;

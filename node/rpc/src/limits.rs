@@ -1,8 +1,8 @@
-//! What one listener accepts at most.
+//! Resource limits of a listener.
 
 use std::time::Duration;
 
-/// Bounds of one listener. What lies beyond one is refused with an error that names it.
+/// A request that exceeds a limit is refused with an error that names the limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Bytes of one HTTP body or WebSocket message. Default 16 MiB.

@@ -1,4 +1,4 @@
-//! The closed table of methods. What is not in it does not exist (-32601).
+//! The table of all methods. Any other name fails with -32601.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -22,7 +22,6 @@ pub(crate) enum Work {
     Transport,
 }
 
-/// A method.
 #[derive(Clone, Copy)]
 pub(crate) struct Method {
     /// Its name, also the metric's label.

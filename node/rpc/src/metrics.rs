@@ -1,4 +1,4 @@
-//! What is counted: requests by method and outcome, their time, open connections, receipts that are waited for.
+//! RPC metrics: requests by method and outcome, their duration, open connections and waits for receipts.
 
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;

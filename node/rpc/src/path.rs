@@ -2,7 +2,7 @@
 
 use althing_types::GroupId;
 
-/// What a path means.
+/// The group that a URL path selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Path {
     /// `/`: the node's default group, and FISCO's methods.

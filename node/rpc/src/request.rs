@@ -99,7 +99,7 @@ pub(crate) fn error_json(error: &RpcError) -> String {
         .to_string()
 }
 
-/// What the transport calls an internal error: a body that names no length and turns out too long, or breaks off.
+/// Replaces the transport's internal error for a body without a declared length that is too long or truncated.
 pub(crate) fn unreadable(limit: u32) -> HttpResponse {
     let error = format!("the body is longer than {limit} bytes, or its chunks are malformed");
     refusal(StatusCode::PAYLOAD_TOO_LARGE, &RpcError::new(OVERSIZED, error))

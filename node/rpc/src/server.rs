@@ -48,7 +48,6 @@ pub struct ServeConfig {
     pub token: AdminToken,
     /// Which web pages may ask.
     pub origins: Origins,
-    /// What is accepted at most.
     pub limits: Limits,
 }
 
@@ -79,18 +78,10 @@ pub enum ServeError {
     #[error(
         "RPC cannot listen on {address}: the address is in use; stop what uses it or set another jsonrpc_listen_port"
     )]
-    AddressInUse {
-        /// The address.
-        address: SocketAddr,
-    },
+    AddressInUse { address: SocketAddr },
     /// The system refuses the address.
     #[error("RPC cannot listen on {address}: {source}")]
-    Listen {
-        /// The address.
-        address: SocketAddr,
-        /// What the system says.
-        source: io::Error,
-    },
+    Listen { address: SocketAddr, source: io::Error },
     /// An allowed origin that no header can hold.
     #[error("RPC allowed origin {0:?} is no origin; an origin looks like https://wallet.example")]
     Origin(String),
@@ -227,7 +218,7 @@ struct Acceptor {
     connections: Shares,
     turned_away: Arc<Semaphore>,
     tls: Option<Arc<dyn ListenerTls>>,
-    /// What a connection may do where there is no TLS.
+    /// The access level of connections without TLS.
     plain: Access,
     clients: Arc<LiveClients>,
     next_connection: AtomicU64,
@@ -343,6 +334,6 @@ async fn turn_away(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphoreP
         while stream.read(&mut unread).await? > 0 {}
         io::Result::Ok(())
     };
-    // Whoever is not done in a second does not learn it.
+    // Best effort: a client that takes longer than a second gets no response.
     let _ = tokio::time::timeout(Duration::from_secs(1), exchange).await;
 }

@@ -1,4 +1,4 @@
-//! What a handler sees: the node, the group of its path, its connection, its parameters.
+//! A handler's context: the node, the group of the path, the connection and the parameters.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
@@ -25,9 +25,8 @@ use crate::unread::UnreadAnswers;
 /// A result, already JSON.
 pub(crate) type Answer = Result<Box<RawValue>, RpcError>;
 
-/// What all connections of one listener share.
+/// State common to all connections of a listener.
 pub(crate) struct Shared {
-    /// The node.
     pub(crate) node: Arc<dyn NodeBackend>,
     /// The bounds.
     pub(crate) limits: Limits,
@@ -35,7 +34,6 @@ pub(crate) struct Shared {
     pub(crate) origins: Origins,
     /// The secret of local administrators.
     pub(crate) token: AdminToken,
-    /// The filters.
     pub(crate) filters: FilterStore,
     /// Requests for receipts that are about to exist.
     pub(crate) receipt_waits: ReceiptWaits,
@@ -67,7 +65,6 @@ pub(crate) struct Shared {
 
 /// One connection with the path it asked for.
 pub(crate) struct Session {
-    /// What all connections share.
     pub(crate) shared: Arc<Shared>,
     /// The group of the path; none for `/`.
     pub(crate) path: Option<GroupId>,
@@ -79,9 +76,8 @@ pub(crate) struct Session {
     pub(crate) may_cache: bool,
     /// The client whose share is charged.
     pub(crate) asker: Asker,
-    /// What it may do.
     pub(crate) access: Access,
-    /// What of this connection is on its way.
+    /// Limits this connection's requests in flight.
     pub(crate) gate: Arc<Gate>,
     /// Blocks that came while it waited for receipts.
     pub(crate) missed_heads: MissedHeads,

@@ -19,7 +19,7 @@ pub(crate) enum Asker {
 }
 
 impl Asker {
-    /// Whoever connects from this address.
+    /// Identifies a client by address. An IPv6 /64 counts as one client.
     pub(crate) fn at(address: IpAddr) -> Self {
         match address.to_canonical() {
             IpAddr::V4(Ipv4Addr::LOCALHOST) | IpAddr::V6(Ipv6Addr::LOCALHOST) => Self::Local,

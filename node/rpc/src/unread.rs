@@ -14,7 +14,7 @@ const OF_CLIENT: usize = 64 << 20;
 /// Bytes that the transport puts around answers at most.
 const FRAMING: usize = 16 << 10;
 
-/// What waits for each client.
+/// Tracks unread responses per client.
 #[derive(Debug, Default)]
 pub(crate) struct UnreadAnswers(PerClient<OfClient>);
 
@@ -24,7 +24,7 @@ struct OfClient {
     taken: Notify,
 }
 
-/// What waits for one connection; it counts for its client until it is dropped.
+/// A connection's unread responses, which count against its client until this is dropped.
 #[derive(Debug, Default)]
 pub(crate) struct Unread {
     bytes: AtomicUsize,

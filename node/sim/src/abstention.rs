@@ -23,12 +23,12 @@ pub struct Status {
     pub begun: bool,
 }
 
-/// What a process knows of the others' beginnings.
+/// A process's record of whether its peers have begun voting.
 #[derive(Debug, Default)]
 pub(crate) struct Beginnings {
-    /// What each connected identity said last.
+    /// The latest status from each connected identity.
     statuses: BTreeMap<usize, Status>,
-    /// Who said, since this process started, that it has never voted in this group.
+    /// The peers that have reported, since this process started, that they never voted in this group.
     seen_fresh: BTreeSet<usize>,
 }
 
@@ -77,7 +77,7 @@ impl Cluster {
         Status { height, begun }
     }
 
-    /// What a node says of itself, be it a lie.
+    /// The status that a node reports, which may be false if the node is Byzantine.
     pub(crate) fn said_status(&mut self, n: usize) -> Status {
         let status = self.true_status(n);
         self.lie(n, |liar, world| liar.status(world, status)).unwrap_or(status)
@@ -96,7 +96,7 @@ impl Cluster {
         }
     }
 
-    /// A node heard where another is. What was said to an earlier process went down with its connection.
+    /// Delivers a peer's status. A status sent to an earlier process is lost with its connection.
     pub(crate) fn heard_status(&mut self, from: usize, to: usize, status: Status, process: u32) {
         let Some(identity) = self.nodes.get(from).map(|node| node.identity) else {
             return;

@@ -1,4 +1,4 @@
-//! What happens to the nodes: they start, die, come back, lose their logs, are connected and cut off.
+//! Node lifecycle and faults: starts, crashes, restarts, lost logs, connections and partitions.
 
 use althing_consensus::{Input, Record, Start};
 

@@ -6,10 +6,8 @@ use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::{Blocks, Candidate, Described, Head};
 use althing_crypto::HashFn;
 
-/// A block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
-    /// The height.
     pub height: u64,
     /// The hash of the block before it.
     pub parent: B256,

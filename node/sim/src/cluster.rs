@@ -76,7 +76,7 @@ pub(crate) enum Event {
 pub(crate) struct Cluster {
     pub(crate) plan: Plan,
     pub(crate) crypto: Crypto,
-    /// What nodes verify with: the true suite but for a planted mistake.
+    /// The suite that nodes verify with: the correct one, unless a bug is injected.
     pub(crate) suite: std::sync::Arc<dyn Suite>,
     believes_bodies: bool,
     pub(crate) genesis: B256,

@@ -1,4 +1,4 @@
-//! What happened in a run beside the ordinary, counted, to see that runs are as rough as they claim to be.
+//! Counters of unusual events, used to confirm that runs exercise the intended faults.
 
 macro_rules! counts {
     ($($(#[$doc:meta])* $name:ident: $label:literal,)+) => {

@@ -8,7 +8,6 @@ use althing_types::CommitCertificate;
 use crate::block::Block;
 use crate::dice::Dice;
 
-/// The vote log.
 #[derive(Debug, Default)]
 pub struct VoteLog {
     durable: Vec<(u64, Bytes)>,
@@ -70,7 +69,7 @@ impl VoteLog {
         Record::abstention(&self.read())
     }
 
-    /// What a start reads.
+    /// The durable records, as read at start-up.
     pub fn read(&self) -> Vec<Record> {
         self.durable
             .iter()
@@ -82,11 +81,8 @@ impl VoteLog {
 /// A committed block as it is stored and synchronised.
 #[derive(Clone, Debug)]
 pub struct Stored {
-    /// The block.
     pub block: Block,
-    /// Its hash.
     pub hash: B256,
-    /// Its certificate.
     pub certificate: CommitCertificate,
     /// Which set of sealers follows it, as the node that stores it found by executing it.
     pub epoch: usize,

@@ -100,10 +100,9 @@ impl Options {
     }
 }
 
-/// What came of a seed.
+/// The result of running one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// The seed.
     pub seed: u64,
     /// The hash of everything that happened.
     pub trace_hash: u64,

@@ -7,7 +7,6 @@ use crate::counts::Counts;
 use crate::dice::Dice;
 use crate::disk::Stored;
 
-/// What travels between nodes.
 #[derive(Clone, Debug)]
 pub enum Packet {
     /// A consensus message.
@@ -76,7 +75,7 @@ pub struct Network {
     hidden: Vec<Vec<bool>>,
     /// When the last packet of each link arrives.
     last_ms: Vec<Vec<u64>>,
-    /// What it did to packets.
+    /// Counters of the faults applied to packets.
     pub counts: Counts,
     dice: Dice,
 }

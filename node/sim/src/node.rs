@@ -24,7 +24,6 @@ pub(crate) struct Node {
     pub(crate) up: bool,
     /// How often it was started: what was queued for an earlier life is void.
     pub(crate) life: u32,
-    /// The core.
     pub(crate) core: Pbft,
     /// Whether it lies, and how.
     pub(crate) liar: Option<Box<dyn Liar>>,
@@ -32,7 +31,6 @@ pub(crate) struct Node {
     pub(crate) faulty: bool,
     /// Its vote log.
     pub(crate) log: VoteLog,
-    /// Its ledger.
     pub(crate) ledger: Ledger,
     /// Transactions it knows and its ledger lacks.
     pub(crate) pool: BTreeSet<u64>,
@@ -51,7 +49,7 @@ pub(crate) struct Node {
     pub(crate) voted: bool,
     /// Whether it is open through which height it abstains.
     pub(crate) open: bool,
-    /// What it knows of the others' beginnings.
+    /// Tracks whether the peers have begun voting.
     pub(crate) beginnings: Beginnings,
     /// Blocks decided and not yet written.
     pub(crate) decided: VecDeque<Stored>,
@@ -119,7 +117,7 @@ impl Node {
             .collect()
     }
 
-    /// What a leader puts into a block.
+    /// The pooled transactions that a leader puts into a block.
     pub(crate) fn executable(&self) -> Vec<u64> {
         self.pool
             .iter()

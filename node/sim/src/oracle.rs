@@ -1,4 +1,4 @@
-//! What really happened, seen from outside every node, and the invariants that watch it.
+//! A global view of the run, and the invariants checked against it.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,7 @@ use crate::suite::Crypto;
 /// A broken promise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which invariant.
     pub invariant: &'static str,
-    /// What happened.
     pub what: String,
 }
 
@@ -27,11 +25,8 @@ pub type Verdict = Result<(), Violation>;
 /// A block that an honest node wrote to its ledger.
 #[derive(Clone, Copy, Debug)]
 pub struct Commitment<'a> {
-    /// Whose ledger.
     pub node: usize,
-    /// The block.
     pub block: &'a Block,
-    /// Its hash.
     pub hash: B256,
     /// The certificate stored beside it.
     pub certificate: &'a CommitCertificate,

@@ -1,4 +1,4 @@
-//! What a core asks for, carried out.
+//! Executes the outputs of a consensus core.
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::{Candidate, Output, PersistId, Timer};

@@ -1,4 +1,4 @@
-//! What a run is about: everything that is drawn from the seed before it begins.
+//! The plan of a run: all parameters drawn from the seed before it starts.
 
 use althing_types::{NodeId, SealerSet, quorum};
 
@@ -11,7 +11,7 @@ use crate::suite::{Crypto, IDENTITIES_MAX};
 /// One transaction of so many changes the members, while there is a further set.
 const CHANGE_EVERY: u64 = 6;
 
-/// What is wrong with an identity.
+/// The fault, if any, assigned to an identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Trait {
     /// Nothing: it may crash, and comes back with its disk.
@@ -27,7 +27,7 @@ pub enum Trait {
 pub struct Plan {
     /// The nodeID of each identity, ascending.
     pub ids: Vec<NodeId>,
-    /// What each identity is.
+    /// Indexed by identity.
     pub traits: Vec<Trait>,
     /// The sets of sealers, in the order in which blocks with a membership change install them.
     pub sets: Vec<SealerSet>,

@@ -1,4 +1,4 @@
-//! What a node's shell does for its core: the ledger, the pool, building and executing blocks.
+//! The simulated shell around a core: ledger, pool, block building and execution.
 
 use alloy_primitives::Bytes;
 use althing_consensus::{Fresh, Input, Outcome, Slot};

@@ -1,5 +1,5 @@
-//! A cheap edition for many seeds: a keyed hash stands for a signature. Whoever does not hold the key cannot sign, because
-//! nothing in the simulator derives a secret but the key itself and the verifier.
+//! A fast suite for running many seeds, with a keyed hash in place of a signature. Signatures cannot be forged in the simulator, because
+//! only the key itself and the verifier derive the secret.
 
 use std::sync::Arc;
 

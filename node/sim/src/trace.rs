@@ -1,4 +1,4 @@
-//! What happened, as a hash and, on demand, as lines.
+//! The trace of a run, as a hash and optionally as text.
 
 use crate::cluster::Event;
 use crate::disk::Stored;
@@ -56,7 +56,7 @@ impl Trace {
         }
     }
 
-    /// What the run is about.
+    /// Writes the plan to the text trace.
     pub(crate) fn plan(&mut self, plan: &Plan) {
         if self.lines.is_some() {
             for (identity, what) in plan.traits.iter().enumerate() {

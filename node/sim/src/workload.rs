@@ -51,7 +51,7 @@ impl Cluster {
         }
     }
 
-    /// What gossip still repeats.
+    /// The recent transactions that gossip still repeats.
     pub(crate) fn recent(&self) -> Vec<u64> {
         self.submitted.iter().rev().take(GOSSIP_BACK).copied().collect()
     }

@@ -1,5 +1,4 @@
-//! What TLS with SM2, SM3 and SM4 costs: the CPU of a mutual handshake for both ends together, and of bulk data sealed
-//! and opened, on one thread of this process.
+//! Measures the CPU time of TLS with SM2, SM3 and SM4 on one thread: both ends of a mutual handshake, and bulk encryption and decryption.
 //!
 //! ```text
 //! cargo run -p althing-sm-tls --example handshake_cost -- --count 200

@@ -80,10 +80,10 @@ pub const SM2SIG_SM3: SignatureScheme = SignatureScheme::Unknown(0x0708);
 /// The group curveSM2, which rustls 0.23 has no name for.
 pub const CURVE_SM2_NAME: NamedGroup = NamedGroup::Unknown(41);
 
-/// What certificates, signing requests and revocation lists are signed over: the default of GB/T 32918 and RFC 8998.
+/// The SM2 identifier for certificates, signing requests and revocation lists: the default of GB/T 32918 and RFC 8998.
 pub const CERTIFICATE_IDENTIFIER: &str = "1234567812345678";
 
-/// What the CertificateVerify message of a handshake is signed over.
+/// The SM2 identifier for the CertificateVerify message of a handshake.
 pub const HANDSHAKE_IDENTIFIER: &str = "TLSv1.3+GM+Cipher+Suite";
 
 /// A provider of TLS_SM4_GCM_SM3 over curveSM2 with sm2sig_sm3, and of nothing besides. It belongs to the caller: it is

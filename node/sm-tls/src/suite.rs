@@ -28,7 +28,7 @@ pub static TLS13_SM4_GCM_SM3: &Tls13CipherSuite = &Tls13CipherSuite {
     common: CipherSuiteCommon {
         suite: CipherSuite::Unknown(0x00C6),
         hash_provider: &Sm3Hash,
-        // What rustls says for AES in GCM: the bound follows from the block's 128 bits, which SM4 has as well.
+        // The limit that rustls uses for AES-GCM. It follows from the 128-bit block size, which SM4 shares.
         confidentiality_limit: 1 << 24,
     },
     hkdf_provider: &HKDF,

@@ -11,7 +11,7 @@ use sm2::dsa::{Signature, VerifyingKey};
 use crate::group::point;
 use crate::{CERTIFICATE_IDENTIFIER, HANDSHAKE_IDENTIFIER, SM2SIG_SM3};
 
-/// What a key is called: id-ecPublicKey with the curve of SM2. What OpenSSL, Tongsuo and this crate write.
+/// The key algorithm id-ecPublicKey with the SM2 curve, as written by OpenSSL, Tongsuo and this crate.
 pub(crate) const KEY_ON_CURVE: AlgorithmIdentifier =
     AlgorithmIdentifier::from_slice(b"\x06\x07\x2a\x86\x48\xce\x3d\x02\x01\x06\x08\x2a\x81\x1c\xcf\x55\x01\x82\x2d");
 
@@ -20,7 +20,7 @@ pub(crate) const KEY_OF_SM2: AlgorithmIdentifier = AlgorithmIdentifier::from_sli
     b"\x06\x08\x2a\x81\x1c\xcf\x55\x01\x82\x2d\x06\x08\x2a\x81\x1c\xcf\x55\x01\x82\x2d",
 );
 
-/// What a signature is called: 1.2.156.10197.1.501, sm2sign-with-sm3.
+/// The signature algorithm 1.2.156.10197.1.501, sm2sign-with-sm3.
 const SIGNATURE: AlgorithmIdentifier = AlgorithmIdentifier::from_slice(b"\x06\x08\x2a\x81\x1c\xcf\x55\x01\x83\x75");
 
 /// The same with parameters that say nothing, as commercial authorities write it.

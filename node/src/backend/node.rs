@@ -14,10 +14,9 @@ use crate::app::VERSION;
 use crate::groups::{Groups, why_it_rests};
 use crate::lifecycle::{Decided, GroupLifecycles};
 
-/// What a node's backend is made from.
+/// The inputs for constructing a node's backend.
 #[derive(Debug)]
 pub struct NodeFacts {
-    /// Its groups.
     pub groups: Arc<Groups>,
     /// The group served at `/`; without it the lowest.
     pub default_group: Option<GroupId>,
@@ -29,7 +28,7 @@ pub struct NodeFacts {
     pub network: NetworkHandle,
     /// When it started, seconds since 1970.
     pub started_at: u64,
-    /// Who changes what groups run; none where that is switched off.
+    /// `None` if group administration is disabled.
     pub(crate) lifecycle: Option<GroupLifecycles>,
 }
 

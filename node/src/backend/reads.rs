@@ -1,4 +1,4 @@
-//! What the ledger holds, in RPC's words.
+//! Converts ledger data to the RPC backend's types.
 
 use std::sync::Arc;
 

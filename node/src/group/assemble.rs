@@ -27,19 +27,17 @@ use crate::txpool::Offer;
 /// A block with everything that committing it needs.
 #[derive(Debug)]
 pub struct Sealed {
-    /// The block.
     pub block: Arc<Block>,
-    /// Its hash.
     pub hash: B256,
     /// The senders, one per transaction.
     pub senders: Vec<Address>,
-    /// What its transactions did.
+    /// The results of the block's transactions.
     pub executed: Executed,
     /// The state root with what the ledger needs to write it.
     pub prepared: Prepared,
     /// The sealers of the height after it.
     pub next_sealers: SealerSet,
-    /// What that height is held to.
+    /// The configuration that applies to the next block.
     pub next_config: SystemConfig,
     /// The sealers and observers of that height; none when the block changed nothing about them.
     pub next_members: Option<BTreeSet<NodeId>>,
@@ -52,9 +50,7 @@ pub struct Sealed {
 /// The block a new one stands on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parent {
-    /// Its height.
     pub height: u64,
-    /// Its hash.
     pub hash: B256,
     /// Its time in milliseconds since 1970.
     pub unix_ms: u64,
@@ -92,18 +88,17 @@ impl From<ExecutionError> for AssembleError {
     }
 }
 
-/// What each stage of a block cost, seconds of processor time.
+/// CPU time of each stage of a block, in seconds.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StageTimes {
     /// The EVM.
     pub execute: f64,
     /// Transactions root, receipts root and header.
     pub roots: f64,
-    /// The state root.
     pub state_root: f64,
 }
 
-/// What a freshly built block left of the pool.
+/// Pool transactions that a newly built block could not include.
 #[derive(Debug, Default)]
 pub struct Leftovers {
     /// Transactions that can never be included: the pool drops them.
@@ -115,9 +110,7 @@ pub struct Leftovers {
 /// A transaction that was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interrupted {
-    /// Its hash.
     pub hash: B256,
-    /// Its sender.
     pub sender: Address,
     /// Its processor time, microseconds.
     pub micros: u64,
@@ -167,7 +160,7 @@ impl Assembler {
         &self.used
     }
 
-    /// Whose transactions a block may hold.
+    /// The chain and group identifiers that transactions must carry.
     pub const fn ids(&self) -> &ChainIds {
         &self.ids
     }

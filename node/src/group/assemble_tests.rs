@@ -1,4 +1,4 @@
-//! What a block may hold follows from the state after its parent.
+//! A block's limits follow from the state after its parent.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -235,7 +235,7 @@ fn a_proposal_above_the_limit_that_was_voted_on_is_refused() {
 }
 
 #[test]
-fn a_proposal_with_another_gas_limit_than_was_voted_on_is_refused() {
+fn proposal_is_refused_when_gas_limit_differs_from_vote() {
     let mut scene = Scene::new();
     let before = scene.assembler.in_force().config();
     scene.set(&[("tx_gas_limit", "20000000")]);
@@ -286,7 +286,7 @@ pub(super) fn unsigned_recovery(scene: &Scene) -> Recovered {
 }
 
 #[test]
-fn the_block_above_is_begun_with_what_records_a_recovery_that_the_committee_signed() {
+fn recovered_block_begins_with_the_signed_recovery() {
     let seat = suite().account_key_of(&[3; 32]).unwrap();
     let committee = Committee {
         seats: vec![Seat {
@@ -324,7 +324,7 @@ fn the_block_above_is_begun_with_what_records_a_recovery_that_the_committee_sign
 }
 
 #[test]
-fn a_block_that_begins_with_a_recovery_that_does_not_count_is_no_block() {
+fn block_is_refused_when_its_recovery_is_invalid() {
     let scene = Scene::new();
     let first = unsigned_recovery(&scene);
     let (ledger, parent) = (&scene.ledger, scene.parent());
@@ -364,7 +364,7 @@ pub(super) fn call(random_id: u64, data: &[u8]) -> Recovered {
 }
 
 #[test]
-fn a_proposal_that_repeats_a_randomid_of_an_earlier_block_is_refused() {
+fn proposal_is_refused_when_it_repeats_earlier_randomid() {
     let mut scene = Scene::new();
     let sealed = scene.build(&scene.assembler, &[call(7, b""), call(8, b"")]);
     scene.verify(&sealed).unwrap();
@@ -383,7 +383,7 @@ fn a_proposal_that_repeats_a_randomid_of_an_earlier_block_is_refused() {
 }
 
 #[test]
-fn the_randomids_of_the_last_blocks_are_read_from_the_ledger_after_a_restart() {
+fn recent_randomids_are_reloaded_after_restart() {
     let mut scene = Scene::new();
     for id in 1..=40 {
         let sealed = scene.build(&scene.assembler, &[call(id, b"")]);
@@ -422,7 +422,7 @@ fn the_randomids_of_the_last_blocks_are_read_from_the_ledger_after_a_restart() {
 }
 
 #[test]
-fn a_nonce_that_a_deployment_of_the_same_block_takes_is_no_reason_to_forget_what_follows_it() {
+fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
     let scene = Scene::new();
     let mut offered = vec![fisco(1, 500, TxKind::Create, &[])];
     offered.extend(scene.transfers(2));

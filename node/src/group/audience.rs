@@ -21,7 +21,7 @@ pub(crate) struct Audience {
 }
 
 impl Audience {
-    /// What the state after the head says.
+    /// Reads the members from the state after the head.
     pub(super) fn of(ledger: &Ledger, own: NodeId, allow_free_node: bool) -> Result<Self, StateError> {
         let found = governance(&ledger.state_latest())?;
         let sealers = || ledger.head().next_sealers.as_slice().iter().copied().collect();
@@ -80,7 +80,7 @@ mod tests {
     use crate::group::testing::node;
 
     #[test]
-    fn a_free_node_hears_nothing_from_a_member_and_is_told_by_one_that_is_none_where_it_is() {
+    fn free_node_gets_status_only_from_non_members() {
         let audience = Audience::new(node(1), false, BTreeSet::from([node(1), node(2)]));
         assert!(audience.hears(&node(2)) && audience.hears_status(&node(2)));
         assert!(!audience.hears(&node(3)) && !audience.hears_status(&node(3)));

@@ -1,4 +1,4 @@
-//! What a recovery asks of the executor: which blocks it makes, votes for and takes from peers at the recovered height.
+//! The executor's part of a recovery: the blocks that it builds, votes for and accepts from peers at the recovered height.
 
 use althing_consensus::Slot;
 use althing_types::{B256, Block, Recovered};
@@ -9,7 +9,7 @@ use super::executor::{Executor, ImportError};
 use super::recovery::{Carried, Taken, recording};
 
 impl Executor {
-    /// What the next block has to carry.
+    /// The recovery that the next block must contain, if any.
     pub(super) fn to_carry(&self) -> Option<&Taken> {
         let head = self.parts.ledger.head().height;
         self.parts.taken.as_ref().filter(|taken| taken.is_next(head))

@@ -49,7 +49,7 @@ const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The shortest pause between two log lines about one sealer that signs twice, milliseconds.
 const ACCUSE_AGAIN_MS: u64 = 60_000;
 
-/// What the consensus thread works with.
+/// Dependencies of the consensus thread.
 pub(super) struct CoreParts {
     pub(super) genesis_hash: B256,
     pub(super) in_force: InForce,

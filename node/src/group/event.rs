@@ -1,11 +1,10 @@
-//! What the consensus thread of a group is told.
+//! Input events of a group's consensus thread.
 
 use althing_consensus::{Fresh, Head, Outcome, Slot};
 use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
 use super::recovery::{Installed, Taken};
 
-/// What the consensus thread of a group is told.
 #[derive(Debug)]
 pub(crate) enum CoreEvent {
     /// A message of a peer waits in the inbox.

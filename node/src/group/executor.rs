@@ -34,7 +34,7 @@ const CANDIDATES_MAX: usize = 16;
 /// The flag for certified blocks: an execution of one that was called off would halt the group.
 static NEVER: AtomicBool = AtomicBool::new(false);
 
-/// What the executor is asked to do.
+/// A request to the executor.
 #[derive(Debug)]
 pub(crate) enum Job {
     /// Make a block; answered by [`CoreEvent::Built`].
@@ -81,7 +81,7 @@ impl UnderWay {
     }
 }
 
-/// What an executor works with.
+/// Dependencies of the executor.
 pub(super) struct ExecutorParts {
     pub(super) own: NodeId,
     pub(super) genesis_hash: B256,
@@ -99,7 +99,7 @@ pub(super) struct ExecutorParts {
     pub(super) metrics: Metrics,
     pub(super) clock: Clock,
     pub(super) account: OwnAccount,
-    /// What the vote log says that this node has taken up.
+    /// The recovery that this node has adopted, according to its vote log.
     pub(super) taken: Option<Taken>,
 }
 
@@ -396,7 +396,7 @@ impl Executor {
                 blocks, transactions, "blocks committed since the last such line"
             );
         }
-        // Nobody listening is no error.
+        // Sending fails only if there are no subscribers.
         let _ = parts.events.send(GroupEvent::Committed { height, hash });
         let _ = parts.sync.send(SyncEvent::Committed);
         self.tell(CoreEvent::Written { height, transactions });

@@ -126,7 +126,7 @@ impl Group {
         let on_entered = on_entered(core_tx.clone(), entered_tx, events.clone());
         let pool = Arc::new(TxPool::new(admission, pool_limits, clock, metrics.clone(), on_entered));
 
-        // Whoever looks before the first event finds a number.
+        // Initialise the metric so that a scrape before the first event finds a value.
         metrics.pool(pool.with(|pool| pool.size()));
 
         let blocks = Arc::new(BlockCache::new(Arc::clone(&suite)));
@@ -312,7 +312,7 @@ impl Group {
         self.audience.includes_own()
     }
 
-    /// What peers are told of this group.
+    /// The group as announced to peers.
     pub const fn served(&self) -> ServedGroup {
         ServedGroup {
             group: self.id,
@@ -320,12 +320,10 @@ impl Group {
         }
     }
 
-    /// The ledger.
     pub const fn ledger(&self) -> &Ledger {
         &self.ledger
     }
 
-    /// The pool.
     pub const fn pool(&self) -> &Arc<TxPool> {
         &self.pool
     }

@@ -18,7 +18,7 @@ pub struct InForce {
 }
 
 impl InForce {
-    /// What the state after the head says.
+    /// Reads the configuration from the state after the head.
     pub(super) fn of(ledger: &Ledger) -> Result<Self, StateError> {
         let genesis = SystemConfig::from(ledger.genesis());
         let found = governance(&ledger.state_latest())?;
@@ -30,23 +30,23 @@ impl InForce {
         })
     }
 
-    /// What the next block is held to.
+    /// The configuration that applies to the next block.
     pub fn config(&self) -> SystemConfig {
         **self.next.load()
     }
 
-    /// What it may hold.
+    /// The limits of the next block.
     pub fn limits(&self) -> Limits {
         self.limits_of(&self.config())
     }
 
-    /// What a block may hold that is held to this.
+    /// The block limits under `config`.
     pub const fn limits_of(&self, config: &SystemConfig) -> Limits {
         Limits::new(config, self.block_bytes)
     }
 
-    /// What a block of this height was held to, as far as its header says: the rest is genesis', which the votes in the state
-    /// go before. A question about the newest block is held to what comes next, so that its answer holds for a transaction.
+    /// The configuration for a query at a block. A past block takes its gas limit from the header and the rest from genesis, which votes in
+    /// the state override. The newest block uses the next block's configuration, so that the result also holds for a transaction.
     pub fn of_block(&self, header_gas: u64, is_newest: bool) -> SystemConfig {
         match is_newest {
             true => self.config(),
@@ -57,8 +57,7 @@ impl InForce {
         }
     }
 
-    /// What the block after the next one is held to, when the next one leaves this governance behind; without one it did not
-    /// touch it.
+    /// The configuration for the block after the next. `changed` is the governance state after the next block, or `None` if unchanged.
     pub(super) fn after(&self, changed: Option<&Governance>) -> SystemConfig {
         changed.map_or_else(|| self.config(), |changed| changed.system_config(&self.genesis))
     }

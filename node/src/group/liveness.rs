@@ -24,7 +24,7 @@ const PAUSE_MS: u64 = 10_000;
 /// How soon it does so again at first while the chain holds no proof of it, milliseconds; from then on each pause is twice the last.
 const PAUSE_MS_MIN: u64 = 1_000;
 
-/// Who proves, and to which group.
+/// Sends this node's liveness proofs to one group.
 pub(crate) struct Liveness {
     own: NodeId,
     key: Arc<dyn NodeKey>,
@@ -48,7 +48,7 @@ enum Waits {
     Unproven,
 }
 
-/// What is sent.
+/// The kind of transaction to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Word {
     /// That the node lives and may vote on the next block.
@@ -94,7 +94,7 @@ impl Liveness {
         self.send(word);
     }
 
-    /// What waits for proofs of this node; looked up once a block.
+    /// Whether the chain is waiting for a proof from this node; cached per block.
     fn waits(&mut self) -> Waits {
         let head = self.ledger.head();
         if let Some((looked_at, waits)) = self.looked_at
@@ -147,8 +147,8 @@ impl Liveness {
     }
 }
 
-/// How long it is between proofs. Who waits for the first one that holds, or for one after its lease, is not made to wait for long; but
-/// what the chain does not take is not sent every second for as long as it is waited for.
+/// The interval between proofs. It starts short while a first valid proof, or one after a lease, is awaited, and backs off so that a proof
+/// that the chain rejects is not resent every second.
 struct Pause {
     /// Before the next where none holds, milliseconds.
     unproven_ms: u64,
@@ -181,8 +181,8 @@ impl Pause {
     }
 }
 
-/// What is due from a node where this is so. One that does not know yet through which block it abstains says nothing at all, and one
-/// that would take the time of the others' blocks for one to come votes for none of them.
+/// The transaction to send in this state, if any. A node sends nothing until its abstention height is determined. It sends no proof if its
+/// clock is so far behind that it would reject the others' blocks as being from the future.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Word> {
     let takes_their_time = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
     match consensus
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn who_may_vote_on_the_next_block_proves_it_when_something_waits() {
+    fn voter_sends_proof_when_one_is_awaited() {
         for through in [None, Some(0), Some(10)] {
             for sealing in [false, true] {
                 assert_eq!(due(&consensus(sealing, through), true, 0), Some(Word::Proof));
@@ -234,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn who_sits_out_the_next_block_proves_nothing_and_brings_the_group_on() {
+    fn abstaining_node_advances_group_and_sends_no_proof() {
         for through in [11, 12] {
             assert_eq!(due(&consensus(true, Some(through)), false, 0), Some(Word::Knock));
             assert_eq!(due(&consensus(false, Some(through)), true, 0), Some(Word::Knock));
@@ -244,13 +244,13 @@ mod tests {
     }
 
     #[test]
-    fn who_refuses_the_others_blocks_because_its_clock_is_behind_proves_nothing() {
+    fn node_sends_no_proof_when_its_clock_is_behind() {
         for (behind_ms, word) in [
             (15_000, Some(Word::Proof)),
             (15_001, None),
             (300_000, None),
             (i64::MAX, None),
-            // Who is ahead makes no block that others take, and votes for theirs.
+            // A node with a fast clock has its own blocks rejected but still votes for the others'.
             (-300_000, Some(Word::Proof)),
         ] {
             for sealing in [false, true] {

@@ -18,16 +18,16 @@ use super::assemble::Assembler;
 use super::recovery::Installed;
 use crate::metrics::Metrics;
 
-/// What a group is made from.
+/// The inputs for opening a group.
 #[derive(Clone, Debug)]
 pub struct GroupSpec {
-    /// What `group.N.genesis` says today; block 0 wins where it says otherwise.
+    /// From the current `group.N.genesis`; block 0 takes precedence if they differ.
     pub genesis: Genesis,
-    /// What `group.N.ini` says.
+    /// From `group.N.ini`.
     pub config: GroupConfig,
     /// Keccak-256 of its text; none where there is no such file.
     pub settings_digest: Option<B256>,
-    /// What `group.N.recovery` says.
+    /// From `group.N.recovery`.
     pub installed: Installed,
     /// The folder of this group's data.
     pub folder: PathBuf,
@@ -51,19 +51,16 @@ pub enum OpenGroupError {
     /// A record of the vote log is not what consensus writes.
     #[error("the vote log {file}: record {index}: {why}; move the file away, the node then abstains until it is safe")]
     Record {
-        /// The file.
         file: PathBuf,
         /// Which record, from 0.
         index: usize,
-        /// What was found.
         why: String,
     },
     /// The genesis asks for what this program does not speak.
     #[error("group {group}: {what}")]
     Unsupported {
-        /// The group.
         group: GroupId,
-        /// What is asked for and what is accepted.
+        /// Describes the requested and the accepted values.
         what: String,
     },
 }
@@ -81,7 +78,6 @@ impl OpenGroupError {
     }
 }
 
-/// An open group.
 #[derive(Debug)]
 pub struct OpenGroup {
     pub(super) spec: GroupSpec,
@@ -141,7 +137,6 @@ impl OpenGroup {
         self.ledger.genesis().group_id
     }
 
-    /// The ledger.
     pub const fn ledger(&self) -> &Ledger {
         &self.ledger
     }

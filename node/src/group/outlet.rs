@@ -1,4 +1,4 @@
-//! What leaves a group for its members, by lane and module. Nothing here ever waits: full queues drop (LEDGER.md 6).
+//! Sends a group's messages to its members, by lane and module. Never blocks: full queues drop (LEDGER.md 6).
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,6 @@ pub(crate) mod module {
     pub(crate) const CONSENSUS: u16 = 8;
     /// Statuses and blocks.
     pub(crate) const SYNC: u16 = 9;
-    /// Transactions.
     pub(crate) const TRANSACTIONS: u16 = 10;
 }
 
@@ -35,7 +34,7 @@ impl Outlet {
         }
     }
 
-    /// Who hears what.
+    /// The peers that may receive this group's messages.
     pub(crate) const fn audience(&self) -> &Audience {
         &self.audience
     }
@@ -48,7 +47,7 @@ impl Outlet {
         self.to_member(peer, Lane::Consensus, module::CONSENSUS, message);
     }
 
-    /// What wakes the thread of a module, for members only.
+    /// Wraps a module's wake-up callback so that only members trigger it.
     pub(crate) fn members_only<F>(&self, metrics: &Metrics, wake: F) -> MembersOnly<F> {
         MembersOnly {
             audience: self.audience.clone(),

@@ -10,7 +10,7 @@ use althing_crypto::{AccountKey, KeyError, NodeKey, Suite};
 use althing_execution::fisco_signature;
 use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, HashFn, U256};
 
-/// What the account is made of, signed by the node's key: the same account after every start, and nobody else's.
+/// The account is derived from the node key's signature over this text, so it is private to the node and stable across restarts.
 const ACCOUNT: &[u8] = b"althing/alive-account/v1";
 
 /// The account, in one group.
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_has_one_account_whose_transactions_its_edition_takes_for_its_own() {
+    fn node_has_one_account_valid_in_its_edition() {
         for edition in Edition::ALL {
             let (account, suite) = (account(edition), edition.suite());
             assert_eq!(account.address(), super::tests::account(edition).address());
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_act_upon_the_same_block_is_the_same_transaction_and_no_other_is() {
+    fn transactions_are_equal_only_for_same_act_and_block() {
         for account in Edition::ALL.map(account) {
             assert_eq!(call(&account, 1, 2), call(&account, 1, 2));
             assert_ne!(call(&account, 1, 2), call(&account, 3, 2));

@@ -18,7 +18,7 @@ use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 
 use super::own_account::OwnAccount;
 
-/// What the node's folder says about the recovery of a group.
+/// The state of a group's recovery file in the node's folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Installed {
     /// There is no such file.
@@ -26,16 +26,14 @@ pub enum Installed {
     None,
     /// There is one, and it cannot be used.
     Unusable(String),
-    /// What it says.
     Document(Arc<Recovery>),
 }
 
 /// A recovery that decides the height above the newest block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Taken {
-    /// What the committee signed.
+    /// The document that the committee signed.
     pub(crate) recovery: Arc<Recovery>,
-    /// Its digest.
     pub(crate) digest: B256,
 }
 
@@ -45,7 +43,7 @@ impl Taken {
         Self { recovery, digest }
     }
 
-    /// What a vote log says that this node has taken up for the height above a block.
+    /// The recovery that the vote log records as adopted for the height above `head`.
     pub(super) fn in_log(log: &[Record], head: u64, suite: &dyn Suite) -> Option<Self> {
         let found = Record::recovery(log, head.saturating_add(1))?;
         Some(Self::new(Arc::new(found.clone()), suite))
@@ -65,7 +63,7 @@ impl Taken {
     }
 }
 
-/// What becomes of what the folder holds.
+/// The status of the installed recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Standing {
     /// The folder holds nothing.
@@ -83,10 +81,10 @@ pub(super) enum Standing {
     Refused(String),
 }
 
-/// What becomes of an installed recovery on this ledger. `taken` is what this node has taken up for the next height.
+/// Evaluates an installed recovery against this ledger. `taken` is the recovery that this node has adopted for the next height.
 ///
 /// # Errors
-/// A ledger that cannot be read.
+/// Fails if the ledger cannot be read.
 pub(super) fn judge(
     installed: &Installed,
     taken: Option<&Taken>,
@@ -152,13 +150,13 @@ pub(super) fn carried_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, S
         return Ok(None);
     }
     let stored = ledger.block(height).map_err(|error| error.to_string())?;
-    // What is in the ledger was checked before it was written: a block that begins with the call carries a recovery.
+    // Stored blocks were validated before being written, so one that begins with the call contains a recovery.
     let Some(stored) = stored else { return Ok(None) };
     let carried = carried_recovery(stored.block.transactions.first()).ok().flatten();
     Ok(carried.map(|carried| carried.digest(ledger.suite().hash_fn())))
 }
 
-/// What a block carries, checked against the state it is made on.
+/// A block's recovery, validated against the parent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Carried {
     /// The digest of the recovery.

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sealer_that_does_not_know_yet_where_voting_is_safe_is_not_ready() {
+    fn sealer_is_not_ready_when_safe_height_is_unknown() {
         let abstaining = |abstaining_through| ConsensusStatus {
             abstaining_through,
             ..consensus()

@@ -11,11 +11,11 @@ use super::core::Core;
 use super::executor::Job;
 use super::recovery::{Installed, Standing, Taken, carried_at, judge};
 
-/// What the consensus thread knows of recoveries.
+/// The recovery state of the consensus thread.
 #[derive(Debug, Default)]
 pub(super) struct Desk {
     pub(super) installed: Installed,
-    /// What this node follows at the height above its newest block, as its vote log says.
+    /// The recovery adopted for the height above the head, according to the vote log.
     pub(super) taken: Option<Taken>,
     standing: Standing,
 }
@@ -37,7 +37,7 @@ impl Core {
         self.look_at_recovery()
     }
 
-    /// What this node follows at the height in flight.
+    /// The recovery adopted for the current height.
     pub(super) fn taken(&self) -> Option<&Taken> {
         let head = self.parts.ledger.head().height;
         self.desk.taken.as_ref().filter(|taken| taken.is_next(head))
@@ -127,7 +127,7 @@ impl Core {
         self.begin(abstains)
     }
 
-    /// What the consensus is told about a recovered height holds for the messages that are verified for it, too.
+    /// Switches the signing domains so that messages are verified under the same recovery as the consensus uses.
     pub(super) fn speak(&mut self, recovered: Option<Recovered>) {
         self.domains = Domains::new(self.parts.genesis_hash, recovered);
     }

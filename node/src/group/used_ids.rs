@@ -42,7 +42,7 @@ impl UsedIds {
         }
     }
 
-    /// What a block uses; to be told to [`Self::follow`] once the block is written.
+    /// The randomids that a block uses. Pass them to [`Self::follow`] once the block is written.
     pub(super) fn of_block(&self, block: &Block, senders: &[Address]) -> Vec<RandomId> {
         let rows = block.transactions.iter().zip(senders);
         rows.filter_map(|(transaction, sender)| {

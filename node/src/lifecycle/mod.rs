@@ -148,7 +148,7 @@ impl GroupLifecycles {
         Ok(format!("group {id} was made; startGroup starts it"))
     }
 
-    /// What is said to who would make a group that is there: whether it would have been the same one.
+    /// The response to creating a group that already exists; it states whether the genesis is the same.
     fn exists(&self, id: GroupId, asked: &Genesis) -> LifecycleAnswer {
         let starter = &self.starter;
         let found = match starter.groups.get(id) {
@@ -254,7 +254,7 @@ impl GroupLifecycles {
     }
 }
 
-/// Whether nobody holds a stopped group any more, after a while at most. Who came to it while it stopped is told again.
+/// Waits until all references to a stopped group are dropped; false on timeout. Repeats the stop notification for late subscribers.
 pub(crate) fn closes(group: Arc<Group>) -> bool {
     let held = Arc::downgrade(&group);
     drop(group);

@@ -1,11 +1,11 @@
-//! What a person decided about a group of this node: one word in `data/groupN/.group_status`, as FISCO has it. Without the file
-//! a group that has a genesis runs.
+//! The administrator's choice of a group's state: one word in `data/groupN/.group_status`, as in FISCO. Without the file, a group that has
+//! a genesis runs.
 
 use std::fs;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 
-/// What was decided.
+/// The state that an administrator requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Decided {
     /// It runs.
@@ -35,18 +35,12 @@ impl Decided {
 pub(crate) enum RecordError {
     /// The system said why.
     #[error("{file}: {source}")]
-    Io {
-        /// The file.
-        file: PathBuf,
-        /// Why.
-        source: std::io::Error,
-    },
+    Io { file: PathBuf, source: std::io::Error },
     /// Nothing here writes that.
     #[error("{file} says {found:?}; accepted is RUNNING, STOPPED or DELETED")]
     Word {
-        /// The file.
         file: PathBuf,
-        /// What it says.
+        /// The file's contents.
         found: String,
     },
 }
@@ -65,7 +59,7 @@ impl Record {
         }
     }
 
-    /// What was decided; none where nothing was.
+    /// `None` if the file does not exist.
     pub(crate) fn read(&self) -> Result<Option<Decided>, RecordError> {
         let text = match fs::read_to_string(&self.file) {
             Ok(text) => text,

@@ -1,5 +1,4 @@
-//! What `generateGroup` asks for, turned into the genesis that this node's own rules make of it: two nodes that are asked for the
-//! same make the same.
+//! Derives a genesis from a `generateGroup` request. Equal requests yield the same genesis on every node.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -13,10 +12,10 @@ const KEYS: [&str; 3] = ["timestamp", "sealers", "enable_free_storage"];
 /// How far the clock of the caller may be ahead.
 const AHEAD_SECONDS_MAX: u64 = 60;
 
-/// The genesis of a group of a chain.
+/// Builds the genesis of the requested group.
 ///
 /// # Errors
-/// What is wrong with the request, in one sentence.
+/// One sentence that explains why the request is invalid.
 pub(super) fn genesis(
     chain_id: u64,
     cryptography: Cryptography,
@@ -114,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_request_makes_the_same_genesis_in_whatever_order_and_case() {
+    fn genesis_ignores_order_and_case_of_request() {
         let (a, b) = ("ab".repeat(64), "cd".repeat(64));
         let one = asked(&json!({"timestamp": "1767225600000", "sealers": [a, b]})).unwrap();
         let other = asked(&json!({"sealers": [b, a.to_uppercase()], "timestamp": 1_767_225_600_000_u64})).unwrap();

@@ -34,7 +34,7 @@ use crate::starter::Starter;
 /// How often the files are looked at.
 const EVERY: Duration = Duration::from_secs(1);
 
-/// Who takes changes over.
+/// The components that receive reloaded settings.
 #[derive(Debug)]
 pub(crate) struct Reloaded {
     pub(crate) starter: Arc<Starter>,
@@ -50,7 +50,7 @@ pub(crate) struct Watcher {
     seen: Stamps,
     groups: GroupWatcher,
     space: SpaceWatcher,
-    /// What the node runs with of `config.ini`, less what is taken over while it runs.
+    /// The active `config.ini`, without the reloadable settings.
     resting: NodeConfig,
 }
 

@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-/// What tells one content of a file from another: its inode, when it was written, its length.
+/// Inode, modification time and length, used to detect that a file has changed.
 type Stamp = (u64, Option<SystemTime>, u64);
 
 /// The stamps of some files, none for those that are not there. Links are followed: swapped ones lead to another inode.

@@ -1,4 +1,4 @@
-//! What nodes of a group tell each other outside consensus: where they are, and blocks with their certificates.
+//! Block synchronisation messages: heights, and blocks with their certificates.
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::codec::bounded;
@@ -16,7 +16,6 @@ const MESSAGE_BYTES_MAX: usize = 40 << 20;
 pub struct Status {
     /// Height of its last block.
     pub height: u64,
-    /// Hash of it.
     pub hash: B256,
     /// Whether it ever voted or holds a block beyond block 0: a group in which nobody did has nothing to lose.
     pub begun: bool,
@@ -40,7 +39,6 @@ pub struct Request {
 pub struct SyncedBlock {
     /// The encoded block.
     pub block: Bytes,
-    /// Its certificate.
     pub certificate: CommitCertificate,
 }
 
@@ -49,9 +47,9 @@ pub struct SyncedBlock {
 pub enum SyncMessage {
     /// Where the sender is.
     Status(Status),
-    /// What the sender wants.
+    /// A request for blocks.
     Request(Request),
-    /// What the receiver wanted, ascending and without gaps.
+    /// The requested blocks, ascending and without gaps.
     Blocks(Vec<SyncedBlock>),
 }
 

@@ -1,5 +1,5 @@
-//! What peers announced, and what follows from it: how far behind this node is, whom to ask, through which height a node
-//! without its vote log abstains. Plain values; time is passed in.
+//! Tracks peers' announcements to derive this node's lag, the peer to fetch from, and the height through which a node without its vote log
+//! abstains. Pure; time is passed in.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,7 +22,7 @@ struct Pending {
 #[derive(Debug, Default)]
 pub struct SyncPeers {
     statuses: BTreeMap<NodeId, Status>,
-    /// Who said, since this node started, that it has never voted in this group.
+    /// Peers that have reported, since this node started, that they never voted in this group.
     seen_fresh: BTreeSet<NodeId>,
     /// How far each peer's clock is ahead of this node's, milliseconds.
     offsets: BTreeMap<NodeId, i64>,
@@ -68,7 +68,7 @@ impl SyncPeers {
         self.seen_fresh.retain(stays);
     }
 
-    /// What each connected peer announced last.
+    /// The latest announcement of each connected peer.
     pub fn statuses(&self) -> &BTreeMap<NodeId, Status> {
         &self.statuses
     }
@@ -149,15 +149,14 @@ impl SyncPeers {
         self.resting.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
 
-    /// Through which height a sealer abstains that starts without its vote log (LEDGER.md 3); 0 when it need not, none
-    /// while too few sealers (this node included) have said where they are.
+    /// The height through which a sealer that starts without its vote log abstains (LEDGER.md 3).
+    /// 0 if it need not abstain; `None` until enough sealers, this node included, have reported their status.
     ///
-    /// - A quorum that has not begun, this node included, can have prepared nothing together with votes that were lost: the
-    ///   group is new and nobody abstains. What a peer said before it began holds after it has: whatever it voted for since
-    ///   came after this node's start.
-    /// - Else, once so many have begun that no such quorum is left and this node has caught up, it is H + 2, H being the
-    ///   highest height of a quorum: this node may have voted one height above what it alone had seen certified. Who claims
-    ///   a height and cannot show its blocks is not believed.
+    /// - If a quorum including this node has not begun, the lost votes cannot have helped to prepare a block: the group is new and no node
+    ///   abstains. A peer's report still counts after it begins, because its votes then postdate this node's start.
+    /// - Otherwise, once no such quorum is possible and this node has caught up, the result is H + 2, where H is the highest height of a
+    ///   quorum: this node may have voted one height above a block that only it saw certified. A peer that cannot deliver the blocks of its
+    ///   claimed height is ignored.
     pub fn abstain_through(&self, own: &NodeId, own_status: Status, sealers: &SealerSet) -> Option<u64> {
         let believed = |peer: &NodeId| peer != own && sealers.contains(peer) && !self.resting.contains_key(peer);
         let others = || self.statuses.iter().filter(|(peer, _)| believed(peer));
@@ -216,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_whose_vote_log_is_absent_abstains_until_a_quorum_of_sealers_has_said_where_it_is() {
+    fn node_without_vote_log_abstains_until_quorum_reports() {
         let mut peers = SyncPeers::default();
         peers.announced(node(2), status(9, true), 0);
         peers.announced(node(9), status(50, true), 0);
@@ -245,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn one_liar_about_its_height_does_not_make_a_node_abstain_for_ever() {
+    fn one_false_height_does_not_cause_endless_abstention() {
         let mut peers = SyncPeers::default();
         for (peer, height) in [(2, 10), (3, 10), (4, u64::MAX / 2)] {
             peers.announced(node(peer), status(height, true), 0);
@@ -277,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sealer_that_begins_while_others_still_start_does_not_keep_them_from_beginning() {
+    fn early_sealer_does_not_block_starting_sealers() {
         let mut peers = SyncPeers::default();
         peers.announced(node(2), status(0, false), 0);
         peers.announced(node(2), status(0, true), 0);
@@ -293,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn two_sealers_of_four_that_had_begun_before_make_a_wiped_third_abstain() {
+    fn wiped_sealer_abstains_when_two_of_four_had_begun() {
         let mut peers = SyncPeers::default();
         peers.announced(node(2), status(0, true), 0);
         peers.announced(node(4), status(0, false), 0);
@@ -303,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn votes_lost_while_running_are_not_excused_by_how_the_group_began() {
+    fn fresh_start_does_not_excuse_votes_lost_later() {
         let mut peers = SyncPeers::default();
         for peer in [2, 3, 4] {
             peers.announced(node(peer), status(0, false), 0);

@@ -39,7 +39,7 @@ const WELCOME_MS: u64 = 5_000;
 /// How long consensus may take to bring a block by itself before it is asked for, milliseconds.
 const PATIENCE_MS: u64 = 300;
 
-/// What the sync thread is told.
+/// An input to the sync thread.
 #[derive(Debug)]
 pub(crate) enum SyncEvent {
     /// A message of a peer waits in the inbox.
@@ -71,14 +71,14 @@ pub struct SyncView {
     pub starting_height: u64,
     /// The highest block that an honest sealer has announced.
     pub highest: Option<Status>,
-    /// What each connected peer announced last.
+    /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
     /// When each of them did, on this node's monotonic clock, milliseconds.
     pub heard_ms: BTreeMap<NodeId, u64>,
 }
 
 impl SyncView {
-    /// What a member announced, if that was not longer ago than `age_ms`.
+    /// A member's latest status, if it is at most `age_ms` old.
     pub fn heard(&self, peer: &NodeId, now_ms: u64, age_ms: u64) -> Option<Status> {
         let recent = now_ms.saturating_sub(*self.heard_ms.get(peer)?) <= age_ms;
         let status = self.peers.iter().find(|(member, _)| member == peer);
@@ -86,7 +86,7 @@ impl SyncView {
     }
 }
 
-/// What the sync thread works with.
+/// Dependencies of the sync thread.
 pub(crate) struct SyncParts {
     pub(crate) own: NodeId,
     pub(crate) ledger: Ledger,
@@ -307,8 +307,7 @@ impl SyncTask {
         self.parts.outlet.sync_to(peer, status.encode());
     }
 
-    /// Who was removed while it was away hears of the blocks through the one that removed it, or it would wait for ever; of later
-    /// ones it hears nothing.
+    /// Announces to a peer that was removed while offline the blocks up to its removal, and no later ones. It would otherwise wait forever.
     fn tell_who_was_removed(&self, peer: &NodeId, height: u64) {
         if self.parts.outlet.audience().hears_status(peer) {
             return;

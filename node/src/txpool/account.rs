@@ -8,7 +8,7 @@ use althing_types::{Recovered, Transaction, U256};
 
 use super::turns::Origin;
 
-/// What a transaction takes up among those of its sender: there is one of each at most.
+/// Identifies a transaction among its sender's; a slot holds at most one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Slot {
     /// An account nonce.

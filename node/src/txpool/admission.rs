@@ -1,4 +1,4 @@
-//! What is checked of a transaction before the pool sees it: everything that needs no lock and no chain state.
+//! The checks before a transaction enters the pool: all that need neither the lock nor chain state.
 
 use std::sync::Arc;
 
@@ -65,7 +65,7 @@ pub enum PoolError {
     /// Not a transaction.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// Nobody signed it.
+    /// No sender can be recovered from the signature.
     #[error(transparent)]
     Sender(#[from] SenderError),
     /// The state could not be read.
@@ -97,18 +97,18 @@ impl PoolError {
     }
 }
 
-/// What a group asks of every transaction.
+/// A group's requirements for every transaction.
 #[derive(Debug)]
 pub struct Admission {
     /// The edition.
     pub suite: Arc<dyn Suite>,
     /// The rules in force.
     pub rules: Rules,
-    /// What the next block may hold.
+    /// The limits of the next block.
     pub in_force: InForce,
     /// The randomids of the last blocks.
     pub used: UsedIds,
-    /// Whose transactions are taken.
+    /// The chain and group identifiers that transactions must carry.
     pub ids: ChainIds,
     /// The senders that were found.
     pub senders: Senders,

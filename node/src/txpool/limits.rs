@@ -12,7 +12,6 @@ const SHARE_MIN: usize = 1024;
 /// How much a pool holds (`group.N.ini` `[tx_pool]`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PoolLimits {
-    /// Transactions.
     pub transactions: usize,
     /// Bytes of raw transactions.
     pub bytes: usize,

@@ -1,5 +1,5 @@
-//! The transactions that wait: decoded, their senders recovered once, ordered by client, arrival and nonce. What has no account nonce (FISCO's
-//! format) is executable at once, until a block used its randomid or its limit has passed.
+//! Pending transactions, decoded and with recovered senders, ordered by client, arrival and nonce. A transaction without an account nonce
+//! (FISCO's format) is executable at once, until a block uses its randomid or its block limit passes.
 //!
 //! ```text
 //! raw bytes ──admission (without the lock)───▶ Recovered ──Pool::insert──▶ executable ──sealer──▶ block

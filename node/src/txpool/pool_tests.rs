@@ -59,7 +59,7 @@ fn fisco(from: u8, random_id: u64, block_limit: u64, data: u8) -> Recovered {
     }
 }
 
-/// What a block of this height took up.
+/// Notifies the pool of the slots that the block at `height` used.
 fn included(pool: &mut Pool, height: u64, taken: &[(u8, Slot)]) {
     pool.included(height, taken.iter().map(|(from, slot)| (sender(*from), *slot)));
 }
@@ -92,13 +92,13 @@ fn pool_of(transactions: &[(u8, u64)]) -> Pool {
 }
 
 #[test]
-fn transactions_are_executable_in_the_order_of_arrival_and_of_nonces() {
+fn pool_orders_transactions_by_arrival_and_nonce() {
     let pool = pool_of(&[(1, 0), (2, 0), (1, 1), (2, 1)]);
     assert_eq!(executable(&pool), [(1, 0), (2, 0), (1, 1), (2, 1)]);
 }
 
 #[test]
-fn a_transaction_whose_earlier_nonce_is_missing_waits_until_it_comes() {
+fn transaction_is_queued_until_earlier_nonce_arrives() {
     let mut pool = pool_of(&[(1, 2), (1, 1), (2, 0)]);
     assert_eq!(executable(&pool), [(2, 0)]);
     assert_eq!(pool.size().queued, 2);
@@ -125,7 +125,7 @@ fn a_higher_offered_tip_replaces_and_keeps_the_place() {
 }
 
 #[test]
-fn what_asks_for_more_gas_than_is_given_now_goes_with_what_follows_it() {
+fn lower_gas_limit_evicts_transaction_and_successors() {
     let mut pool = Pool::new(limits());
     for nonce in 0..3 {
         pool.insert(transaction(1, nonce, 0), Origin::OWN, 0, 0).unwrap();
@@ -160,7 +160,7 @@ fn a_used_nonce_and_one_too_far_ahead_are_refused() {
 }
 
 #[test]
-fn what_a_block_included_leaves_and_what_it_made_executable_moves_up() {
+fn block_removes_included_and_promotes_queued() {
     let mut pool = pool_of(&[(1, 0), (1, 1), (2, 0), (1, 3)]);
     // The block held nonces 0 to 2 of sender 1, one of which this pool never saw.
     included(&mut pool, 1, &[0, 1, 2].map(|nonce| (1, Slot::Nonce(nonce))));
@@ -215,7 +215,7 @@ fn a_removed_transaction_takes_those_behind_it_along() {
 }
 
 #[test]
-fn what_has_no_nonce_is_executable_at_once_in_the_order_of_arrival() {
+fn nonceless_transactions_are_executable_in_arrival_order() {
     let mut pool = Pool::new(limits());
     pool.insert(fisco(1, 90, 500, 0), Origin::OWN, 0, 0).unwrap();
     pool.insert(transaction(1, 1, 0), Origin::OWN, 0, 0).unwrap();
@@ -482,7 +482,7 @@ fn nonce_is_missing_again_when_its_transaction_is_dropped() {
 }
 
 #[test]
-fn what_has_a_block_to_itself_three_times_and_does_not_end_is_taken_no_more() {
+fn transaction_is_banned_after_three_timeouts_alone() {
     let mut pool = Pool::new(limits());
     let slow = transaction(1, 0, 0);
     let hash = slow.transaction.hash();

@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_is_verified_once_however_often_its_transaction_comes() {
+    fn signature_is_verified_once_when_transaction_repeats() {
         let (senders, mut verified) = (Senders::default(), 0);
         for _ in 0..3 {
             let found = senders.find::<()>(transaction(1), |transaction| {

@@ -1,4 +1,4 @@
-//! What a block takes up of the senders of its transactions.
+//! The sender slots that a block's transactions consume.
 
 use althing_types::{Address, Block, ChangeSet};
 

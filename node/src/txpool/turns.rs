@@ -1,11 +1,11 @@
-//! Whose transactions come next. Nobody pays on this ledger, and accounts cost nothing, so that the order goes by clients: who took
-//! less of the group's blocks lately goes first, and a client with many or long transactions delays its own.
+//! Fair scheduling of transactions. Gas and accounts are free, so scheduling is by client: the client with the lowest recent use of the
+//! group's blocks goes first, and one with many or slow transactions delays only its own.
 //!
 //! ```text
 //! a round of turns among: this node's clients, each peer ──▶ within each: its clients ──▶ within each: by arrival
 //! ```
 //!
-//! While others work, a client has a quarter of the time. What it took more makes it rest.
+//! While others are active, a client gets a quarter of the time and is paused if it uses more.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
@@ -22,7 +22,7 @@ const AHEAD_MAX: u64 = BLOCK / 5;
 const USUAL: u64 = BLOCK / 1000;
 /// Of so many parts of the time a client has one, while others work.
 const PARTS: u64 = 4;
-/// What a client may take at once, microseconds.
+/// Execution time that a client may use in one burst, in microseconds.
 pub(super) const BURST: u64 = 100_000;
 /// Microseconds from which on a transaction is slow, and which any other client may take of every block. A token transfer takes about ten.
 pub(super) const SLOW: u64 = 10_000;
@@ -113,11 +113,11 @@ struct Line {
     bytes: usize,
     /// It counts as no less than [`Turns::least_taken`].
     taken: u64,
-    /// What one of its transactions may take: as much as the last, or as a moving average.
+    /// Estimated cost of the client's next transaction: the larger of the last cost and the moving average.
     usual: u64,
     /// When it took something last.
     taken_ms: Option<u64>,
-    /// What it took beyond its part.
+    /// Time used beyond the client's share, in microseconds.
     over: u64,
     was_slow: bool,
 }
@@ -130,7 +130,7 @@ struct Place {
 }
 
 impl Line {
-    /// What it is over its part by now.
+    /// The excess that remains at `now_ms`.
     fn over_at(&self, now_ms: u64) -> u64 {
         let since_ms = now_ms.saturating_sub(self.taken_ms.unwrap_or(now_ms));
         self.over.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_with_long_transactions_waits_for_those_with_short_ones() {
+    fn client_with_short_transactions_goes_first() {
         let mut turns = turns(&[(1, 3), (2, 3)]);
         turns.charge(Origin::client(1), of_time(30_000));
         turns.charge(Origin::client(2), of_time(30));
@@ -394,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn who_takes_more_than_its_part_rests_while_others_work_however_short_its_transactions_are() {
+    fn client_over_its_share_pauses_while_others_are_active() {
         let mut turns = turns(&[(1, 2), (2, 2)]);
         (0..20).for_each(|_| turns.charge(Origin::client(1), of_time(100_000)));
         assert!(order(&turns).contains(&1), "nobody else was there");
@@ -461,7 +461,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_with_many_clients_gets_as_many_turns_as_one_with_a_single_client() {
+    fn peers_get_equal_turns_regardless_of_client_count() {
         let mut turns = Turns::default();
         let [crowded, quiet] = [1, 2].map(|peer| NodeId::new([peer; 64]));
         for number in 0..20 {
@@ -518,7 +518,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_without_transactions_are_forgotten_when_there_are_many() {
+    fn idle_clients_are_evicted_when_there_are_many() {
         let mut turns = Turns::default();
         for number in 0..10 * IDLE_MAX as u64 {
             insert(&mut turns, Origin::client(number), number, 1);

@@ -8,7 +8,7 @@ use crate::standard::folder::Folder;
 use crate::standard::voted::{receipt, set_value, start};
 
 #[test]
-fn a_transaction_that_asks_for_more_gas_than_was_voted_for_is_refused() {
+fn transaction_is_refused_when_over_voted_gas_limit() {
     let folder = Folder::new();
     let running = start(&folder);
     let mut account = Account::new(&running, 1);

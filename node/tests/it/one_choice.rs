@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// What tells editions apart in a source.
+/// Source patterns that indicate a dependence on the edition.
 const ASKING: [&str; 8] = [
     "Cryptography::Standard",
     "Cryptography::Sm",

@@ -1,4 +1,4 @@
-//! Who may ask what over the RPC port: certificates of each role, plain ports, and what changes while the node runs.
+//! Access control on the RPC port: certificate roles, plain ports and changes at run time.
 
 use std::fs;
 
@@ -118,7 +118,7 @@ fn refusal(answer: &Value) -> &str {
 }
 
 #[test]
-fn only_the_admin_certificate_of_the_nodes_own_agency_administers() {
+fn administration_requires_admin_certificate_of_own_agency() {
     let folder = with_tls("optional");
     let _running = start(&folder);
     let status = |mut client: Client| {
@@ -154,7 +154,7 @@ fn only_the_admin_certificate_of_the_nodes_own_agency_administers() {
 }
 
 #[test]
-fn a_certificate_that_is_shown_is_checked_even_where_none_is_asked_for() {
+fn client_certificate_is_verified_even_when_optional() {
     let folder = with_tls("optional");
     let _running = start(&folder);
     let foreign = Authority::chain().agency("agency-a");
@@ -172,7 +172,7 @@ fn where_client_certificates_are_required_nobody_else_is_served() {
 }
 
 #[test]
-fn a_renewed_certificate_is_served_without_a_restart_and_connections_go_on() {
+fn renewed_certificate_is_served_without_disconnects() {
     let folder = with_tls("optional");
     let mut running = start(&folder);
     let mut before = Person::of(&folder.agency, "admin").connect(&folder);
@@ -191,7 +191,7 @@ fn a_renewed_certificate_is_served_without_a_restart_and_connections_go_on() {
     running.until_said("certificates, lists and peers were reloaded");
     let mut after = Client::tls(folder.ports.rpc, &config(chain.pem(), None));
     assert_eq!(after.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
-    // Who administered by the old agency key still reads over the connection that it has.
+    // An administrator under the old agency key can still read over the existing connection.
     assert_eq!(before.ask("getBlockNumber", json!([1])).unwrap()["result"], "0x0");
 }
 
@@ -230,7 +230,7 @@ fn a_session_outlives_the_chain_certificate_it_began_under() {
 }
 
 #[test]
-fn a_client_put_on_the_blacklist_loses_its_connection_and_gets_no_other() {
+fn blacklisted_client_is_disconnected_and_refused() {
     let folder = with_tls("optional");
     let mut running = start(&folder);
     let (good, bad) = (
@@ -309,7 +309,7 @@ fn metrics_have_what_alerts_need() {
 }
 
 #[test]
-fn clients_under_an_authority_of_their_own_are_known_by_it_and_the_chain_s_are_not_let_in() {
+fn client_authority_admits_its_clients_and_not_the_chains() {
     let apart = Apart::new("optional");
     let _running = start(&apart.folder);
     let mut admin = apart.client(&Person::of(&apart.authority, "admin"));
@@ -332,7 +332,7 @@ fn clients_under_an_authority_of_their_own_are_known_by_it_and_the_chain_s_are_n
 }
 
 #[test]
-fn a_client_authority_renewed_over_its_key_costs_no_session_and_no_client_its_access() {
+fn client_authority_renewal_keeps_sessions_and_access() {
     let apart = Apart::new("required");
     let mut running = start(&apart.folder);
     let person = Person::of(&apart.authority, "admin");
@@ -342,7 +342,7 @@ fn a_client_authority_renewed_over_its_key_costs_no_session_and_no_client_its_ac
     apart.put(&mut running, "ca.crt", renewed.pem());
     apart.put(&mut running, "node.crt", &apart.listener(&renewed));
     assert!(session.ask("althing_status", json!([])).unwrap()["result"].is_object());
-    // Who has heard of nothing, and who trusts and shows only what is new.
+    // One client has only the old certificates, the other only the renewed ones.
     let mut before = apart.client(&person);
     let shown = Person::of(&renewed, "admin");
     let shown = (shown.chain.as_str(), &shown.key);
@@ -353,7 +353,7 @@ fn a_client_authority_renewed_over_its_key_costs_no_session_and_no_client_its_ac
 }
 
 #[test]
-fn the_blacklist_holds_for_clients_under_an_authority_of_their_own() {
+fn blacklist_applies_under_client_authority() {
     let apart = Apart::new("optional");
     let mut running = start(&apart.folder);
     let (good, bad) = (Person::of(&apart.authority, "sdk"), Person::of(&apart.authority, "sdk"));
@@ -370,7 +370,7 @@ fn the_blacklist_holds_for_clients_under_an_authority_of_their_own() {
 }
 
 #[test]
-fn administrators_are_known_by_the_node_s_certificate_where_somebody_else_issued_the_listener_s() {
+fn admins_follow_node_issuer_when_listener_issuer_differs() {
     let apart = Apart::new("optional");
     apart.folder.write("conf/origin_cert/ca.crt", apart.folder.chain.pem());
     let _running = start(&apart.folder);
@@ -382,7 +382,7 @@ fn administrators_are_known_by_the_node_s_certificate_where_somebody_else_issued
         .ask("althing_status", json!([]))
         .unwrap();
     assert!(refusal(&told).contains("(another agency)"), "{told}");
-    // Whoever issued the listener's certificate is no client's authority here.
+    // The issuer of the listener's certificate is not trusted for clients.
     let mut issued = apart.client(&Person::of(&apart.authority, "admin"));
     assert!(issued.ask("getBlockNumber", json!([1])).is_err());
 }

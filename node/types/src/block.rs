@@ -7,7 +7,7 @@ use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable, RlpEncodableWr
 use crate::codec::{BLOCK_BYTES_MAX, BLOCK_TRANSACTIONS_MAX, bounded};
 use crate::{B256, Bytes, DecodeError, HashFn, Header, NodeId, Transaction};
 
-/// What a block says beyond Ethereum's header; its hash is the header's `extraData`.
+/// The block fields that Ethereum's header lacks. Their hash is the header's `extraData`.
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 #[rlp(trailing)]
 pub struct Section {
@@ -29,7 +29,7 @@ impl Section {
         hash(&alloy_rlp::encode(self))
     }
 
-    /// Who proposed the block; none for block 0.
+    /// Returns `None` for block 0.
     pub fn proposer(&self) -> Option<NodeId> {
         <[u8; 64]>::try_from(&self.proposer[..]).ok().map(NodeId::new)
     }

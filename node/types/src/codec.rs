@@ -1,4 +1,4 @@
-//! What decoding may refuse, and the bounds every outside byte is held to (DESIGN.md 5.9).
+//! Decoding errors, and the bounds on all untrusted input (DESIGN.md 5.9).
 
 /// Bytes a block may have on the wire, whatever its genesis says.
 pub const BLOCK_BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -27,7 +27,7 @@ pub enum DecodeError {
     Malformed {
         /// The thing decoded.
         what: &'static str,
-        /// What the decoder met.
+        /// The decoder's error message.
         why: String,
     },
     /// A transaction type this ledger does not take.

@@ -21,19 +21,19 @@ use crate::{Address, B256, Bytes, DecodeError, HashFn, U256};
 pub const EXTRA_DATA_BYTES_MAX: usize = 64 * 1024;
 /// Items of the list.
 const ITEMS: usize = 13;
-/// What a recoverable signature's `v` begins at (Ethereum's, before EIP-155).
+/// The offset of `v` in a recoverable signature, as in Ethereum before EIP-155.
 const V_BASE: u8 = 27;
-/// What is malformed.
+/// The name of this format in decoding errors.
 const WHAT: &str = "a FISCO transaction";
 
-/// What a FISCO client asks for, before it is signed.
+/// An unsigned FISCO transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, RlpEncodable)]
 pub struct FiscoRequest {
     /// A number that no other transaction of the sender has, as far back as block limits reach.
     pub random_id: U256,
-    /// What the client offers for gas. Nothing is ever paid.
+    /// The offered price, which is never charged.
     pub gas_price: U256,
-    /// The gas the client had in mind. What is in force for every transaction applies instead.
+    /// The requested gas limit. The group's limit per transaction applies instead.
     pub gas: U256,
     /// The last block that may hold it.
     pub block_limit: u64,
@@ -45,14 +45,13 @@ pub struct FiscoRequest {
     pub input: Bytes,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The group.
     pub group_id: u64,
     /// For people; the ledger does not read it.
     pub extra_data: Bytes,
 }
 
 impl FiscoRequest {
-    /// What is signed.
+    /// The hash of the RLP-encoded request.
     pub fn signing_hash(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(self))
     }
@@ -74,9 +73,7 @@ pub const BLOCK_LIMIT_BLOCKS: u64 = 1_000;
 pub struct FiscoSignature {
     /// One byte, 27 or 28, of a signature that its key is recovered from; or the 64 bytes of the public key.
     pub v: Bytes,
-    /// r.
     pub r: U256,
-    /// s.
     pub s: U256,
 }
 
@@ -110,9 +107,7 @@ impl FiscoSignature {
 /// A FISCO transaction as it was signed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FiscoTransaction {
-    /// What is asked for.
     pub request: FiscoRequest,
-    /// Who asked.
     pub signature: FiscoSignature,
 }
 

@@ -1,4 +1,4 @@
-//! Who a node is and which ledger a group is.
+//! Node and group identifiers.
 
 use std::fmt;
 use std::str::FromStr;

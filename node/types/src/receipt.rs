@@ -1,4 +1,4 @@
-//! What a transaction did.
+//! Transaction receipts.
 
 use alloy_consensus::{Eip658Value, Receipt as EthereumReceipt, ReceiptEnvelope, ReceiptWithBloom};
 use alloy_eips::eip2718::Encodable2718;
@@ -23,7 +23,7 @@ pub struct Receipt {
     pub logs_bloom: Bloom,
     /// The contract it created; empty bytes in the encoding when it created none.
     pub contract: Bytes,
-    /// What the call returned, or the revert data.
+    /// The return data or the revert data.
     pub output: Bytes,
 }
 

@@ -1,7 +1,7 @@
-//! What a committee signs so that a group goes on that lost its quorum for ever (GOVERNANCE.md 5): which block it goes on from, and who
-//! seals from then on.
+//! The recovery document that a committee signs for a group that has permanently lost its quorum (GOVERNANCE.md 5). It names the block to
+//! resume from and the new sealers.
 //!
-//! The text is `group.N.recovery` beside `group.N.genesis`; the bytes are what the first transaction of the next block holds.
+//! The text form is `group.N.recovery`, beside `group.N.genesis`; the binary form goes in the first transaction of the next block.
 
 use std::fmt;
 use std::ops::Deref;
@@ -79,7 +79,7 @@ pub struct Recovery {
     pub block: B256,
     /// The digest of an earlier recovery from the same block that led nowhere, and that this one is instead of.
     pub replaces: Option<B256>,
-    /// Who seals from the next height on.
+    /// The sealers from the next height on.
     pub sealers: SealerSet,
     /// The signatures of accounts over [`Recovery::digest`].
     pub signatures: Vec<AccountSignatureBytes>,
@@ -94,13 +94,11 @@ pub enum RecoveryError {
     /// Every value is readable, but they do not make a recovery.
     #[error("{file}: {key} is {found}; accepted is {accepted}")]
     Rule {
-        /// The file.
         file: String,
         /// The section and key.
         key: &'static str,
-        /// What was found.
         found: String,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: String,
     },
 }
@@ -128,7 +126,7 @@ struct Wire {
 }
 
 impl Recovery {
-    /// What is signed: everything but the signatures. It is also what tells one recovery from another.
+    /// The digest to sign, covering everything but the signatures. It also identifies the recovery.
     pub fn digest(&self, hash: HashFn) -> B256 {
         hash(&alloy_rlp::encode(Signed {
             format: FORMAT,

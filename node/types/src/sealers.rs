@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn sealers_are_ordered_by_ascending_node_id_and_lead_by_view_plus_height() {
+    fn sealers_sort_by_node_id_and_lead_by_view_plus_height() {
         let node = |byte| NodeId::new([byte; 64]);
         let set = SealerSet::new(vec![node(3), node(1), node(2), node(1)]);
         assert_eq!(set.as_slice(), [node(1), node(2), node(3)]);

@@ -128,8 +128,7 @@ fn ethereum(raw: &[u8]) -> Result<TxEnvelope, DecodeError> {
 /// A transaction with the sender its signature recovers to. Made once per node, shared from then on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered {
-    /// What was signed.
     pub transaction: Arc<Transaction>,
-    /// Who signed it.
+    /// The account that signed the transaction.
     pub sender: Address,
 }

@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 use tokio::sync::OnceCell;
 use tokio_util::sync::CancellationToken;
 
-/// What the port shows.
+/// The state served on the admin port.
 #[derive(Clone, Debug)]
 pub struct Admin {
     /// Everything counted.

@@ -15,7 +15,7 @@ use crate::names;
 /// The kinds of children, in the order they are applied: what a pod needs comes before what makes pods.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub enum ChildKind {
-    /// Who a pod is.
+    /// The identity of a pod.
     ServiceAccount,
     /// A name on the network.
     Service,
@@ -25,7 +25,7 @@ pub enum ChildKind {
     ConfigMap,
     /// A node's volume.
     PersistentVolumeClaim,
-    /// Who may reach a node.
+    /// Restricts the traffic to a node.
     NetworkPolicy,
     /// Whether a node's pod may be evicted.
     PodDisruptionBudget,
@@ -109,7 +109,6 @@ impl std::fmt::Display for ChildKind {
 /// The object a child belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct Owner {
-    /// Which.
     pub object: ObjectRef,
     /// Its uid: an object of the same name made later is another owner.
     pub uid: String,
@@ -118,11 +117,8 @@ pub struct Owner {
 /// A child as it should be.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Child {
-    /// Its kind.
     pub kind: ChildKind,
-    /// Its name.
     pub name: String,
-    /// Whose it is.
     pub owner: Owner,
     /// The complete body for server-side apply.
     pub body: Value,
@@ -135,7 +131,7 @@ impl Child {
     }
 }
 
-/// What happens to a child when its owner is deleted.
+/// Whether a child is deleted with its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// It goes with its owner: the owner is referenced as controller.
@@ -148,12 +144,10 @@ pub enum Fate {
     KeptUntilOwnerGoes,
 }
 
-/// What all children of one owner have in common.
+/// The metadata shared by all children of one owner.
 #[derive(Clone, Debug)]
 pub struct Family<'a> {
-    /// The namespace.
     pub namespace: &'a Namespace,
-    /// The owner.
     pub owner: Owner,
     /// The consortium that the owner's manifest names, whether it is there yet or not.
     pub consortium: Option<ConsortiumName>,

@@ -1,4 +1,4 @@
-//! What the operator is told: flags, each with its environment variable.
+//! The operator's command line: flags, each with its environment variable.
 
 use std::net::SocketAddr;
 
@@ -8,12 +8,12 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 #[derive(Clone, Debug, Parser)]
 #[command(name = "althing-operator", version)]
 pub struct Cli {
-    /// What to do.
+    /// The subcommand to run.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What the operator can do.
+/// The operator's subcommands.
 #[derive(Clone, Debug, Subcommand)]
 pub enum Command {
     /// Watch manifests and reconcile them until SIGTERM.
@@ -60,7 +60,7 @@ pub struct RunArguments {
     /// Seconds after which a watch is begun anew. One whose connection is dead without a word is noticed after as long.
     #[arg(long, env = "ALTHING_WATCH_SECONDS", default_value_t = 240, value_parser = clap::value_parser!(u32).range(1..=290))]
     pub watch_seconds: u32,
-    /// What is logged: a level, or `tracing` directives such as `info,althing_kubernetes=debug`.
+    /// Log filter: a level, or `tracing` directives such as `info,althing_kubernetes=debug`.
     #[arg(long, env = "ALTHING_LOG", default_value = "info")]
     pub log: String,
     /// The form of log lines.

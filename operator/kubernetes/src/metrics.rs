@@ -1,4 +1,4 @@
-//! What is counted. Objects are labels only where an alert names one: certificates, conditions, blocked disruptions.
+//! The operator's metrics. Objects appear as labels only where an alert names one: certificates, conditions, blocked disruptions.
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -13,7 +13,6 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
-/// An object.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct ObjectLabels {
     namespace: String,
@@ -30,7 +29,6 @@ struct ConditionLabels {
     r#type: String,
 }
 
-/// A group.
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct GroupLabels {
     namespace: String,

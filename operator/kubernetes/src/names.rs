@@ -1,8 +1,7 @@
-//! What the children of an object are called, and how they are labelled.
+//! Names and labels of an object's children.
 //!
-//! Names come from checked names ([`althing_operator::name`]), so a child's name is a DNS label without looking again. Two
-//! owners can still want one name (Node `a-ca` and Agency `a` both a Secret `a-ca-key`): [`crate::diff`] finds that and
-//! overwrites neither.
+//! Names derive from validated names ([`althing_operator::name`]), so they are DNS labels without further checks. Two owners can still
+//! collide (Node `a-ca` and Agency `a` on the Secret `a-ca-key`): [`crate::diff`] detects that and overwrites neither.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -20,9 +19,9 @@ pub const MANAGER: &str = "althing-operator";
 
 /// Keys of labels, and their fixed values.
 pub mod label {
-    /// Who keeps an object; [`ALTHING`] on everything the operator made. Watches select by it.
+    /// Set to [`ALTHING`] on every object that the operator creates. Watches select by it.
     pub const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
-    /// What an object belongs to: `althing-node`, `althing-agency`, `althing-consortium`, `althing-group`.
+    /// The component of an object: `althing-node`, `althing-agency`, `althing-consortium` or `althing-group`.
     pub const NAME: &str = "app.kubernetes.io/name";
     /// The owner's name.
     pub const INSTANCE: &str = "app.kubernetes.io/instance";
@@ -211,18 +210,15 @@ pub const fn certificate_file(identity: &Identity) -> &'static str {
 /// same keys in both editions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mounted {
-    /// Whose.
     pub identity: Identity,
-    /// The certificate.
     pub certificate: &'static str,
-    /// What is trusted beside it.
+    /// The file name of the trusted certificates.
     pub trust: &'static str,
-    /// The key.
     pub key: &'static str,
 }
 
 impl Mounted {
-    /// What a node's pod sees: the node's identity, and that of its listener where it is another.
+    /// The identities mounted in a node's pod: the node's, and its listener's if that is separate.
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
         let edition = agency.and_then(|agency| manifests.edition_of_agency(agency));
@@ -293,7 +289,7 @@ pub fn pod_labels(
     labels
 }
 
-/// What selects a node's pods. Immutable on a StatefulSet, so it names nothing that may change.
+/// A StatefulSet's selector is immutable, so it uses only labels that never change.
 pub fn pod_selector(node: &NodeName) -> BTreeMap<String, String> {
     BTreeMap::from([
         (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
@@ -309,7 +305,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_name_of_the_longest_owner_fits_where_kubernetes_puts_it() {
+    fn names_fit_kubernetes_limits_when_owner_name_is_longest() {
         let longest = "n".repeat(NAME_BYTES_MAX);
         let node_name = NodeName::new(longest.clone()).unwrap();
         let agency = AgencyName::new(longest.clone()).unwrap();
@@ -340,7 +336,7 @@ mod tests {
     }
 
     #[test]
-    fn no_two_identities_share_a_secret_although_agency_and_node_have_one_name() {
+    fn secrets_differ_when_agency_and_node_share_a_name() {
         let agency = AgencyName::new("a").unwrap();
         let identities = [
             Identity::AgencyCa,
@@ -371,7 +367,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_secret_is_the_same_in_both_editions_and_a_pod_sees_it_under_its_edition_s_names() {
+    fn edition_changes_mounted_names_but_not_certificate_secret() {
         for (edition, expected) in [
             (
                 Cryptography::Standard,

@@ -19,7 +19,7 @@ const EVERY_ADDRESS: &str = "0.0.0.0";
 /// With a node's own names, its chain of certificates then stays within the 16 KiB that statuses and peers accept.
 pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
 
-/// What the operator was started with, as far as children depend on it.
+/// The operator's startup settings that affect children.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// The image of nodes whose manifest names none, when they are made.

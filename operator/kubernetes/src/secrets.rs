@@ -1,5 +1,5 @@
-//! What Secrets hold, as far as planning asks: public halves of keys, certificates, requests. Read when their version is new,
-//! remembered until it changes; of a key only the public half is remembered.
+//! The contents of Secrets that planning needs: public keys, certificates and requests. They are cached per resource version; private keys
+//! are never cached.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::iter;
@@ -29,7 +29,6 @@ pub const BOUGHT_CERTIFICATE_FILE: &str = "tls.crt";
 /// Where the key of an identity is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyPlace {
-    /// The Secret.
     pub secret: String,
     /// Whether a person brought it (`spec.registrar.secretName`): then it is read, and never labelled or made.
     pub is_brought: bool,
@@ -104,7 +103,7 @@ pub fn key_places(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyPlace
 /// The text files of a Secret that holds nothing private.
 pub type PublicFiles = BTreeMap<String, String>;
 
-/// What was found in the Secrets of one namespace.
+/// The public contents of one namespace's Secrets.
 #[derive(Clone, Debug, Default)]
 pub struct Contents {
     /// Keys, by identity.
@@ -163,7 +162,7 @@ impl Secrets {
         is_it.then(|| found.content.clone())
     }
 
-    /// What is remembered of a key, if it was read as this identity's.
+    /// The cached key, if it was read for this identity.
     fn remembered_key(&self, namespace: &str, entry: &Entry, identity: &Identity) -> Option<FoundKey> {
         match self.remembered(namespace, entry)? {
             Content::Key(of, found) if of == *identity => Some(found),
@@ -304,7 +303,7 @@ pub fn texts(secret: &Secret) -> PublicFiles {
     data.filter_map(text).collect()
 }
 
-/// Whether the Secret was made for certificates. Whatever else a person labelled as the operator's is not read.
+/// Whether the Secret was created for certificates. Other Secrets are not read, even if they carry the operator's label.
 fn is_certificate(entry: &Entry) -> bool {
     let Item::Secret(facts) = &entry.item else {
         return false;
@@ -361,7 +360,7 @@ mod tests {
     use crate::world::Moment;
 
     #[test]
-    fn what_a_secret_is_to_one_object_is_not_remembered_for_another_that_wants_its_name() {
+    fn cached_secret_is_not_reused_for_another_object() {
         let agency = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
         let node = Identity::Node(NodeName::new("agency-a-ca").unwrap());
         assert_eq!(names::key_secret(&agency), names::key_secret(&node));

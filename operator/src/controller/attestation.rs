@@ -22,13 +22,12 @@ const TAG: &str = "althing/attestation/v1";
 /// Where an external object carries its attestation.
 pub const FIELD: &str = "spec.external.attestation";
 
-/// What is signed: the tag, the kind and name of the object, the sequence, and every fact by its field, absent ones as such.
-/// White space around a fact is not part of it: an editor may add a line's end to a certificate.
+/// The signed content: the tag, the object's kind and name, the sequence, and each fact by field, with absent facts marked. Facts are
+/// trimmed, because an editor may append a newline to a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Statement<'a> {
     /// The kind of the object.
     pub kind: &'static str,
-    /// Its name.
     pub name: &'a str,
     /// The facts: field and value.
     pub facts: Vec<(&'static str, Option<&'a str>)>,
@@ -85,7 +84,7 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// What an agency asks for in a group; `text` is [`wishes_text`].
+    /// The statement of an agency's requests to a group; `text` is [`wishes_text`].
     pub fn wishes(group: &'a str, text: &'a str) -> Self {
         Self {
             kind: "Wishes",
@@ -100,7 +99,7 @@ impl<'a> Statement<'a> {
         format!("{}/{}", self.kind, self.name)
     }
 
-    /// What a key is to sign for it under this number.
+    /// Prepares the statement for signing under `sequence`.
     pub fn unsigned(&self, sequence: i64) -> Unsigned {
         Unsigned {
             object: self.object(),
@@ -116,7 +115,7 @@ impl<'a> Statement<'a> {
         keccak256(self.message("facts"))
     }
 
-    /// What an agency's key signs.
+    /// Encodes the statement as the bytes to sign.
     fn message(&self, sequence: &str) -> Bytes {
         let mut message = Vec::new();
         let mut put = |text: &str| {
@@ -253,7 +252,7 @@ pub fn check_wishes<'o>(
     Ok(())
 }
 
-/// What a key of this namespace signed, against what it should have signed.
+/// Compares the existing attestations of a local key with the required ones.
 #[derive(Clone, Debug)]
 pub struct Signing {
     signer: Identity,
@@ -271,7 +270,7 @@ impl Signing {
         }
     }
 
-    /// What was signed last about an object.
+    /// The latest attestation of an object.
     pub fn last(&self, object: &str) -> Option<&Attested> {
         self.before.0.get(object)
     }
@@ -308,7 +307,7 @@ impl Signing {
         None
     }
 
-    /// What is to be signed; none when everything is.
+    /// The order for the missing signatures; `None` if everything is signed.
     pub fn order(self) -> Option<AttestationOrder> {
         (!self.unsigned.is_empty()).then_some(AttestationOrder {
             signer: self.signer,
@@ -398,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sequence_grows_when_the_facts_change_and_an_older_one_is_refused() {
+    fn sequence_grows_with_new_facts_and_older_one_is_refused() {
         let (_, id) = key();
         let (old, new) = (statement(Some("0x01"), None), statement(Some("0x01"), Some("renewed")));
         let (first, record) = signed(&old, None);

@@ -14,19 +14,15 @@ const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
 /// A certificate that should exist.
 #[derive(Clone, Debug)]
 pub struct Wish<'a> {
-    /// Whose.
     pub subject: Identity,
     /// The subject's public key.
     pub public_key: NodeId,
-    /// Who signs.
     pub issuer: Identity,
     /// The issuer's certificate; none when the subject signs itself.
     pub issuer_certificate: Option<&'a Certificate>,
-    /// What it should say.
     pub profile: Profile,
     /// The subject's common name.
     pub common_name: String,
-    /// DNS names.
     pub dns_names: Vec<String>,
     /// How long it should hold.
     pub validity: SignedDuration,
@@ -34,12 +30,10 @@ pub struct Wish<'a> {
     pub request: Option<String>,
 }
 
-/// Who issues, and its certificate.
+/// The identity and certificate of an issuing authority.
 #[derive(Clone, Debug)]
 pub struct Issuer<'a> {
-    /// Whose key signs.
     pub identity: Identity,
-    /// Its certificate.
     pub certificate: &'a Certificate,
 }
 
@@ -48,7 +42,7 @@ pub struct Issuer<'a> {
 pub struct Certificate {
     /// As it was found.
     pub pem: String,
-    /// What it says.
+    /// The parsed fields of the certificate.
     pub facts: CertificateFacts,
 }
 

@@ -1,4 +1,4 @@
-//! What is of another edition than its consortium is refused, with one sentence wherever it came from.
+//! Refuses material of another edition than its consortium's, with the same message for every source.
 
 use althing_crds::v1alpha1::{Consortium, Cryptography as Declared};
 use althing_types::genesis::Cryptography;

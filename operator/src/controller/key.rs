@@ -8,10 +8,10 @@ use super::{Context, Hold, Outcome, edition};
 use crate::plan::{Identity, KeyOrder, KeyState, PublicKey};
 use crate::status::Reason;
 
-/// What says that a key has existed: then it is never made again.
+/// Evidence that a key has existed. Such a key is never generated again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Evidence<R> {
-    /// What was found, in words; none when nothing speaks of the key.
+    /// A description of the evidence; `None` if there is none.
     pub found: Option<String>,
     /// The public half that was recorded, if it was.
     pub recorded: Option<R>,

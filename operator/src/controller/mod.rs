@@ -1,8 +1,8 @@
-//! The four controllers, as far as they are pure: validate turns a spec and what was observed into values that are known to
-//! be right; plan turns those into steps, files, processes and facts.
+//! The pure parts of the four controllers: validate turns a spec and observations into checked values; plan turns those into steps, files,
+//! processes and facts.
 //!
-//! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. What is not there
-//! yet makes an object wait ([`Hold::Pending`]); only its own spec, or a lost key, stalls it ([`Hold::Wrong`]).
+//! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing dependency makes an
+//! object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Wrong`]).
 
 pub mod agency;
 pub mod attestation;
@@ -22,12 +22,11 @@ use crate::name::ConsortiumName;
 use crate::plan::{Identity, Observed, ObservedIdentity, Placement};
 use crate::status::{Facts, ObjectRef, Obstacle, Progress, Reason};
 
-/// What every controller reads.
+/// The input of every controller.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
     /// The objects of the namespace.
     pub manifests: &'a NamespaceManifests,
-    /// What the edge found.
     pub observed: &'a Observed,
     /// Where the own nodes stand.
     pub placement: &'a Placement,
@@ -36,7 +35,6 @@ pub struct Context<'a> {
 }
 
 impl<'a> Context<'a> {
-    /// What was found of an identity.
     pub fn identity(&self, identity: &Identity) -> Option<&'a ObservedIdentity> {
         self.observed.identities.get(identity)
     }
@@ -66,18 +64,17 @@ impl Hold {
         Self::Pending(Obstacle::new(reason, message))
     }
 
-    /// It is wrong.
     pub fn wrong(reason: Reason, message: impl Into<String>) -> Self {
         Self::Wrong(Obstacle::new(reason, message))
     }
 
-    /// What a field names is not there yet.
+    /// The object that `field` refers to does not exist yet.
     fn missing(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not in this namespace yet");
         Self::pending(Reason::ReferenceMissing, text)
     }
 
-    /// What a field names lacks something itself, which it says.
+    /// The object that `field` refers to is not ready; its own status gives the reason.
     fn not_ready(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not ready");
         Self::pending(Reason::DependencyNotReady, text)

@@ -1,4 +1,4 @@
-//! What an agency does on a chain.
+//! The governance calls that an agency makes on a chain.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,11 +25,9 @@ pub struct Act {
     pub group: GroupName,
     /// Its chain, as it was when this was planned.
     pub chain: Chain,
-    /// Whose.
     pub agency: AgencyName,
-    /// What.
     pub call: Call,
-    /// What it is about, as this namespace names it.
+    /// The subject under its name in this namespace.
     pub subject: String,
 }
 
@@ -64,8 +62,9 @@ pub fn signed(acts: &[Act], key: &PrivateKey) -> Result<Vec<Signed>, SignError> 
     messages.map(|message| sign(key, &message)).collect()
 }
 
-/// What it calls. What rests on the chain being as it was says so, and the chain refuses it where that has changed since: then the act is
-/// void, whenever it arrives and however often (ADR 0027).
+/// A governance call. A call that depends on the chain's state carries that precondition, and the chain refuses it if the state has
+/// changed.
+/// A stale act therefore has no effect, however late or often it arrives (ADR 0027).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// A vote. It rests on the number of its change, and on what the account itself and the committee had said by then.
@@ -88,7 +87,6 @@ pub enum Call {
     AskLease(LeaseWish),
     /// That right is given back.
     ReturnLease {
-        /// Which node.
         node: NodeId,
         /// The block in which the lease that was seen was asked for.
         asked_in: u64,
@@ -96,7 +94,7 @@ pub enum Call {
 }
 
 impl Call {
-    /// What is sent to [`abi::ADDRESS`].
+    /// The call data for [`abi::ADDRESS`].
     pub fn input(&self) -> Bytes {
         match self {
             Self::Vote { ballot, seen } => abi::vote(ballot, *seen),
@@ -110,7 +108,7 @@ impl Call {
     /// Does to a value what it does to the chain.
     ///
     /// # Errors
-    /// What the chain would refuse it with.
+    /// The refusal that the chain would return.
     pub fn play(&self, chain: &mut Governance, now: Moment, account: Address) -> Result<Outcome, Refusal> {
         match self {
             Self::Vote { ballot, seen } => chain.vote(now, account, ballot, *seen),

@@ -15,42 +15,39 @@ use crate::transaction::Chain;
 pub struct Voice {
     /// Its name.
     pub agency: AgencyName,
-    /// Its account.
     pub account: Address,
     /// Whether it votes for what the manifests declare; else a person does.
     pub follows_manifests: bool,
 }
 
-/// What an agency asks for that has no seat.
+/// A request from an agency without a seat.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ask {
-    /// Who asks.
     pub agency: AgencyName,
-    /// What for. Its field is where an entry that votes for it would stand.
+    /// The requested change. Its field is the manifest path at which an entry voting for it would be declared.
     pub entry: Entry,
 }
 
-/// What a comparison is made of, the chain apart.
+/// The inputs of a comparison, other than the chain's state.
 #[derive(Clone, Copy, Debug)]
 pub struct Opinion<'a> {
-    /// The group.
     pub group: &'a GroupName,
-    /// What its transactions need.
+    /// The parameters for building the group's transactions.
     pub chain: Chain,
-    /// What the manifest declares.
+    /// The entries declared in the manifest.
     pub entries: &'a [Entry],
-    /// What other agencies ask for.
+    /// The requests of other agencies.
     pub asks: &'a [Ask],
     /// The own agencies, in the order in which they act.
     pub voices: &'a [Voice],
-    /// What this namespace calls nodes and accounts.
+    /// This namespace's names for nodes and accounts.
     pub names: Names<'a>,
 }
 
-/// What comes of it.
+/// The result of comparing the manifest with the chain.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Agreement {
-    /// What own agencies are to do now.
+    /// The acts that local agencies must submit now.
     pub acts: Vec<Act>,
     /// Every change that is open on the chain, or declared and not so.
     pub changes: Vec<Change>,
@@ -95,7 +92,7 @@ impl Comparison<'_> {
         &self.chain.governance
     }
 
-    /// Whatever is open on the chain, whoever wants it.
+    /// Records every change that is open on the chain, regardless of its proposer.
     fn note_open(&mut self) {
         let holds = self.holds();
         let mut open = BTreeMap::new();
@@ -179,7 +176,7 @@ impl Comparison<'_> {
         if pending.gave_way && pending.lacks.is_none() {
             let voice = self.seated().next().cloned();
             if let Some(voice) = voice {
-                // What was planned before it may have taken what it needs: it is looked at again with the next block.
+                // An act planned earlier may have invalidated this one; it is reconsidered at the next block.
                 drop(self.act(&voice, subject, Call::Advance(pending.id)));
             }
         }

@@ -1,4 +1,4 @@
-//! What a person is asked: which changes can be voted on, and what each would do.
+//! Manual approval: the changes that can be voted on, and the effect of each.
 
 use althing_governance::{Ballot, ChangeId, Governance, Role, Wish};
 use althing_types::sealers::faults_tolerable;
@@ -12,7 +12,7 @@ pub struct Open {
     pub id: ChangeId,
     /// The vote for it.
     pub ballot: Ballot,
-    /// What it would do to who decides and to how many may fail, in words.
+    /// A description of the effect on voting power and fault tolerance.
     pub effect: String,
 }
 
@@ -49,7 +49,7 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
     open
 }
 
-/// What a change would do beside what it says.
+/// Describes the side effects of a change.
 fn effect(holds: &Governance, wish: &Wish) -> String {
     match wish {
         Wish::Role(node, to) => {

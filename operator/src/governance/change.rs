@@ -13,9 +13,9 @@ pub struct Change {
     pub id: String,
     /// The Node or Agency as this namespace names it, else the nodeID or account; or the key.
     pub subject: String,
-    /// What holds now.
+    /// The current value on the chain.
     pub from: String,
-    /// What would hold.
+    /// The proposed value.
     pub to: String,
     /// The weight that voted for it.
     pub votes: u64,
@@ -23,7 +23,7 @@ pub struct Change {
     pub needed: u64,
     /// Where it stands.
     pub stage: Stage,
-    /// What it waits for.
+    /// The reason why the change cannot proceed yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
 }

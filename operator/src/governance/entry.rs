@@ -8,12 +8,10 @@ use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
 
-/// One entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// Where it stands, for messages.
     pub field: String,
-    /// What it wants.
     pub wish: Wish,
     /// The number of the change.
     pub number: u64,
@@ -100,7 +98,7 @@ pub fn entries(
     (understood, lacking)
 }
 
-/// What an agency asks for, as entries; what names an unknown Node is left out.
+/// Converts an agency's requests to entries, skipping those that name an unknown Node.
 pub fn asked(
     agency: &AgencyName,
     wishes: &SignedWishes,

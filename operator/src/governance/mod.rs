@@ -1,4 +1,4 @@
-//! What a namespace wants to hold on the chain, against what holds there: votes, and what they still lack (GOVERNANCE.md 1).
+//! Compares a namespace's declared state with the chain to derive votes and their unmet requirements (GOVERNANCE.md 1).
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
@@ -7,9 +7,9 @@
 //! Act ─▶ crate::transaction, signed with the agency's governance key
 //! ```
 //!
-//! Invariants: only an entry that is there, with the number that is next or of a change that lapsed, makes a vote; what is absent or
-//! older says nothing (DESIGN.md 5.11). A change of the committee and a forced one are for people alone. Acts repeat until the chain shows what
-//! they did: planned on the same block they are the same transaction, and on a later one the chain refuses what was done already.
+//! Invariants: an entry causes a vote only if it has the next number or that of a lapsed change; missing and older entries have no effect
+//! (DESIGN.md 5.11). Committee changes and forced changes need manual approval. Acts repeat until the chain reflects them: planned on the
+//! same block they are the same transaction, and on a later one the chain refuses the duplicate.
 
 mod act;
 mod agree;

@@ -1,4 +1,4 @@
-//! What subjects are called, as one namespace knows them.
+//! The names of governance subjects within one namespace.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,6 @@ const ID_LETTERS: usize = 14;
 /// The Nodes and Agencies of a namespace.
 #[derive(Clone, Copy, Debug)]
 pub struct Names<'a> {
-    /// The Nodes.
     pub nodes: &'a BTreeMap<NodeName, NodeId>,
     /// The Agencies.
     pub accounts: &'a BTreeMap<AgencyName, Address>,

@@ -1,4 +1,4 @@
-//! What is asked of a node at `/group/<id>`, as JSON-RPC, and what its answers say. An edge only carries both.
+//! Builds JSON-RPC requests for a node's `/group/<id>` and parses the responses. An edge only transports them.
 
 use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
@@ -28,7 +28,7 @@ pub fn ask_state() -> Value {
     ])
 }
 
-/// What a node answered to [`ask_state`].
+/// Parses a node's response to [`ask_state`].
 pub fn told_state(answer: &Value) -> Result<ChainView, Answer> {
     let block: Value = told(answer, 0)?;
     let number = |field: &str| {

@@ -1,4 +1,4 @@
-//! What holds on a chain, as an own node that is in sync told it.
+//! The state of a chain, as reported by a local node that is in sync.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::plan::{GroupRole, NodeReport};
 pub struct ChainView {
     /// That block.
     pub now: Moment,
-    /// What holds; votes that are too old are not in it.
+    /// Excludes expired votes.
     pub governance: Governance,
 }
 
@@ -27,7 +27,6 @@ pub enum Answer {
         /// How many bytes.
         found: usize,
     },
-    /// It refused.
     #[error("the node refused: {message}")]
     Refused {
         /// In its words.
@@ -36,7 +35,7 @@ pub enum Answer {
     /// Something else than an answer.
     #[error("the node answered {found}")]
     Other {
-        /// What, at most its beginning.
+        /// The offending value, possibly truncated.
         found: String,
     },
     /// A newer node's state, or a spoilt one.
@@ -98,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_highest_node_in_sync_is_asked_and_none_that_has_halted_or_is_behind() {
+    fn query_picks_highest_node_in_sync_and_not_halted() {
         let group = GroupId::try_from(1).unwrap();
         let report = |height, in_sync, halted: Option<&str>| NodeReport {
             groups: BTreeMap::from([(

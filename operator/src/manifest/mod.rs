@@ -34,15 +34,10 @@ pub struct Manifests {
 /// The objects of one namespace, by kind and name.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamespaceManifests {
-    /// The namespace.
     pub namespace: Namespace,
-    /// Its Consortiums.
     pub consortiums: BTreeMap<ConsortiumName, Consortium>,
-    /// Its Agencies.
     pub agencies: BTreeMap<AgencyName, Agency>,
-    /// Its Groups.
     pub groups: BTreeMap<GroupName, Group>,
-    /// Its Nodes.
     pub nodes: BTreeMap<NodeName, Node>,
 }
 
@@ -88,7 +83,7 @@ impl NamespaceManifests {
     }
 }
 
-/// What is wrong with one place of one manifest.
+/// A fault and its location in a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{file}, document {document}{}: {what}", object.as_ref().map(|o| format!(", {o}")).unwrap_or_default())]
 pub struct ManifestError {
@@ -98,11 +93,10 @@ pub struct ManifestError {
     pub document: usize,
     /// `Kind/name`, when that much could be read.
     pub object: Option<String>,
-    /// What is wrong.
     pub what: ManifestFault,
 }
 
-/// What may be wrong with a manifest.
+/// The reasons for refusing a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ManifestFault {
     /// Not YAML.
@@ -111,7 +105,6 @@ pub enum ManifestFault {
     /// Too much of it.
     #[error("{what}: found {found}, at most {accepted} are accepted")]
     TooMuch {
-        /// Of what.
         what: &'static str,
         /// How much.
         found: usize,
@@ -124,7 +117,6 @@ pub enum ManifestFault {
     /// A rule between fields does not hold.
     #[error("{field}: {rule}")]
     Rule {
-        /// Where.
         field: String,
         /// The rule, in words.
         rule: String,
@@ -134,7 +126,6 @@ pub enum ManifestFault {
     Twice {
         /// The file of the first.
         first_file: String,
-        /// Its document.
         first_document: usize,
     },
 }

@@ -324,7 +324,7 @@ fn typed<T: DeserializeOwned>(value: Value) -> Result<T, ManifestFault> {
     serde_json::from_value(value).map_err(|error| ManifestFault::Yaml(error.to_string()))
 }
 
-/// What is wrong and where; the lines after it draw a picture of the text.
+/// The first line gives the error and its position; the rest is a source excerpt.
 fn first_line(text: &str) -> String {
     text.lines().next().unwrap_or_default().trim_end_matches(':').to_owned()
 }

@@ -11,9 +11,8 @@ use serde_json::Value;
 pub struct FieldError {
     /// The path of the field, such as `spec.genesis.sealers[2]`.
     pub field: String,
-    /// What was found, shortened.
+    /// The offending value, possibly truncated.
     pub found: String,
-    /// What is accepted.
     pub accepted: String,
 }
 

@@ -1,5 +1,5 @@
-//! What was accepted stays in force. A manifest that is changed into one that does not work says so, and its neighbours go on with the spec
-//! that worked last, which is kept for this.
+//! The last accepted spec stays in force. A manifest that becomes invalid reports the error, and dependent objects continue with the stored
+//! last working spec.
 //!
 //! Other agencies' objects need none of this: their facts have attestations, of which the newest accepted one holds.
 
@@ -81,7 +81,7 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
         .collect()
 }
 
-/// What is wrong, or names what is not there. Whatever is under way becomes right by itself.
+/// True for an invalid spec or a missing reference. Other holds resolve by themselves.
 fn is_of_the_spec(hold: &Hold) -> bool {
     match hold {
         Hold::Wrong(_) => true,
@@ -126,7 +126,7 @@ fn restored(ctx: &Context<'_>, refused: &Refused) -> NamespaceManifests {
             ObjectRef::Node(name) => manifests.nodes.get_mut(name).map(|it| {
                 let written = it.spec.deletion_policy;
                 put(&mut it.spec, text);
-                // Whatever else is wrong with it: who wants to keep the key and the ledger keeps them.
+                // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
                 if written != Some(DeletionPolicy::Delete) {
                     it.spec.deletion_policy = written;
                 }

@@ -1,5 +1,5 @@
-//! Who is cut off the network now (GOVERNANCE.md 4): the registrar's list, without the sealers on it. They leave by vote first, or
-//! a revocation would cost a group its quorum that no vote has agreed to lose.
+//! The revocations enforced on the network now (GOVERNANCE.md 4): the registrar's list without current sealers. Sealers must be voted out
+//! first, or a revocation could cost a group its quorum without a vote.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,12 @@ use crate::status::ObjectRef;
 /// The cut-off of each consortium.
 pub(crate) type CutOffs = BTreeMap<ConsortiumName, CutOff>;
 
-/// What one consortium's nodes keep out.
+/// The revocations that one consortium's nodes enforce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CutOff {
-    /// Who is kept out now.
+    /// The entries in force now.
     pub(crate) list: RevocationList,
-    /// Who is revoked and still a sealer, and what that waits for, in words.
+    /// Descriptions of revoked nodes that are still sealers, with the reason for the delay.
     pub(crate) waiting: Vec<String>,
 }
 
@@ -38,7 +38,7 @@ struct Sealer {
     groups: Vec<GroupName>,
 }
 
-/// What each consortium of a namespace keeps out.
+/// Computes the enforced revocations of each consortium in a namespace.
 pub(crate) fn cut_offs(ctx: &Context<'_>, findings: &Findings) -> CutOffs {
     let chains = findings
         .chains
@@ -59,7 +59,7 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
         return cut;
     }
     let listed = &consortium.revocations;
-    // Nobody knows that a sealer is not meant whose agency or certificate no manifest tells any more.
+    // If no manifest gives a sealer's agency or certificate any more, a revocation might match that sealer.
     let unknown = |what: fn(&Sealer) -> &Option<String>| sealers.values().find(|sealer| what(sealer).is_none());
     if let Some(sealer) = unknown(|sealer| &sealer.agency).filter(|_| !listed.agencies.is_empty()) {
         cut.waiting.extend(
@@ -135,8 +135,8 @@ pub(crate) fn sealers_of(ctx: &Context<'_>, findings: &Findings, group: &GroupNa
     }
 }
 
-/// Who sealed a group when that was told last, else at its beginning. Who was voted out is not let in again because nobody can say so
-/// at the moment.
+/// A group's last reported sealers, else those of its genesis. A sealer that was voted out must not be readmitted just because no node is
+/// reporting.
 fn known(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
     let last = ctx.facts(&ObjectRef::Group(group.clone())).map(|facts| &facts.sealers);
     let recorded = || GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok();

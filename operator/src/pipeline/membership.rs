@@ -43,12 +43,12 @@ impl Findings {
                 chain.governance.sealers().as_slice().contains(id) || chain.governance.observers().contains(id);
             return is_known || is_newer_member(ctx, node, group, chain);
         }
-        // Nobody tells: who has the files keeps them, and who has left is not given them again.
+        // Without a report, keep the current state: a node with the files keeps them, and one that has left does not get them back.
         let has_files = id_of(group).is_some_and(|id| processes::groups_written(ctx, node).contains(&id));
         has_files || is_founder() && !has_left(ctx, name, id)
     }
 
-    /// What holds on the chain of a group, as an own node says.
+    /// The state of a group's chain, as reported by a local node.
     pub(crate) fn told<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
         let known = self.groups.get(group)?.as_ref().ok()?;
         let view = ctx.observed.chains.get(group)?;

@@ -1,4 +1,4 @@
-//! What every own process needs: to be started, to be disturbed in its turn, or to be left alone.
+//! Decides whether each local process is started, disrupted in its turn, or left alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,14 +18,14 @@ use crate::plan::{
 };
 use crate::status::Reason;
 
-/// What there is to do about the processes of a namespace.
+/// The pending work on a namespace's processes.
 #[derive(Debug)]
 pub(crate) struct Work {
     /// Where everything stands.
     pub(crate) scene: Scene,
-    /// What needs no turn: nodes that do not run, and groups a node takes up by itself.
+    /// Steps that need no turn: for stopped nodes, and for groups that a node loads by itself.
     free: Vec<Step>,
-    /// What needs one.
+    /// Disruptive steps, which must wait for their turn.
     disturbing: BTreeMap<NodeName, (DisruptionReason, Step)>,
     /// Nodes somebody else wants to disturb.
     wishes: BTreeMap<NodeName, DisruptionReason>,
@@ -148,8 +148,8 @@ impl Work {
     }
 }
 
-/// What a node runs as, as far as `wanted` asks: its record, and the groups it says it has taken up since. Settings are as
-/// wanted when either says so: a container that its kubelet restarted has read them without a new record.
+/// The running process, for comparison with `wanted`: its record plus the groups it reports having loaded since. Settings count as current
+/// if either the record or the report matches: a container restarted by its kubelet reads them without a new record.
 fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Process {
     let report = ctx.observed.reports.get(&wanted.node);
     let told = |group: &ProcessGroup| report.and_then(|report| report.groups.get(&group.id));

@@ -32,7 +32,7 @@ pub(crate) struct Run {
     pub(crate) files: NodeFiles,
     pub(crate) process: Process,
     pub(crate) network: NodeNetwork,
-    /// What of its manifest or of its groups' does not hold, in words. The node runs without it.
+    /// Descriptions of the settings in the node's or its groups' manifests that are not in force. The node runs without them.
     pub(crate) notes: Vec<String>,
 }
 

@@ -22,7 +22,6 @@ use crate::plan::Identity;
 /// A list to sign.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RevocationOrder {
-    /// Who signs it.
     pub issuer: Identity,
     /// The number of the list: a later one has a greater.
     pub number: u64,
@@ -30,7 +29,7 @@ pub struct RevocationOrder {
     pub this_update: Timestamp,
     /// Until when there is a later one.
     pub next_update: Timestamp,
-    /// What is revoked. A serial that is named twice stands once, with its earlier moment.
+    /// A serial that appears twice is listed once, with the earlier time.
     pub revoked: Vec<Revoked>,
 }
 
@@ -74,7 +73,7 @@ fn sign(
         issuer: name,
         this_update,
         next_update: Some(next_update),
-        // What revokes nothing leaves them out (RFC 5280, 5.1.2.6).
+        // An empty list must omit the field (RFC 5280, 5.1.2.6).
         revoked_certificates: (!entries.is_empty()).then_some(entries),
         crl_extensions: Some(vec![extension(false, &authority)?, extension(false, &number)?]),
     };

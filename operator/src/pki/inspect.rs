@@ -40,29 +40,23 @@ pub enum InspectError {
     /// Issued by somebody else than claimed.
     #[error("issued by {found:?}, not by {accepted:?}")]
     Issuer {
-        /// Who the certificate names.
+        /// The name in the certificate.
         found: String,
-        /// Who was expected.
+        /// The expected name.
         accepted: String,
     },
     /// The signature is not by the issuer's key.
     #[error("it is not signed with the key of {issuer:?}: {why}")]
-    Signature {
-        /// The issuer.
-        issuer: String,
-        /// What is wrong with the signature.
-        why: SignedError,
-    },
+    Signature { issuer: String, why: SignedError },
     /// Its key is of another edition than its issuer's.
     #[error(
         "it is over {found}; accepted: {accepted}, because {issuer:?}, which signed it, has one: a chain is of one edition. Have it issued over {accepted}"
     )]
     Edition {
-        /// The issuer.
         issuer: String,
-        /// What it is over, in words.
+        /// A description of the certified key.
         found: String,
-        /// What it should be over, in words.
+        /// A description of the expected key.
         accepted: String,
     },
     /// The issuer may not issue.
@@ -70,7 +64,7 @@ pub enum InspectError {
     NoAuthority(String),
 }
 
-/// What a certificate says.
+/// The parsed fields of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CertificateFacts {
     /// The subject's common name.
@@ -112,7 +106,7 @@ impl CertificateFacts {
         Some(PublicKey::Identity(self.cryptography?, self.public_key?))
     }
 
-    /// What it is over, for the middle of a sentence.
+    /// Describes the certified key, for use inside a sentence.
     pub fn key_in_words(&self) -> String {
         match self.key() {
             Some(key) => key.kind().to_string(),
@@ -182,7 +176,7 @@ fn check_edition(subject: &X509Certificate<'_>, issuer: &X509Certificate<'_>) ->
     })
 }
 
-/// What an issuer's certificate gives to those that it signs.
+/// The parts of an issuer's certificate that are needed to issue under it.
 pub(super) struct Authority {
     pub(super) facts: CertificateFacts,
     /// Its name in DER.
@@ -211,8 +205,8 @@ pub(super) fn authority(text: &str) -> Result<Authority, InspectError> {
     })
 }
 
-/// SHA-256 over a set of certificates, as a node tells its peers: in ascending byte order, each after its length (4 bytes,
-/// big-endian), each once. What is no certificate is not counted.
+/// SHA-256 over a set of certificates, as a node reports it to its peers: deduplicated, in ascending byte order, each prefixed with its
+/// length (4 bytes, big-endian). Input that cannot be decoded is skipped.
 pub fn trust_hash<'p>(pems: impl Iterator<Item = &'p str>) -> B256 {
     let ders = pems.filter_map(|pem| Some(blocks(pem).ok()?.first()?.contents.clone()));
     let ders: BTreeSet<Vec<u8>> = ders.collect();

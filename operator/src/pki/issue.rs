@@ -29,9 +29,7 @@ pub enum IssueError {
         "the certificate of {subject} by {issuer} would be over {found}; accepted: {accepted}, because the issuer's is one and a chain is of one edition. Make it over {accepted}"
     )]
     Edition {
-        /// The subject.
         subject: String,
-        /// The issuer.
         issuer: String,
         /// The kind of the subject's key.
         found: KeyKind,
@@ -40,19 +38,13 @@ pub enum IssueError {
     },
     /// The issuer's certificate cannot be read.
     #[error("the certificate of {issuer}: {source}")]
-    Issuer {
-        /// The issuer.
-        issuer: String,
-        /// Why.
-        source: InspectError,
-    },
+    Issuer { issuer: String, source: InspectError },
     /// The issuer's certificate is of another key.
     #[error("the certificate of {0} belongs to another key than the one that would sign")]
     IssuerKey(String),
     /// The validity ends before it begins, or no certificate can carry it.
     #[error("the certificate of {subject} would hold from {from} to {to}")]
     Validity {
-        /// The subject.
         subject: String,
         /// Its begin.
         from: Timestamp,
@@ -61,18 +53,12 @@ pub enum IssueError {
     },
     /// A name that no certificate can carry.
     #[error("the certificate of {subject} cannot be written: {why}")]
-    Encoding {
-        /// The subject.
-        subject: String,
-        /// Why.
-        why: String,
-    },
+    Encoding { subject: String, why: String },
 }
 
-/// Who signs.
+/// The key and certificate of an issuer.
 #[derive(Debug)]
 pub struct IssuerMaterial<'a> {
-    /// Its key.
     pub key: &'a PrivateKey,
     /// Its certificate in PEM; none when the order is self-signed.
     pub certificate: Option<&'a str>,

@@ -35,9 +35,8 @@ pub enum KeyError {
     /// A key of another purpose, or of no edition.
     #[error("found {found}; accepted: {accepted}")]
     Curve {
-        /// What it is.
         found: String,
-        /// What would be right in one of the editions.
+        /// The key types that either edition accepts.
         accepted: String,
     },
 }
@@ -49,7 +48,7 @@ pub struct PrivateKey {
     half: Half,
 }
 
-/// What signs with it.
+/// The signer behind a private key.
 enum Half {
     Identity(Arc<dyn NodeKey>),
     Account(Arc<dyn AccountKey>),

@@ -12,7 +12,7 @@
 use jiff::SignedDuration;
 use serde::{Deserialize, Serialize};
 
-/// What a certificate is for; written into its OU.
+/// The purpose of a certificate, written into its OU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
@@ -20,7 +20,6 @@ pub enum Role {
     Chain,
     /// An agency certificate.
     Agency,
-    /// A node.
     Node,
     /// An application.
     Sdk,
@@ -74,7 +73,7 @@ impl Role {
     }
 }
 
-/// What goes into a certificate beside its key, serial and dates.
+/// The contents of a certificate other than its key, serial and dates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Profile {
     /// The role: OU, CA or not, usages.

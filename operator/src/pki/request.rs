@@ -39,9 +39,7 @@ pub enum RequestError {
     Content {
         /// Which part.
         field: &'static str,
-        /// What was found.
         found: String,
-        /// What would be accepted.
         accepted: &'static str,
     },
 }

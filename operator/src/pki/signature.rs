@@ -30,7 +30,7 @@ mod tests {
     use crate::plan::KeyKind;
 
     #[test]
-    fn an_identity_s_signature_holds_for_its_key_and_message_only_in_both_editions() {
+    fn signature_verifies_only_for_its_key_and_message() {
         for kind in [KeyKind::P256, KeyKind::Sm2] {
             let key = |seed| PrivateKey::generate(kind, &mut entropy(seed)).unwrap();
             let (key, other) = (key(1), key(2));

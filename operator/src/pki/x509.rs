@@ -64,7 +64,7 @@ pub(super) fn key_identifier(key: SubjectPublicKeyInfoRef<'_>) -> der::Result<Oc
     OctetString::new(hash.as_ref().get(..KEY_IDENTIFIER_BYTES).unwrap_or_default())
 }
 
-/// What a certificate and a request say beside name and key.
+/// The fields shared by certificates and requests, other than name and key.
 pub(super) struct Contents<'a> {
     pub(super) profile: &'a Profile,
     pub(super) dns_names: &'a [String],
@@ -78,7 +78,7 @@ impl Contents<'_> {
         is_given.then(|| extension(false, &SubjectAltName(names))).transpose()
     }
 
-    /// What the key may sign.
+    /// The key usage extension, marked critical.
     pub(super) fn usage(&self) -> der::Result<Extension> {
         extension(true, &KeyUsage(self.key_usages()))
     }

@@ -1,4 +1,4 @@
-//! What own agencies and the registrar have signed for others, and what is to be signed.
+//! Existing and pending attestations of local agencies and the registrar.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::pki::{PrivateKey, signature};
 use crate::plan::Identity;
 
-/// What an agency signed last about one object.
+/// An agency's latest attestation of one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Attested {
@@ -36,7 +36,7 @@ impl Attested {
     }
 }
 
-/// What an agency signed last, by `Kind/name`. Entries outlive their objects, so that a sequence never begins again.
+/// An agency's latest attestations, by `Kind/name`. Entries outlive their objects, so that a sequence never restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Attestations(pub BTreeMap<String, Attested>);
@@ -64,9 +64,9 @@ pub struct Unsigned {
     pub sequence: i64,
     /// The fingerprint of the facts.
     pub facts: B256,
-    /// What is signed, as the key's edition hashes it.
+    /// The bytes to sign; the key's edition determines the hash.
     pub message: Bytes,
-    /// What an agency's nodes say, where it is among the facts.
+    /// The trust report of the agency's nodes, if the facts include one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
 }
@@ -75,11 +75,10 @@ pub struct Unsigned {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AttestationOrder {
-    /// Whose key: an agency's, or the chain key.
+    /// An agency's key or the chain key.
     pub signer: Identity,
-    /// What was signed before.
+    /// The signer's existing attestations.
     pub before: Attestations,
-    /// What is to be signed.
     pub unsigned: Vec<Unsigned>,
 }
 

@@ -12,7 +12,6 @@ use crate::plan::Identity;
 /// Which file: the owning node's folder (that of `config.ini`) and a path below it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct FileRef {
-    /// The node.
     pub node: NodeName,
     /// The path below the node's folder, such as `config.ini` or `conf/node.crt`. Made of constants and numbers only: nothing
     /// from a manifest is in it.
@@ -28,13 +27,11 @@ impl fmt::Display for FileRef {
 /// A file as it should be.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct File {
-    /// Where.
     pub at: FileRef,
-    /// What.
     pub content: FileContent,
 }
 
-/// What a file holds.
+/// The desired content of a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum FileContent {
@@ -44,7 +41,7 @@ pub enum FileContent {
     PrivateKey(Identity),
 }
 
-/// What is found where a file should be.
+/// The content found at a file's path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ObservedFile {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName};
 use crate::pki::profile::Profile;
 
-/// Whose key it is, within one namespace. At most one key ever exists under one identity.
+/// The owner of a key within one namespace. At most one key ever exists per identity.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Identity {
@@ -21,20 +21,20 @@ pub enum Identity {
     AgencyCa(AgencyName),
     /// The agency's account on the chain: votes. A key without a certificate.
     Governance(AgencyName),
-    /// What the agency's applications present to its nodes.
+    /// The client identity of the agency's applications.
     Sdk(AgencyName),
-    /// What administers the agency's nodes.
+    /// The client identity that administers the agency's nodes.
     Admin(AgencyName),
     /// A node: its public key is the nodeID.
     Node(NodeName),
     /// An agency's client authority, where clients are not under the chain ([`crate::clients`]): signs itself, its sdk and admin
     /// certificates and those of its nodes' listeners.
     ClientAuthority(AgencyName),
-    /// What a node's listener shows clients, where it is not the node's own.
+    /// The identity that a node's listener presents to clients, if separate from the node's.
     Listener(NodeName),
 }
 
-/// What an identity is for; the first half of its text form.
+/// The role of an identity; the first half of its text form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum IdentityKind {
@@ -88,7 +88,6 @@ impl IdentityKind {
         matches!(self, Self::Sdk | Self::Admin)
     }
 
-    /// What keys of this kind sign.
     pub const fn purpose(self) -> KeyPurpose {
         match self {
             Self::Governance => KeyPurpose::Account,
@@ -112,7 +111,6 @@ impl Identity {
         Self::ChainCa(ChainKeyName::first(consortium))
     }
 
-    /// What it is for.
     pub const fn kind(&self) -> IdentityKind {
         match self {
             Self::ChainCa(_) => IdentityKind::ChainCa,
@@ -139,7 +137,6 @@ impl Identity {
         }
     }
 
-    /// What its key signs.
     pub const fn purpose(&self) -> KeyPurpose {
         self.kind().purpose()
     }
@@ -152,7 +149,7 @@ impl fmt::Display for Identity {
     }
 }
 
-/// What a key is for. With the edition of the consortium it says which curve the key is on.
+/// The use of a key. Together with the consortium's edition it determines the curve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum KeyPurpose {
@@ -187,7 +184,6 @@ impl KeyKind {
         }
     }
 
-    /// What keys of this kind are for.
     pub const fn purpose(self) -> KeyPurpose {
         match self {
             Self::P256 | Self::Sm2 => KeyPurpose::Identity,
@@ -195,7 +191,7 @@ impl KeyKind {
         }
     }
 
-    /// Whose edition it is.
+    /// The edition that this kind of key belongs to.
     pub const fn cryptography(self) -> Cryptography {
         match self {
             Self::P256 | Self::Secp256k1 => Cryptography::Standard,
@@ -255,7 +251,6 @@ impl PublicKey {
 /// read back, never overwritten (DESIGN.md 5.1).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct KeyOrder {
-    /// Whose key.
     pub identity: Identity,
     /// Its purpose and curve.
     pub kind: KeyKind,
@@ -277,9 +272,8 @@ pub struct RequestOrder {
 /// A certificate to issue. The key of the subject exists already and stays: renewal changes dates and serial only.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CertificateOrder {
-    /// Whose certificate.
     pub subject: Identity,
-    /// Who signs it; the subject itself for the chain certificate.
+    /// Equal to the subject for the chain certificate.
     pub issuer: Identity,
     /// Extensions and role.
     pub profile: Profile,

@@ -45,10 +45,9 @@ use crate::governance::Act;
 use crate::name::{ConsortiumName, GroupName, Namespace};
 use crate::status::{ObjectRef, ObjectStatus};
 
-/// What is to be done in one namespace, and what is to be said about it.
+/// The actions to take and the statuses to report in one namespace.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct NamespacePlan {
-    /// The namespace.
     pub namespace: Namespace,
     /// Everything as it should be, as far as it can be known now.
     pub desired: Desired,
@@ -56,7 +55,7 @@ pub struct NamespacePlan {
     pub steps: Vec<Step>,
     /// Nodes that wait for their turn to be disturbed.
     pub disruptions: Vec<Disruption>,
-    /// What own agencies are to do on the chains; repeated until the chains show it.
+    /// The acts of local agencies, repeated until the chains reflect them.
     pub acts: Vec<Act>,
     /// The leases that own agencies have on the chains, or wait for: they are given back when their nodes are in sync again.
     pub leases: Vec<HeldLease>,
@@ -107,7 +106,6 @@ fn by_text<S: Serializer>(accepted: &BTreeMap<ObjectRef, String>, serializer: S)
 /// A genesis, rendered once and kept verbatim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct GenesisRecord {
-    /// The group.
     pub group: GroupName,
     /// Its number.
     pub id: GroupId,

@@ -1,4 +1,4 @@
-//! What an edge found: public facts only. Private keys are known here by their public halves (DESIGN.md 5.3).
+//! An edge's observations: public facts only. Private keys are represented by their public keys (DESIGN.md 5.3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,11 +33,11 @@ pub struct Observed {
     pub data: BTreeSet<NodeName>,
     /// Processes that run or ran.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
-    /// What running nodes say about themselves; a node that was not asked or did not answer is missing.
+    /// The reports of running nodes. Omits nodes that were not queried or did not answer.
     pub reports: BTreeMap<NodeName, NodeReport>,
-    /// What running nodes show their peers, and what these show them.
+    /// The certificates that running nodes and their peers present to each other.
     pub shown: BTreeMap<NodeName, Shown>,
-    /// What holds on the chains, as own nodes that are in sync said; a group nobody told of is missing.
+    /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
@@ -57,7 +57,7 @@ pub struct Observed {
     pub obstructed: BTreeMap<NodeName, Obstruction>,
     /// The machine that each node runs on, where there are several.
     pub machines: BTreeMap<NodeName, String>,
-    /// What stands in the way of a node's process, as the edge knows it.
+    /// Problems detected by the edge that keep a node's process from running.
     pub troubles: BTreeMap<NodeName, Trouble>,
     /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
     pub accepted: BTreeMap<ObjectRef, String>,
@@ -69,9 +69,8 @@ pub struct Observed {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Obstruction {
-    /// What kind it is of.
     pub kind: ObstructionKind,
-    /// What was found, and what ends it.
+    /// The finding and its remedy.
     pub message: String,
 }
 
@@ -80,7 +79,7 @@ pub struct Obstruction {
 pub enum ObstructionKind {
     /// Its volume is being deleted and goes with its process, the ledger with it.
     VolumeDeleted,
-    /// Its machine takes no new process. Who drains the machine wants exactly that.
+    /// The node's machine accepts no new process, as is intended during a drain.
     MachineClosed,
     /// One of its objects has not been accepted, so that a restart would bring a change only in part. It can still be moved.
     NotAccepted,
@@ -88,13 +87,12 @@ pub enum ObstructionKind {
     PodRefused,
 }
 
-/// What stands in the way of a node's process outside of the node.
+/// A problem outside the node that keeps its process from running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Trouble {
-    /// What kind it is of.
     pub kind: TroubleKind,
-    /// What was found, in the words of who found it.
+    /// The message of the component that detected the problem.
     pub message: String,
 }
 
@@ -117,10 +115,9 @@ pub enum TroubleKind {
     Unschedulable,
 }
 
-/// What was found of one identity.
+/// The observed key and certificate material of one identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObservedIdentity {
-    /// Its key.
     pub key: KeyState,
     /// Its certificate in PEM, the leaf first. [`crate::pki::inspect`] reads it.
     pub certificate: Option<String>,
@@ -157,7 +154,7 @@ impl KeyState {
 /// A process as the edge knows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedProcess {
-    /// What it was started with.
+    /// The settings with which the process was started.
     pub process: Process,
     /// Where it stands.
     pub state: ProcessState,

@@ -13,11 +13,9 @@ use crate::plan::DisruptionReason;
 /// and which only a restart makes good.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Process {
-    /// Its namespace.
     pub namespace: Namespace,
     /// Its name.
     pub node: NodeName,
-    /// Its agency.
     pub agency: AgencyName,
     /// Its identity. The node refuses to start with another key, and so does the plan.
     pub node_id: NodeId,
@@ -73,10 +71,9 @@ pub struct ProcessGroup {
     pub settings_digest: B256,
 }
 
-/// What a container around a node is made of. Whatever is in it makes a new container when it changes.
+/// The settings of a node's container. Changing any of them replaces the container.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Container {
-    /// The image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image: Option<String>,
     /// `spec.resources` as JSON, its keys in order; none for the usual ones.
@@ -88,8 +85,8 @@ pub struct Container {
 }
 
 impl Container {
-    /// What a node runs in whose manifest asks for this. Usual resources are left out: they may be written down without a restart, and
-    /// another version may have others.
+    /// Merges the manifest's settings with the defaults in `usual`. Default resources are omitted, so that stating them explicitly causes
+    /// no restart, and because another version may have other defaults.
     pub fn over(self, usual: &Self) -> Self {
         let Self { image, resources, .. } = self;
         Self {
@@ -109,7 +106,6 @@ pub struct Endpoint {
     pub client_listen: String,
     /// The name or address other nodes dial, without the port.
     pub advertise: String,
-    /// The ports.
     pub ports: Ports,
     /// Where its files are.
     pub folders: Folders,
@@ -119,7 +115,7 @@ pub struct Endpoint {
     pub rpc_security: RpcSecurity,
     /// Where its log goes.
     pub log: LogTarget,
-    /// What it runs in where its manifest says nothing; none where nodes run as plain processes.
+    /// The default container settings; `None` where nodes run as plain processes.
     pub container: Option<Container>,
     /// The images that it may run, each in full or as a prefix before `*`; all when empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -208,19 +204,18 @@ pub enum LogTarget {
 pub struct Peer {
     /// Its name in this namespace.
     pub node: NodeName,
-    /// Who must answer; none until it is known.
+    /// The nodeID expected at the address; `None` until it is known.
     pub node_id: Option<NodeId>,
     /// `host:port`, the host a name or an address.
     pub address: String,
 }
 
-/// What passes in and out of a node.
+/// The inbound and outbound connections of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeNetwork {
-    /// The node.
     pub node: NodeName,
     /// Where it listens.
     pub endpoint: Endpoint,
-    /// Whom it dials, ascending by name.
+    /// The peers that the node dials, ascending by name.
     pub peers: Vec<Peer>,
 }

@@ -1,6 +1,6 @@
-//! What nodes say about themselves: the answer of their RPC method `althing_status`.
+//! Node reports: the response of the RPC method `althing_status`.
 //!
-//! Fields that are not known here are passed over, so that a newer node still answers an older operator.
+//! Unknown fields are ignored, so that an older operator can read a newer node's report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ pub struct NodeReport {
     /// The version of the program.
     #[serde(default)]
     pub version: String,
-    /// What it shows and trusts, and its peers.
+    /// The certificates that the node and its peers present and trust.
     #[serde(flatten)]
     pub shown: Shown,
     /// Every group it runs, by number.
@@ -22,7 +22,7 @@ pub struct NodeReport {
     pub groups: BTreeMap<GroupId, GroupReport>,
 }
 
-/// What a running node shows its peers and trusts, and what they showed and told it last.
+/// The certificates that a running node presents and trusts, and those last reported by its peers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Shown {
@@ -54,11 +54,10 @@ pub struct GroupReport {
     pub height: u64,
     /// The view of its consensus.
     pub view: u64,
-    /// Who leads this view.
+    /// The leader of this view.
     pub leader: Option<NodeId>,
     /// The sealers of the next height.
     pub sealers: Vec<NodeId>,
-    /// What the node is in the group.
     pub role: Option<GroupRole>,
     /// Whether it holds the newest block it knows of and, as a sealer, votes.
     pub in_sync: bool,
@@ -78,7 +77,7 @@ impl GroupReport {
     }
 }
 
-/// What a node is in a group.
+/// The role of a node in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum GroupRole {
@@ -96,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_read_by_its_field_names_and_what_is_new_is_passed_over() {
+    fn report_parses_by_field_name_and_ignores_unknown_fields() {
         let id = "07".repeat(64);
         let answer = serde_json::json!({
             "version": "0.2.0", "nodeId": id, "uptime": 7,

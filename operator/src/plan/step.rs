@@ -21,7 +21,6 @@ pub enum Step {
     IssueCertificate(CertificateOrder),
     /// Keep a certificate that somebody else issued for a key of this namespace.
     KeepCertificate {
-        /// Whose.
         subject: crate::plan::Identity,
         /// The certificate in PEM.
         certificate: String,

@@ -40,7 +40,7 @@ fn document(kind: &str, name: &str, spec: &Value) -> Value {
     })
 }
 
-/// What agency-a gives away: itself with node-0 and its hash of group-1.
+/// The bundle of agency-a: the agency, node-0 and its hash of group-1.
 fn bundle(plan: &NamespacePlan) -> Vec<Value> {
     let (of_agency, of_node, of_group) = (facts(plan, &agency()), facts(plan, &node_0()), facts(plan, &group_1()));
     let signed = &of_group.attestations[&AgencyName::new("agency-a").unwrap()];
@@ -141,7 +141,7 @@ fn says(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
 }
 
 #[test]
-fn every_own_agency_node_and_genesis_is_signed_and_the_bundle_is_accepted() {
+fn bundle_signs_agencies_nodes_and_genesis_and_is_accepted() {
     let scene = scene();
     let plan = scene.read_by(&mut MemoryEdge::default(), &scene.bundle);
     assert!(
@@ -234,7 +234,7 @@ fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
 }
 
 #[test]
-fn facts_without_an_attestation_are_refused_and_give_no_identity() {
+fn facts_are_refused_when_attestation_is_missing() {
     let scene = scene();
     for (number, object) in [(0, agency()), (1, node_0())] {
         let mut bundle = scene.bundle.clone();
@@ -302,7 +302,7 @@ fn documents_of_a_bundle_may_come_in_any_order() {
 }
 
 #[test]
-fn an_attestation_swapped_between_objects_after_import_is_refused() {
+fn attestation_is_refused_when_swapped_after_import() {
     let (scene, mut edge) = (scene(), MemoryEdge::default());
     scene.read_by(&mut edge, &scene.bundle);
     let mut swapped = scene.bundle.clone();
@@ -423,7 +423,7 @@ fn a_group_on_whose_hash_all_agencies_agree_needs_no_pin() {
 }
 
 #[test]
-fn a_group_whose_hash_another_agency_did_not_sign_is_held_and_the_field_is_named() {
+fn group_is_held_when_other_agency_did_not_sign_its_hash() {
     let scene = small_scene();
     let other = with_group(&scene, |spec| spec["genesis"]["gasLimit"] = json!(200_000_000));
     let plan = scene.read_by(&mut MemoryEdge::default(), &other);
@@ -539,7 +539,7 @@ fn who_may_write_a_record_puts_no_words_into_an_agency_s_mouth() {
 }
 
 #[test]
-fn an_operator_killed_between_a_signature_and_its_status_signs_nothing_again_when_it_starts() {
+fn operator_does_not_sign_again_when_killed_before_status() {
     let Scene { mut giver, plan, .. } = scene();
     let said = trust_of(&plan, "agency-a").unwrap();
     let signed = facts(&plan, &agency()).attestation;

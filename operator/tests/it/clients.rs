@@ -118,7 +118,7 @@ fn years(count: i64) -> Timestamp {
 }
 
 #[test]
-fn a_listener_shows_the_node_s_certificate_or_one_of_a_second_set_and_clients_have_theirs_from_the_same_key() {
+fn listener_and_client_certificates_share_an_issuer() {
     for (edition, issuer, shown, files) in [
         (
             Cryptography::Standard,
@@ -150,7 +150,7 @@ fn a_listener_shows_the_node_s_certificate_or_one_of_a_second_set_and_clients_ha
             inspect::verify_issued_by(&scene.certificate(&leaf), &scene.certificate(&issuer)).unwrap();
             assert_eq!(scene.facts(&leaf).cryptography, Some(Cryptography::Standard), "{leaf}");
         }
-        // What clients trust is a root, and their issuer is under it or is it.
+        // Clients trust a root; their issuer is that root or is certified by it.
         let root = inspect::first(&trust).unwrap();
         assert!(root.is_ca && root.issuer_common_name == root.common_name);
         inspect::verify_issued_by(&scene.certificate(&issuer), &trust).unwrap();
@@ -161,7 +161,7 @@ fn a_listener_shows_the_node_s_certificate_or_one_of_a_second_set_and_clients_ha
 }
 
 #[test]
-fn there_is_no_second_set_in_the_standard_edition_and_no_listener_s_where_clients_are_served_in_plain() {
+fn second_set_needs_sm_and_listener_identity_needs_tls() {
     for (edition, in_cluster, expected) in [
         (Cryptography::Standard, true, vec![]),
         (Cryptography::Standard, false, vec![]),
@@ -201,7 +201,7 @@ fn there_is_no_second_set_in_the_standard_edition_and_no_listener_s_where_client
 }
 
 #[test]
-fn rule_1_a_missing_client_authority_key_stalls_the_agency_and_each_single_trace_of_it_is_enough() {
+fn rule_1_agency_stalls_when_client_authority_key_is_lost() {
     type Keep = fn(&MemoryEdge, &mut MemoryEdge);
     fn keep(from: &MemoryEdge, to: &mut MemoryEdge, identity: Identity) {
         let mut found = from.observed.identities[&identity].clone();
@@ -249,7 +249,7 @@ fn rule_1_a_missing_client_authority_key_stalls_the_agency_and_each_single_trace
 }
 
 #[test]
-fn rule_1_another_client_authority_key_is_refused_as_is_one_of_the_other_edition() {
+fn rule_1_client_authority_key_is_refused_when_replaced() {
     for (edition, reason, words) in [
         (Cryptography::Standard, Reason::KeyMismatch, "put the first key back"),
         (
@@ -270,7 +270,7 @@ fn rule_1_another_client_authority_key_is_refused_as_is_one_of_the_other_edition
 }
 
 #[test]
-fn rule_1_a_missing_listener_key_stalls_its_node_and_is_never_made_again() {
+fn rule_1_lost_listener_key_stalls_node_and_is_not_remade() {
     let mut scene = Scene::running(Cryptography::Sm, true);
     scene.edge.observed.identities.get_mut(&listener()).unwrap().key = KeyState::Missing;
     let plan = scene.plan();
@@ -282,7 +282,7 @@ fn rule_1_a_missing_listener_key_stalls_its_node_and_is_never_made_again() {
 }
 
 #[test]
-fn what_clients_are_served_with_is_renewed_over_its_keys_and_restarts_nobody() {
+fn client_facing_certificates_renew_without_new_key_or_restart() {
     for edition in EDITIONS {
         let mut scene = Scene::running(edition, true);
         let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency())]
@@ -308,7 +308,7 @@ fn what_clients_are_served_with_is_renewed_over_its_keys_and_restarts_nobody() {
 }
 
 #[test]
-fn a_renewed_client_authority_issues_nothing_anew_and_clients_that_trust_the_one_before_trust_the_new_listener() {
+fn client_authority_renewal_reissues_nothing_and_keeps_trust() {
     let mut scene = Scene::running(Cryptography::Sm, true);
     let old = scene.certificate(&authority());
     let (steps, plan) = scene.edge.converge(&scene.all, "trade", years(3));
@@ -338,7 +338,7 @@ fn a_node_s_status_tells_the_first_end_of_its_certificates() {
 }
 
 #[test]
-fn an_agency_whose_chain_key_is_elsewhere_has_its_client_authority_before_the_registrar_answers() {
+fn client_authority_exists_before_remote_registrar_answers() {
     let registrar = Scene::running(Cryptography::Sm, true);
     let chain = Identity::first_chain_ca("trade".to_owned().try_into().unwrap());
     let chain = registrar.certificate(&chain);

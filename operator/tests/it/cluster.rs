@@ -1,4 +1,4 @@
-//! What a cluster adds to a plan: containers, reports, troubles around a process.
+//! Planning inputs specific to a cluster: containers, reports and process troubles.
 
 use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
@@ -31,7 +31,7 @@ fn restarts(plan: &NamespacePlan) -> Vec<String> {
 }
 
 #[test]
-fn the_files_of_a_node_in_a_container_are_flat_and_its_configuration_fits_them() {
+fn container_files_are_flat_and_match_configuration() {
     let (all, mut edge) = running_in_cluster();
     let plan = edge.plan(&all, "trade", now());
     assert!(plan.is_at_rest() && plan.disruptions.is_empty(), "{:#?}", plan.steps);
@@ -58,7 +58,7 @@ fn a_certificate_holds_the_names_of_the_place() {
 }
 
 #[test]
-fn a_new_image_rolls_one_node_at_a_time_and_means_nothing_on_one_machine() {
+fn new_image_rolls_one_node_at_a_time_and_is_ignored_locally() {
     let (all, mut edge) = running_in_cluster();
     let plan = edge.plan(&with_image(&all, "node:2"), "trade", now());
     assert_eq!(restarts(&plan), ["restart node-5"], "the free node is the first");
@@ -73,7 +73,7 @@ fn a_new_image_rolls_one_node_at_a_time_and_means_nothing_on_one_machine() {
 }
 
 #[test]
-fn a_broken_image_stops_after_one_pod_names_the_reason_and_heals_when_it_is_reverted() {
+fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
     let (all, mut edge) = running_in_cluster();
     edge.start_as = Some(ProcessState::Running);
     let broken = with_image(&all, "node:broken");
@@ -177,7 +177,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
 }
 
 #[test]
-fn a_drain_of_a_group_that_tolerates_no_fault_waits_for_its_pause() {
+fn drain_waits_for_pause_when_group_tolerates_no_fault() {
     let (all, mut edge) = running_in_cluster();
     edge.observed
         .wishes
@@ -329,7 +329,7 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
 }
 
 #[test]
-fn a_group_that_has_halted_is_the_reason_of_a_restart_whatever_else_is_to_change() {
+fn halted_group_takes_precedence_as_restart_reason() {
     let (all, mut edge) = running_in_cluster();
     for name in ["node-0", "node-1", "node-2", "node-3"] {
         edge.word(name, 1).halted = Some("the disk is full".to_owned());

@@ -1,5 +1,4 @@
-//! What is ordered in each edition, and what of one edition is refused in the other. The controllers are called with the values
-//! themselves.
+//! The orders of each edition, and the refusal of material from the other edition. The tests call the controllers directly.
 
 use std::collections::BTreeMap;
 
@@ -45,7 +44,7 @@ struct Scene {
     keys: BTreeMap<Identity, PrivateKey>,
 }
 
-/// What the controllers come to in one round.
+/// The controllers' results for one round.
 struct Round {
     chain: Outcome<ChainFacts>,
     agency: Outcome<AgencyFacts>,
@@ -146,7 +145,7 @@ fn refusal<T: std::fmt::Debug>(outcome: Outcome<T>) -> (Reason, String) {
 }
 
 #[test]
-fn every_key_is_ordered_on_the_curve_of_its_edition_and_those_for_clients_on_p_256() {
+fn keys_use_edition_curve_and_client_keys_use_p_256() {
     for (edition, identity, account, count) in [
         (Cryptography::Standard, KeyKind::P256, KeyKind::Secp256k1, 6),
         (Cryptography::Sm, KeyKind::Sm2, KeyKind::Sm2Account, 7),
@@ -165,7 +164,7 @@ fn every_key_is_ordered_on_the_curve_of_its_edition_and_those_for_clients_on_p_2
 }
 
 #[test]
-fn a_node_is_certified_under_its_chain_in_either_edition_and_planning_again_finds_nothing_to_do() {
+fn node_is_certified_and_plan_converges_in_both_editions() {
     for edition in EDITIONS {
         let (scene, round) = Scene::settled(edition);
         for kind in [IdentityKind::ChainCa, IdentityKind::AgencyCa, IdentityKind::Node] {
@@ -185,7 +184,7 @@ fn a_node_is_certified_under_its_chain_in_either_edition_and_planning_again_find
 }
 
 #[test]
-fn a_node_s_folder_has_the_file_names_of_its_edition_and_config_ini_names_them() {
+fn node_folder_and_config_ini_use_edition_file_names() {
     for (edition, names) in [
         (
             Cryptography::Standard,
@@ -245,7 +244,7 @@ fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
 }
 
 #[test]
-fn a_certificate_of_the_other_edition_is_never_taken_for_the_node_s() {
+fn node_certificate_is_not_accepted_when_of_other_edition() {
     let (mut scene, _) = Scene::settled(Cryptography::Sm);
     let (standard, _) = Scene::settled(Cryptography::Standard);
     let identity = Identity::Node(node_named("node-0"));
@@ -282,7 +281,7 @@ fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
 }
 
 #[test]
-fn no_key_is_made_before_its_edition_is_known_and_one_that_is_there_counts() {
+fn key_creation_waits_for_edition_but_existing_key_counts() {
     for edition in EDITIONS {
         let (mut scene, round) = Scene::settled(edition);
         let id = round.node.unwrap().node_id;
@@ -307,7 +306,7 @@ fn no_key_is_made_before_its_edition_is_known_and_one_that_is_there_counts() {
 }
 
 #[test]
-fn a_bundle_of_the_other_edition_is_refused_by_the_field_of_its_certificate() {
+fn bundle_of_other_edition_is_refused_at_certificate_field() {
     let (home, _) = Scene::settled(Cryptography::Sm);
     let (other, _) = Scene::settled(Cryptography::Standard);
     let agency = AgencyName::new("agency-a").unwrap();

@@ -49,7 +49,7 @@ fn leaves_are_renewed_without_a_restart_and_keep_their_key() {
 }
 
 #[test]
-fn a_certificate_holds_already_for_who_is_five_minutes_behind_and_an_operator_that_is_writes_nothing() {
+fn certificate_and_plan_hold_when_clock_lags_five_minutes() {
     let (all, mut edge) = running();
     let behind = now() - SignedDuration::from_mins(5);
     let certificates = edge.observed.identities.values();
@@ -103,7 +103,7 @@ fn a_new_node_joins_without_restarting_anybody() {
 }
 
 #[test]
-fn rule_4_changed_settings_restart_one_sealer_at_a_time_and_say_what_waits() {
+fn rule_4_changed_settings_restart_one_sealer_at_a_time() {
     let (all, mut edge) = running();
     let louder = changed(&all, "trade", |namespace| {
         for group in namespace.groups.values_mut().filter(|group| group.spec.group_id == 1) {
@@ -137,7 +137,7 @@ fn rule_4_changed_settings_restart_one_sealer_at_a_time_and_say_what_waits() {
 }
 
 #[test]
-fn a_certificate_that_was_lost_is_issued_again_over_the_same_key() {
+fn lost_certificate_is_reissued_for_same_key() {
     let mut edge = MemoryEdge::default();
     edge.converge(&sample(), "trade", now());
     let identity = althing_operator::plan::Identity::Node(node("node-0"));

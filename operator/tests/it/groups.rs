@@ -91,7 +91,7 @@ fn where_the_record_cannot_change_a_nodes_own_word_counts() {
 }
 
 #[test]
-fn rule_11_a_node_keeps_the_files_of_a_group_no_manifest_gives_it_any_more() {
+fn rule_11_node_keeps_group_files_when_no_longer_declared() {
     let (all, mut edge) = running();
     let fewer = changed(&all, "trade", |namespace| {
         namespace.groups.remove("group-2");
@@ -204,7 +204,7 @@ fn rule_11_the_files_alone_are_enough_to_keep_a_group() {
 }
 
 #[test]
-fn who_is_to_leave_a_group_keeps_its_files_until_the_chain_lets_it_go() {
+fn leaving_node_keeps_files_until_chain_removes_it() {
     let (all, mut edge) = running();
     let agreed = |role: &str| {
         changed(&all, "trade", |namespace| {
@@ -221,7 +221,7 @@ fn who_is_to_leave_a_group_keeps_its_files_until_the_chain_lets_it_go() {
 }
 
 #[test]
-fn a_running_chain_that_differs_from_the_record_stalls_the_group_and_disturbs_nobody() {
+fn group_stalls_undisrupted_when_chain_differs_from_record() {
     let (all, mut edge) = running_in_cluster();
     edge.word("node-1", 1).genesis_hash = Some(B256::repeat_byte(7));
     let plan = edge.plan(&all, "trade", now());
@@ -326,7 +326,7 @@ fn recovery(group: u32) -> String {
 }
 
 #[test]
-fn a_recovery_is_a_file_of_every_node_of_its_group_and_restarts_none() {
+fn recovery_file_reaches_every_group_node_without_restart() {
     let (all, mut edge) = running();
     let recovered = changed(&all, "trade", |namespace| {
         namespace.groups.get_mut("group-1").unwrap().spec.recovery = Some(recovery(1));
@@ -345,7 +345,7 @@ fn a_recovery_is_a_file_of_every_node_of_its_group_and_restarts_none() {
 }
 
 #[test]
-fn a_recovery_of_another_group_or_none_at_all_stalls_its_group_with_what_is_accepted() {
+fn group_stalls_when_recovery_is_foreign_or_malformed() {
     let (all, mut edge) = running();
     for (text, says) in [
         (recovery(2), "one of group 1"),
@@ -366,7 +366,7 @@ fn a_recovery_of_another_group_or_none_at_all_stalls_its_group_with_what_is_acce
 }
 
 #[test]
-fn every_order_of_documents_sealers_and_seats_gives_the_same_genesis() {
+fn genesis_ignores_order_of_documents_sealers_and_seats() {
     let (all, mut edge) = running();
     let recorded = edge.observed.genesis.clone();
     edge.observed.genesis.clear();

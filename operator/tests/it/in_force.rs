@@ -42,7 +42,7 @@ fn holds(all: &Manifests, edge: &mut MemoryEdge, object: &str, change: impl FnOn
 }
 
 #[test]
-fn a_manifest_that_is_changed_into_a_wrong_one_leaves_what_worked_in_force() {
+fn last_good_spec_stays_in_force_when_manifest_turns_invalid() {
     let (all, mut edge) = running_in_cluster();
     holds(&all, &mut edge, "Consortium/trade", |namespace| {
         let registrar = &mut namespace.consortiums.get_mut("trade").unwrap().spec.registrar;
@@ -73,7 +73,7 @@ fn a_manifest_that_is_changed_into_a_wrong_one_leaves_what_worked_in_force() {
 }
 
 #[test]
-fn a_new_group_that_lacks_something_is_left_out_of_nodes_that_run() {
+fn running_nodes_omit_new_group_when_it_is_incomplete() {
     let (all, mut edge) = running();
     let before = edge.plan(&all, "trade", now());
     let with_typo = changed(&all, "trade", |namespace| {
@@ -121,7 +121,7 @@ fn a_lost_client_key_is_made_anew_and_no_node_waits_for_it() {
 }
 
 #[test]
-fn of_everything_that_was_lost_nothing_is_made_that_a_backup_would_not_fit() {
+fn plan_creates_nothing_that_conflicts_with_backup_after_loss() {
     let (all, mut edge) = running();
     edge.keys.clear();
     for found in edge.observed.identities.values_mut() {
@@ -167,7 +167,7 @@ fn no_list_of_a_manifest_keeps_out_who_seals_with_the_node() {
 }
 
 #[test]
-fn what_runs_by_default_can_be_written_down_and_taken_out_again_without_a_restart() {
+fn adding_or_removing_explicit_defaults_needs_no_restart() {
     let (all, mut edge) = running_in_cluster();
     let written = changed(&all, "trade", |namespace| {
         let spec = &mut namespace.nodes.get_mut("node-5").unwrap().spec;
@@ -271,7 +271,7 @@ fn two_ledgers_that_have_one_evm_chain_id_already_both_go_on() {
 }
 
 #[test]
-fn who_keeps_the_ledger_keeps_it_whatever_else_is_wrong_with_the_manifest() {
+fn retain_policy_applies_when_manifest_is_invalid() {
     let (all, mut edge) = running_in_cluster();
     let policy = |all: &Manifests, wrong: bool, policy: DeletionPolicy| {
         changed(all, "trade", |namespace| {

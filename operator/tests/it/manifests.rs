@@ -77,7 +77,7 @@ fn an_unknown_field_is_refused_with_the_known_ones() {
 }
 
 #[test]
-fn a_wrong_type_a_number_out_of_range_and_a_missing_field_are_named() {
+fn errors_name_wrong_type_bad_range_and_missing_field() {
     check(
         &format!("{NODE}  p2p: {{port: many}}\n"),
         &["spec.p2p.port", "many", "whole number"],

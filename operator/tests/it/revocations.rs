@@ -1,4 +1,4 @@
-//! Who is revoked is cut off, but no sealer before a vote has removed it (GOVERNANCE.md 4).
+//! Revoked nodes are disconnected, but a sealer only after a vote has removed it (GOVERNANCE.md 4).
 
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::plan::{FileContent, FileRef, NamespacePlan};
@@ -39,7 +39,7 @@ impl Scene {
         self.edge.converge(&self.all, "trade", now()).1
     }
 
-    /// What group 1's nodes say of its sealers.
+    /// Sets the sealers that the nodes of group 1 report.
     fn seal_group_1(&mut self, sealers: &[&str]) {
         let ids: Vec<_> = sealers.iter().map(|name| self.id(name)).collect();
         for name in ["node-0", "node-1", "node-2", "node-3"] {
@@ -73,7 +73,7 @@ fn told(plan: &NamespacePlan) -> (Truth, Reason, String) {
 }
 
 #[test]
-fn a_node_that_seals_nowhere_is_cut_off_at_once_and_nobody_restarts() {
+fn revoked_non_sealer_is_cut_off_at_once_without_restart() {
     let mut scene = Scene::new();
     let id = scene.id("node-5");
     let restarts = |scene: &Scene| scene.edge.observed.processes.values().cloned().collect::<Vec<_>>();
@@ -87,7 +87,7 @@ fn a_node_that_seals_nowhere_is_cut_off_at_once_and_nobody_restarts() {
 }
 
 #[test]
-fn revoking_before_removing_cuts_no_sealer_off_until_a_vote_has_removed_it() {
+fn revoked_sealer_stays_connected_until_voted_out() {
     let mut scene = Scene::new();
     let all = ["node-0", "node-1", "node-2", "node-3"];
     scene.seal_group_1(&all);
@@ -127,7 +127,7 @@ fn who_was_cut_off_stays_cut_off_when_no_chain_can_be_asked() {
 }
 
 #[test]
-fn a_group_whose_manifest_is_wrong_or_gone_protects_its_sealers_still() {
+fn sealers_stay_protected_when_group_manifest_is_wrong_or_gone() {
     for spoil in [
         (|namespace| {
             namespace
@@ -168,7 +168,7 @@ fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
 }
 
 #[test]
-fn a_revoked_agency_is_not_cut_off_because_its_manifests_are_gone() {
+fn revoked_agency_is_not_cut_off_by_deleting_its_manifests() {
     let mut scene = Scene::new();
     scene.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
     scene.revoke(json!({"sequence": 1, "agencies": ["agency-c"]}));

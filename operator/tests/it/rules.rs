@@ -31,7 +31,7 @@ fn agency(name: &str) -> AgencyName {
 }
 
 #[test]
-fn rule_1_a_missing_node_key_stalls_the_node_and_is_never_made_again() {
+fn rule_1_lost_node_key_stalls_node_and_is_not_remade() {
     let (all, mut edge) = running();
     let identity = Identity::Node(node("node-0"));
     lose_key(&mut edge, &identity);
@@ -49,7 +49,7 @@ fn rule_1_a_missing_node_key_stalls_the_node_and_is_never_made_again() {
 }
 
 #[test]
-fn rule_1_each_single_trace_of_a_node_is_enough_not_to_make_its_key_again() {
+fn rule_1_node_key_is_not_remade_when_any_trace_remains() {
     let identity = Identity::Node(node("node-0"));
     type Keep = fn(&MemoryEdge, &mut MemoryEdge);
     let traces: [(&str, Keep); 5] = [
@@ -173,7 +173,7 @@ fn rule_1_one_identity_under_two_names_is_refused() {
 }
 
 #[test]
-fn rule_2_deleting_manifests_deletes_no_key_no_genesis_and_no_file() {
+fn rule_2_deleting_manifests_keeps_keys_genesis_and_files() {
     let (all, mut edge) = running();
     let none = changed(&all, "trade", |namespace| {
         *namespace = althing_operator::manifest::NamespaceManifests::new(namespace.namespace.clone());
@@ -223,7 +223,7 @@ fn rule_3_no_private_key_appears_in_a_plan_or_a_status() {
 }
 
 #[test]
-fn rule_11_a_group_that_is_declared_no_more_restarts_nobody_without_it() {
+fn rule_11_undeclared_group_is_not_dropped_by_a_restart() {
     let (all, mut edge) = running();
     let fewer = changed(&all, "trade", |namespace| {
         namespace.groups.remove("group-1");
@@ -338,7 +338,7 @@ fn a_recorded_genesis_is_never_rendered_again() {
 }
 
 #[test]
-fn a_pinned_hash_that_differs_stalls_the_group_and_names_the_fields() {
+fn group_stalls_and_names_fields_when_pinned_hash_differs() {
     let (all, mut edge) = running();
     let pinned = |hash: String, gas: i64| {
         changed(&all, "trade", |namespace| {
@@ -383,7 +383,7 @@ fn two_groups_with_one_number_stall_the_later_one_only() {
 }
 
 #[test]
-fn a_group_with_another_agencys_sealer_starts_only_with_a_pinned_hash() {
+fn group_needs_pinned_hash_when_a_sealer_is_external() {
     let shared = |external: &ExternalNode, hash: Option<String>| {
         changed(&sample(), "trade", |namespace| {
             let spec = &mut namespace.nodes.get_mut("node-3").unwrap().spec;
@@ -430,7 +430,7 @@ fn a_group_with_another_agencys_sealer_starts_only_with_a_pinned_hash() {
         peers.iter().any(|peer| peer.address == "b.example:30300"),
         "and dial the other agency's node"
     );
-    // What confirmed it is gone; who runs it keeps its files.
+    // The pinned hash is removed; nodes that run the group keep its files.
     let plan = edge.plan(&shared(&external, None), "trade", now());
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
 }

@@ -57,7 +57,7 @@ fn agency_d() -> ObjectRef {
 }
 
 #[test]
-fn an_agency_whose_chain_key_is_elsewhere_gets_its_certificate_by_request() {
+fn agency_requests_certificate_when_chain_key_is_remote() {
     let (mut hub, mut home) = (
         MemoryEdge::default(),
         MemoryEdge {
@@ -119,7 +119,7 @@ fn an_agency_whose_chain_key_is_elsewhere_gets_its_certificate_by_request() {
     );
 }
 
-/// What an authority signs that changes the subject and keeps of the request nothing but its key.
+/// A certificate from an authority that rewrites the subject and keeps only the request's key.
 fn signed_elsewhere(authority: &mut MemoryEdge, request: &str) -> String {
     let chain = Identity::first_chain_ca("trade".to_owned().try_into().unwrap());
     let order = CertificateOrder {
@@ -146,7 +146,7 @@ fn signed_elsewhere(authority: &mut MemoryEdge, request: &str) -> String {
 }
 
 #[test]
-fn an_answer_that_names_no_account_is_taken_and_the_agency_s_own_is_told() {
+fn answer_without_account_is_accepted_and_own_account_reported() {
     let mut authority = MemoryEdge::default();
     let (_, plan) = authority.converge(&registrar("", ""), "hub", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
@@ -166,7 +166,7 @@ fn an_answer_that_names_no_account_is_taken_and_the_agency_s_own_is_told() {
 }
 
 #[test]
-fn an_answer_of_another_chain_or_for_another_key_stalls_the_agency() {
+fn agency_stalls_when_answer_has_wrong_chain_or_key() {
     let (mut hub, mut other) = (
         MemoryEdge::default(),
         MemoryEdge {
@@ -193,7 +193,7 @@ fn an_answer_of_another_chain_or_for_another_key_stalls_the_agency() {
 }
 
 #[test]
-fn the_registrars_list_is_signed_for_other_namespaces_and_refused_with_any_entry_changed() {
+fn revocation_list_is_signed_and_refused_when_altered() {
     let mut hub = MemoryEdge::default();
     let id = "ab".repeat(64);
     let list = format!(
@@ -266,7 +266,7 @@ fn external_d(external: &str) -> String {
     )
 }
 
-/// What D's bundle says of it once it has a certificate.
+/// Agency D's manifest in its bundle, once it has a certificate.
 fn told_d(told: &Facts) -> String {
     let attestation = told.attestation.as_ref().unwrap();
     external_d(&format!(
@@ -280,7 +280,7 @@ fn told_d(told: &Facts) -> String {
 }
 
 #[test]
-fn the_registrar_renews_the_certificate_of_an_agency_whose_bundle_carries_the_present_one() {
+fn registrar_renews_when_bundle_carries_current_certificate() {
     let (mut hub, admit, told) = admitted();
     let all = registrar(&told_d(&told), &admit);
     let (steps, plan) = hub.converge(&all, "hub", now());
@@ -301,7 +301,7 @@ fn the_registrar_renews_the_certificate_of_an_agency_whose_bundle_carries_the_pr
 }
 
 #[test]
-fn a_request_beside_a_certificate_that_nobody_admitted_is_not_answered() {
+fn request_is_unanswered_when_certificate_was_not_admitted() {
     let (_, _, told) = admitted();
     let (mut stranger, _, _) = admitted();
     let later = now() + jiff::SignedDuration::from_hours(3 * 365 * 24);
@@ -313,7 +313,7 @@ fn a_request_beside_a_certificate_that_nobody_admitted_is_not_answered() {
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
 }
 
-/// What the registrar says of a request under a name: the steps, the reason and the sentence.
+/// The registrar's response to a request under `name`: the steps, the reason and the message.
 fn told_of(name: &str, request: &str, fingerprint: &str) -> (Vec<String>, Reason, String) {
     let external = format!(
         "---\napiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {{name: {name}, namespace: hub}}\nspec:\n  consortium: trade\n  external:\n    certificateSigningRequest: |\n{}",
@@ -330,7 +330,7 @@ fn told_of(name: &str, request: &str, fingerprint: &str) -> (Vec<String>, Reason
 }
 
 #[test]
-fn a_request_for_somebody_else_s_name_is_not_signed_although_its_fingerprint_was_admitted() {
+fn admitted_request_is_not_signed_when_name_is_foreign() {
     let (_, _, told) = admitted();
     let (request, fingerprint) = (told.certificate_signing_request.unwrap(), told.csr_fingerprint.unwrap());
     let (steps, _, _) = told_of("agency-d", &request, &fingerprint);
@@ -350,7 +350,7 @@ fn a_request_for_somebody_else_s_name_is_not_signed_although_its_fingerprint_was
 }
 
 #[test]
-fn a_request_that_was_swapped_in_a_bundle_is_refused_with_the_bundle() {
+fn bundle_is_refused_when_its_request_was_swapped() {
     let (mut hub, admit, told) = admitted();
     let plan = hub.converge(&registrar(&told_d(&told), &admit), "hub", now()).1;
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);

@@ -108,7 +108,7 @@ fn a_body_is_of_its_kind_and_of_this_generation() {
 }
 
 #[test]
-fn another_generation_another_message_and_a_lost_fact_are_news_and_fractions_of_a_second_are_not() {
+fn status_differs_by_generation_message_or_fact_not_subseconds() {
     let (mut manifests, statuses) = four_agencies();
     let status = statuses
         .iter()
@@ -207,7 +207,7 @@ fn group_1() -> (NamespaceManifests, ObjectStatus) {
 }
 
 #[test]
-fn what_a_schema_would_refuse_is_left_out_and_the_rest_is_written() {
+fn status_omits_only_values_that_schema_refuses() {
     let status = ObjectStatus {
         object: ObjectRef::Consortium(althing_operator::name::ConsortiumName::new("trade").unwrap()),
         conditions: conditions(

@@ -277,7 +277,7 @@ pub(crate) const fn cases(both: u32) -> u32 {
     both / 2
 }
 
-/// What the sample calls a file of a node's identity, in the words of the standard edition.
+/// Maps the standard edition's name of a node identity file to its name in the sample's edition.
 pub(crate) fn identity_file(standard: &str) -> String {
     match EDITION {
         Cryptography::Standard => standard.to_owned(),
@@ -307,7 +307,6 @@ pub(crate) fn manifests(files: &[SourceFile]) -> Manifests {
     read(files, &Namespace::new("default").unwrap()).unwrap_or_else(|errors| panic!("{errors:#?}"))
 }
 
-/// The sample.
 pub(crate) fn sample() -> Manifests {
     manifests(&sample_files())
 }
@@ -404,7 +403,7 @@ impl MemoryEdge {
         }
     }
 
-    /// What a node says of a group.
+    /// A node's report on a group.
     pub(crate) fn word(&mut self, node: &str, group: u32) -> &mut GroupReport {
         let report = self.observed.reports.get_mut(&self::node(node)).unwrap();
         report.groups.get_mut(&group.try_into().unwrap()).unwrap()

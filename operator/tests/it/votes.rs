@@ -1,4 +1,4 @@
-//! What manifests declare against what a chain holds: votes, what they lack, what people are told (GOVERNANCE.md 1).
+//! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (GOVERNANCE.md 1).
 
 use std::collections::BTreeMap;
 
@@ -136,7 +136,7 @@ fn stages(plan: &NamespacePlan) -> Vec<Stage> {
 }
 
 #[test]
-fn a_declared_role_is_voted_for_by_every_own_seat_and_carried_out() {
+fn declared_role_gets_all_local_votes_and_is_applied() {
     let mut scene = Scene::new();
     assert!(scene.plan().acts.is_empty());
     scene.declare(member("node-1", "Observer", 1));
@@ -263,7 +263,7 @@ fn a_changed_entry_takes_its_vote_back_or_votes_anew() {
 }
 
 #[test]
-fn an_entry_that_nobody_may_vote_for_now_takes_the_vote_for_what_it_was_back() {
+fn earlier_vote_is_withdrawn_when_entry_becomes_unvotable() {
     let member = |force| json!({"members": [{"node": "node-2", "role": "Free", "change": 1, "force": force}]});
     let setting = |value| json!({"systemConfig": [{"key": "tx_count_limit", "value": value, "change": 1}]});
     for (before, after, stage) in [
@@ -403,12 +403,12 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
 }
 
 #[test]
-fn what_lapsed_and_is_declared_still_is_voted_for_again_and_what_is_older_is_not() {
+fn lapsed_entry_is_voted_for_again_unless_outdated() {
     let mut scene = Scene::new();
     scene.declare(member("node-1", "Observer", 1));
     let plan = scene.plan();
     scene.block(&plan.acts);
-    // Nobody proves to live for a week.
+    // A week passes without liveness proofs.
     scene.now.unix_ms += VOTE_MS;
     scene.block(&[]);
     let plan = scene.plan();
@@ -431,7 +431,7 @@ fn what_lapsed_and_is_declared_still_is_voted_for_again_and_what_is_older_is_not
 }
 
 #[test]
-fn a_vote_that_a_person_gave_since_is_not_taken_back_on_an_older_view() {
+fn manual_vote_is_not_withdrawn_when_view_is_stale() {
     let mut scene = Scene::new();
     scene.set_approval("agency-b", "Manual");
     scene.declare(member("node-2", "Free", 1));
@@ -457,7 +457,7 @@ fn a_vote_that_a_person_gave_since_is_not_taken_back_on_an_older_view() {
 }
 
 #[test]
-fn rule_11_a_group_that_no_manifest_declares_any_more_neither_votes_nor_withdraws() {
+fn rule_11_undeclared_group_neither_votes_nor_withdraws() {
     let mut scene = Scene::new();
     scene.set_approval("agency-b", "Manual");
     scene.declare(member("node-2", "Free", 1));
@@ -472,7 +472,7 @@ fn rule_11_a_group_that_no_manifest_declares_any_more_neither_votes_nor_withdraw
 }
 
 #[test]
-fn an_entry_about_a_node_that_is_not_there_yet_waits_and_the_others_are_voted_for() {
+fn entry_for_missing_node_waits_without_blocking_others() {
     let mut scene = Scene::new();
     scene.declare(json!({"members": [
         {"node": "node-77", "role": "Observer", "change": 1}, {"node": "node-2", "role": "Free", "change": 1},
@@ -493,7 +493,7 @@ fn an_entry_about_a_node_that_is_not_there_yet_waits_and_the_others_are_voted_fo
 }
 
 #[test]
-fn an_entry_about_a_node_whose_facts_nobody_signed_is_not_voted_for() {
+fn entry_gets_no_vote_when_node_facts_are_unsigned() {
     let mut scene = Scene::new();
     let facts = json!({"nodeId": "07".repeat(64), "address": "node-x.example:30300"});
     let object = |kind: &str, name: &str, spec: Value| {
@@ -531,7 +531,7 @@ fn an_entry_about_a_node_whose_facts_nobody_signed_is_not_voted_for() {
 }
 
 #[test]
-fn a_founder_that_was_voted_out_leaves_the_group_and_stays_out_while_nobody_tells() {
+fn voted_out_founder_stays_out_when_chain_is_unreported() {
     let mut scene = Scene::new();
     scene.declare(member("node-2", "Free", 1));
     let plan = scene.plan();
@@ -554,7 +554,7 @@ fn a_founder_that_was_voted_out_leaves_the_group_and_stays_out_while_nobody_tell
 }
 
 #[test]
-fn a_node_that_knows_newer_blocks_than_who_tells_of_the_chain_is_believed_that_it_takes_part() {
+fn node_report_of_membership_wins_when_newer_than_chain_view() {
     let mut scene = Scene::new();
     scene.declare(member("node-2", "Free", 1));
     let plan = scene.plan();

@@ -1,4 +1,4 @@
-//! Who has no seat can only ask (GOVERNANCE.md 1): its bundle carries what it wishes for.
+//! An agency without a seat can only request changes (GOVERNANCE.md 1); its bundle carries the requests.
 
 use althing_crds::v1alpha1::{Agency, MemberRole, SignedWishes, WishedSeat};
 use althing_governance::{Ballot, Governance, Moment, Outcome, Role, Wish};
@@ -138,7 +138,7 @@ fn stages(plan: &NamespacePlan) -> Vec<(String, Stage)> {
 }
 
 #[test]
-fn an_agency_without_a_seat_asks_for_its_own_nodes_and_its_own_seat_and_no_more() {
+fn seatless_agency_requests_only_its_own_nodes_and_seat() {
     let mut scene = Scene::new();
     scene.declare(json!({
         "members": [
@@ -180,7 +180,7 @@ fn what_is_granted_is_asked_for_no_more() {
 }
 
 #[test]
-fn a_wish_is_shown_to_those_who_vote_and_nobody_votes_for_it_unless_a_manifest_does() {
+fn wish_is_shown_but_gets_no_vote_unless_declared() {
     let mut scene = Scene::new();
     scene.declare(json!({"members": joins(1)}));
     let wishes = scene.wishes().unwrap();
@@ -227,7 +227,7 @@ fn a_wish_of_an_older_number_is_inert() {
 }
 
 #[test]
-fn a_wish_that_was_tampered_with_or_is_for_somebody_else_is_refused_with_its_bundle() {
+fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
     let mut scene = Scene::new();
     scene.declare(json!({"members": joins(1)}));
     let right = scene.wishes().unwrap();

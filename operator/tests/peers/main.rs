@@ -1,5 +1,5 @@
-//! What `pki` makes in the SM edition, read and verified by two implementations that nobody here wrote: OpenSSL 4 and Go's gmsm module,
-//! which `scripts/setup.sh sm-peers` builds.
+//! Verifies the SM output of `pki` with two independent implementations: OpenSSL 4 and Go's gmsm module, which `scripts/setup.sh sm-peers`
+//! builds.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
@@ -83,7 +83,7 @@ fn a_list_is_its_agency_s_and_names_the_node_that_is_revoked() {
 }
 
 #[test]
-fn the_second_set_of_an_agency_is_read_by_whoever_reads_the_standard_edition() {
+fn second_set_is_readable_by_standard_edition_tools() {
     let made = in_sm();
     for peer in PEERS {
         peer.chain(&made.clients, &made.clients, &made.listener).unwrap();

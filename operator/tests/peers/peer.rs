@@ -31,7 +31,7 @@ impl Peer {
         program
     }
 
-    /// What the program says; an error when it ends with one.
+    /// Runs the program and returns its output, or an error if it fails.
     fn ask(self, words: &[&str]) -> Result<String, String> {
         let mut command = Command::new(self.program());
         let done = command.args(words).env("OPENSSL_CONF", "/dev/null").output().unwrap();

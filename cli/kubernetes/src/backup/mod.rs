@@ -25,19 +25,19 @@ use archive::{Archive, Item, Kind};
 pub(crate) struct Backup {
     /// The file to write; it must not exist
     file: PathBuf,
-    /// A public key of age or SSH that can open it; may be given several times
+    /// An age or SSH public key to encrypt the backup to; may be given several times
     #[arg(short, long = "recipient", value_name = "KEY", required = true)]
     recipients: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    /// A file that backup wrote
+    /// The backup file to restore
     file: PathBuf,
-    /// The file with the private key of one of its recipients
+    /// The file with the private key of one of the backup's recipients
     #[arg(short, long, value_name = "FILE")]
     identity: PathBuf,
-    /// Only open the file and compare it with the namespace
+    /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
 }

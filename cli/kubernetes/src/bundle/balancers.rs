@@ -6,7 +6,7 @@ use althing_operator::name::NodeName;
 use k8s_openapi::api::core::v1::Service;
 use kube::{Api, Client};
 
-/// Where load balancers answer whose addresses no manifest names. Whoever may not read Services is told without.
+/// Addresses of load balancers that no manifest names. Omitted if the user may not read Services.
 pub(super) async fn offered<'a>(
     client: &Client,
     namespace: &str,

@@ -93,7 +93,7 @@ pub(super) async fn import(target: &Target, wanted: &Import, output: Format) -> 
     judged.tell(output)
 }
 
-/// What the namespace knows. One without any object of Althing knows nothing.
+/// Reads the namespace's manifests, which are empty if it has no Althing objects.
 async fn known(target: &Target) -> anyhow::Result<(Client, NamespaceManifests)> {
     let (client, scope) = target.connect().await?;
     let Scope::Namespace(name) = &scope else {

@@ -12,29 +12,29 @@ use crate::target::Target;
 /// Commands for bundles.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write the public facts of own agencies and nodes to standard output, as manifests for other agencies
+    /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
     ///
-    /// Every own Agency becomes an external one with its certificate and governance account, every own Node an external one
-    /// with its nodeID, address and certificate. A Group is included only where --group names it, with its genesis pinned by
-    /// its hash and without what is this namespace's own business: give a bundle only to agencies of those groups.
+    /// Each of your Agencies is exported as an external one with its certificate and governance account, each of your Nodes as an external
+    /// one with its nodeID, address and certificate. A Group is included only if --group names it, with its genesis pinned by hash and
+    /// without the settings of this namespace. Give such a bundle only to agencies of those groups.
     ///
-    /// The operator has signed the facts with the agency's key; what it has not signed yet is left out. With the signed hashes of
-    /// all agencies of a group, nobody has to pin it. A request for a first certificate is not signed: the registrar compares
-    /// its fingerprint with you, over another channel.
+    /// The operator signs the facts with the agency's key; facts that are not signed yet are left out. A group needs no pinned hash once
+    /// the signed hashes of all its agencies are present. A request for a first certificate is not signed: the registrar compares its
+    /// fingerprint with you over another channel.
     Export(Export),
-    /// Show and check what a bundle holds: fingerprints, nodeIDs, addresses, genesis hashes
+    /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     ///
-    /// No cluster is asked. Something is wrong when a certificate and a nodeID differ, a node's certificate is not its agency's,
-    /// a certificate has ended, or the bundle holds what should never leave a namespace.
+    /// Needs no cluster. The check fails if a certificate does not match its nodeID, a node's certificate was not issued by its agency, a
+    /// certificate has expired, or the bundle contains data that must not leave a namespace.
     Inspect(Inspect),
-    /// Show what importing a bundle would change, object by object and field by field, and what would be refused
+    /// Show the changes that importing a bundle would make, by object and field, and the objects it would refuse
     ///
-    /// Nothing is written. Refused are private keys, objects that are your own, other kinds, attestations that do not hold or are
-    /// older than what is known, another key or nodeID under a known name, and groups that you have no part in.
+    /// Nothing is written. An import refuses private keys, your own objects, unsupported kinds, invalid or outdated attestations, a
+    /// different key or nodeID under an existing name, and groups in which you do not take part.
     Diff(Import),
-    /// Apply a bundle to the namespace, after the checks of diff: all of it, or nothing
+    /// Apply a bundle to the namespace; nothing is applied unless every check of diff passes
     ///
-    /// Objects are applied as `kubectl apply --server-side` would. A Group that is here already is compared and stays as it is.
+    /// Objects are applied as by `kubectl apply --server-side`. An existing Group is compared and left unchanged.
     Import(Import),
 }
 

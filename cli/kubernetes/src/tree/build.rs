@@ -1,4 +1,4 @@
-//! What was seen and heard → the tree. Pure.
+//! Builds the tree from API objects and node metrics. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ macro_rules! state_of {
 pub(crate) fn tree(seen: &Seen, heard: &Heard) -> Tree {
     let builder = Builder { seen, heard };
     let manifests = &seen.manifests;
-    // What is named and not there has its place too, so that what hangs on it is shown.
+    // Referenced but missing objects get a branch too, so that their dependants are shown.
     let mut names: BTreeSet<&str> = manifests.consortiums.keys().map(|name| name.as_str()).collect();
     names.extend(
         manifests
@@ -130,7 +130,7 @@ impl<'a> Builder<'a> {
                 self.membership((*group).clone(), id, object, found, heard.is_some())
             })
             .collect();
-        // What it runs besides what manifests give it is worth seeing.
+        // Also show groups that the node runs but no manifest assigns to it.
         let known: BTreeSet<u32> = groups
             .iter()
             .filter_map(|group| u32::try_from(group.group_id?).ok())
@@ -234,7 +234,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Who could not be asked: one line for each cause.
+    /// Lists the nodes that could not be queried, one line per cause.
     fn unknown(&self) -> Vec<String> {
         let mut causes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (node, answer) in self.heard {
@@ -249,7 +249,7 @@ impl<'a> Builder<'a> {
     }
 }
 
-/// What the status says of a quorum at risk. A group whose size tolerates no fault is always at risk, which its numbers show.
+/// The status message about a quorum at risk. A group too small to tolerate a fault is always at risk, as its numbers already show.
 pub(crate) fn at_risk(group: &Group) -> Option<String> {
     let status = group.status.as_ref()?;
     let found = status

@@ -13,11 +13,10 @@ pub(crate) struct Tree {
     pub namespace: String,
     /// Its consortiums, and those that are only named.
     pub consortiums: Vec<ConsortiumBranch>,
-    /// What could not be asked, each with why.
+    /// Failed queries, each with its reason.
     pub unknown: Vec<String>,
 }
 
-/// A consortium.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ConsortiumBranch {
@@ -31,7 +30,6 @@ pub(crate) struct ConsortiumBranch {
     pub groups: Vec<GroupBranch>,
 }
 
-/// An agency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct AgencyBranch {
@@ -45,7 +43,6 @@ pub(crate) struct AgencyBranch {
     pub nodes: Vec<NodeBranch>,
 }
 
-/// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct NodeBranch {
@@ -100,7 +97,7 @@ pub(crate) struct GroupBranch {
 }
 
 impl Tree {
-    /// Whether every object is as it should be. What could not be asked is held against nobody.
+    /// Whether every object is healthy. Failed queries do not count as problems.
     pub(crate) fn is_well(&self) -> bool {
         self.consortiums.iter().all(ConsortiumBranch::is_well)
     }

@@ -126,7 +126,7 @@ fn node_rows(node: &NodeBranch, above: &str, is_last: bool, rows: &mut Vec<Row>)
 
 fn membership_rows(found: &Membership, external: bool, above: &str, is_last: bool, rows: &mut Vec<Row>) {
     let (branch, bar) = branch(is_last);
-    // Nobody here may ask somebody else's node.
+    // External nodes cannot be queried.
     let known = |value: Option<u64>| if external { nothing() } else { cell(value) };
     let state = match found.state {
         None if external => nothing(),
@@ -309,7 +309,7 @@ Group/group-1 (1)  Ready         4        4     1         7          0xababababa
     }
 
     #[test]
-    fn what_is_wrong_stands_under_its_object_and_what_is_unknown_at_the_end() {
+    fn problems_follow_their_object_and_unknowns_come_last() {
         let (mut seen, mut heard) = whole();
         let said = "the key of node node-1 is missing, but its public half is recorded: it is never made again; put it back from a backup";
         says(&mut seen, 1, condition("Stalled", "True", "KeyMissing", said));
@@ -340,7 +340,7 @@ Group/group-1 (1)  Ready         4        4     1         7          0xababababa
     }
 
     #[test]
-    fn no_line_is_longer_than_a_hundred_columns_however_long_the_names() {
+    fn lines_fit_100_columns_when_names_are_long() {
         let (mut seen, heard) = whole();
         let long = "n".repeat(40);
         let mut node = seen.manifests.nodes.remove("node-0").unwrap();

@@ -1,8 +1,8 @@
-//! What each reason asks, and of whom. Pure.
+//! Maps each reason to its remedy and to the party that must act. Pure.
 
 use althing_operator::status::Reason;
 
-/// Who acts next.
+/// The party that acts next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Next {
     /// The operator, by itself.
@@ -15,7 +15,7 @@ pub(crate) enum Next {
     AfterPerson,
     /// Somebody of another agency.
     Others,
-    /// Nobody: nothing waits.
+    /// No action is pending.
     Nobody,
 }
 
@@ -33,14 +33,13 @@ impl Next {
     }
 }
 
-/// What to do about a reason.
+/// The remedy for a condition's reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Advice {
-    /// What would unblock it, where the message does not say so itself.
+    /// Used if the message contains no remedy.
     pub unblock: &'static str,
     /// Whether the message ends with what to do, after its last semicolon.
     pub is_in_message: bool,
-    /// Who acts next.
     pub next: Next,
 }
 

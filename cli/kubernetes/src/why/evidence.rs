@@ -1,4 +1,4 @@
-//! What is found around an object that is not as it should be. Only names are asked of Secrets, never their content.
+//! Collects evidence about an unhealthy object. Only the names of Secrets are read, never their contents.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::seen::{self, Presence, Seen};
 /// Warnings shown of one object.
 const WARNINGS_MAX: usize = 3;
 
-/// What was asked for about one object.
+/// The Secrets, claim and warnings related to one object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Around {
     /// The Secrets with its keys, by name.

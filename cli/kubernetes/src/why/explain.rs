@@ -38,14 +38,13 @@ pub(crate) struct Explanation {
     /// The reason of the condition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// What is in the way; of what is well, that nothing is.
+    /// The obstacle, or for a healthy object a statement that there is none.
     pub what: String,
     /// The disruption rule that blocks, by its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
-    /// What was found.
     pub evidence: Vec<String>,
-    /// What would take it away.
+    /// The suggested remedy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unblock: Option<String>,
     /// When it is tried next.
@@ -112,7 +111,7 @@ fn well(manifests: &NamespaceManifests, subject: &Subject) -> String {
     }
 }
 
-/// What the conditions say, taken apart.
+/// Fills in the explanation from the parts of the condition's message.
 fn say(explanation: &mut Explanation, state: &State) {
     let message = state.message.clone().unwrap_or_default();
     if let Some(Blocked {
@@ -139,7 +138,7 @@ fn say(explanation: &mut Explanation, state: &State) {
         (Some(reason), _) => {
             let advice = advice(reason);
             explanation.next = Some(advice.next.as_str().to_owned());
-            // What the plan says to do is said as that.
+            // The last clause of the planner's message is the remedy.
             if let Some((what, unblock)) = message.rsplit_once("; ").filter(|_| advice.is_in_message) {
                 explanation.unblock = Some(unblock.to_owned());
                 explanation.what = what.to_owned();
@@ -186,7 +185,7 @@ impl Found<'_> {
         lines
     }
 
-    /// What the object names and the namespace does not have.
+    /// Referenced objects that do not exist in the namespace.
     fn missing_references(&self, subject: &Subject) -> Vec<String> {
         let manifests = &self.seen.manifests;
         let consortium = |name: &str| (!manifests.consortiums.contains_key(name)).then(|| format!("Consortium/{name}"));
@@ -248,7 +247,7 @@ impl Found<'_> {
         lines
     }
 
-    /// What its pod lacks.
+    /// The problem with the node's pod, if any.
     fn pod(&self, name: &NodeName) -> Option<String> {
         let is_own = self
             .seen
@@ -278,7 +277,7 @@ impl Found<'_> {
         Some(format!("Pod/{name}-0 is {phase}{restarts}{why}"))
     }
 
-    /// What the node itself says of groups that are not as they should be.
+    /// The problems that the node reports about its groups.
     fn groups(&self, name: &NodeName) -> Vec<String> {
         match self.heard.get(name) {
             None => vec![],
@@ -308,7 +307,7 @@ impl Found<'_> {
         }
     }
 
-    /// What another node lacks: its own state, or its pod.
+    /// The problems in another node's state or pod.
     fn trouble_of(&self, name: &NodeName) -> Vec<String> {
         let object = ObjectRef::Node(name.clone());
         let Some(state) = state_of(&self.seen.manifests, &object).filter(|state| !state.is_ready()) else {
@@ -323,7 +322,7 @@ impl Found<'_> {
         lines
     }
 
-    /// What the other nodes lack that the message names.
+    /// The problems of the other nodes that the message names.
     fn named_nodes(&self, subject: &Subject, state: &State) -> Vec<String> {
         let message = state.message.as_deref().unwrap_or_default();
         let is_part = |c: char| c.is_ascii_alphanumeric() || c == '-';
@@ -367,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rule_that_blocks_is_named_with_what_it_found_and_what_would_unblock_it() {
+    fn blocking_rule_is_named_with_finding_and_remedy() {
         let (mut seen, heard) = whole();
         let text = "a restart for its image or resources waits: quorum first: group group-1 needs 3 live sealers and would \
             have 2 without node-0; bring back node-2, or set spec.local.pauseUntil on the group to let it stand still";

@@ -27,10 +27,10 @@ use crate::seen::{self, Seen};
 use crate::target::Target;
 use crate::warnings;
 
-/// What is asked about.
+/// Arguments of `why`.
 #[derive(Debug, Args)]
 pub(crate) struct Asked {
-    /// KIND/NAME, such as node/node-0, or a name that only one object has; without it everything that is not as it should be
+    /// KIND/NAME, such as node/node-0, or an unambiguous name [default: every object that has a problem]
     #[arg(value_name = "KIND/NAME")]
     pub object: Option<String>,
 }

@@ -11,7 +11,7 @@ const MARGIN: usize = 9;
 /// One block an object, an empty line between two.
 pub(crate) fn text(found: &[Explanation], paint: Paint) -> String {
     let blocks: Vec<String> = found.iter().map(|one| block(one, paint)).collect();
-    // What is well takes a line.
+    // A healthy object takes one line.
     let is_short = found.iter().all(|one| one.verdict == Verdict::Fine);
     blocks.join(if is_short { "" } else { "\n" })
 }

@@ -12,7 +12,7 @@ use crate::target::Scope;
 /// One object of a namespace.
 pub(crate) type Subject = ObjectRef;
 
-/// What people call the kinds: kubectl's names of them, in lower case.
+/// The lower-case names that kubectl accepts for each kind.
 const KINDS: [(&str, &[&str]); 4] = [
     ("Consortium", &["consortium", "consortiums", "csm"]),
     ("Agency", &["agency", "agencies", "agcy"]),

@@ -1,6 +1,6 @@
-//! What of a bundle is not accepted. Each sentence names object, field, what was found and what is accepted.
+//! Validates a bundle. Each error names the object, the field, the value found and the accepted values.
 //!
-//! The operator checks the same at every look: here it is said before anything is written.
+//! The operator repeats these checks on every reconciliation; here they fail before anything is written.
 
 use std::collections::BTreeSet;
 
@@ -247,7 +247,7 @@ impl Checks<'_> {
         of_bundle.or(accepted)
     }
 
-    /// Whose a Node is: as the bundle says, else as it is known here.
+    /// The agency of a Node according to the bundle, or else to the namespace.
     fn owner(&self, node: &str) -> Option<&str> {
         let found = self
             .bundle
@@ -327,7 +327,7 @@ fn known_id(node: &Node) -> Option<NodeId> {
     external.or_else(told)
 }
 
-/// What block 0 holds is immutable: a group that is known is the same one.
+/// Block 0 is immutable, so an existing group must have the same genesis in the bundle.
 fn as_known(known: &Group, group: &Group, found: &mut Refusals) {
     let fixed = |group: &Group| {
         let mut genesis = group.spec.genesis.clone();

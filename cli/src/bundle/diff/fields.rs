@@ -8,10 +8,9 @@ use serde_json::Value;
 
 use super::FieldChange;
 
-/// What tells the entries of a list apart.
+/// Fields that identify the entries of a list.
 const KEYS: [&str; 4] = ["group", "agency", "node", "key"];
 
-/// One field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Field {
     /// As it is written, without white space around it.
@@ -20,7 +19,7 @@ pub(crate) struct Field {
     shown: String,
 }
 
-/// The fields of a spec by path. What is empty is no field.
+/// The non-empty fields of a spec, by path.
 pub(crate) fn fields(spec: &Value) -> BTreeMap<String, Field> {
     let mut found = BTreeMap::new();
     put(spec, "spec", &mut found);
@@ -66,7 +65,7 @@ fn text(value: &Value) -> String {
         .map_or_else(|| value.to_string(), |text| text.trim().to_owned())
 }
 
-/// What nobody compares letter by letter stands for itself by a fingerprint.
+/// Formats a value for display; long values such as certificates become fingerprints.
 fn shown(name: &str, raw: &str) -> String {
     let certificate = || {
         inspect::first(raw)
@@ -107,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn fields_differ_by_their_paths_and_white_space_is_no_difference() {
+    fn fields_are_compared_by_path_ignoring_white_space() {
         let before = fields(&json!({"external": {
             "certificate": "pem\n", "nodeId": null,
             "genesis": [{"group": "group-1", "hash": "0x01"}, {"group": "group-2", "hash": "0x02"}],

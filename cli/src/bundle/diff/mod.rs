@@ -19,7 +19,7 @@ use crate::wrap::{WIDTH, wrap};
 /// Columns a value has at least, however long its field's name is.
 const VALUE_WIDTH_MIN: usize = 40;
 
-/// What becomes of an object.
+/// The outcome of an import for one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) enum Fate {
@@ -38,18 +38,17 @@ pub(super) enum Fate {
 pub struct FieldChange {
     /// Its path, from `spec` on.
     pub field: String,
-    /// What is here; none when it is not given.
+    /// The value in the namespace, if set.
     pub before: Option<String>,
-    /// What the bundle has; none when it has none.
+    /// The value in the bundle, if set.
     pub after: Option<String>,
 }
 
-/// What applying a bundle would do to one object.
+/// The effect that applying a bundle would have on one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Change {
     /// `Kind/name`.
     pub(super) object: String,
-    /// What becomes of it.
     pub(super) fate: Fate,
     /// The fields that are added, changed or removed.
     pub(super) fields: Vec<FieldChange>,
@@ -57,10 +56,10 @@ pub(super) struct Change {
     pub(super) refusals: Vec<String>,
 }
 
-/// What a bundle is judged by.
+/// The context against which a bundle is validated.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Terms<'a> {
-    /// What the namespace knows, with its statuses.
+    /// The namespace's current objects, including statuses.
     pub(super) known: &'a NamespaceManifests,
     /// Groups that are accepted though no own agency or node is in them yet.
     pub(super) joins: &'a [String],

@@ -14,7 +14,7 @@ fn ours() -> Namespace {
     Namespace::new("ours").unwrap()
 }
 
-/// What agency-a gives away: itself, its nodes, and group-1 where it is asked for.
+/// Exports agency-a, its nodes and the given groups.
 fn bundle(giver: &Signed, groups: &[&str]) -> Vec<Value> {
     let wanted = Export {
         agencies: vec![],
@@ -189,7 +189,7 @@ fn an_own_object_is_never_taken_for_somebody_else_s() {
 }
 
 #[test]
-fn what_would_become_an_own_object_or_is_of_another_place_is_refused() {
+fn import_refuses_own_and_misplaced_objects() {
     let giver = certified();
     let known = namespace(&giver.certificate);
     let mut elsewhere = bundle(&giver, &[])[0].clone();
@@ -246,7 +246,7 @@ fn a_node_whose_agency_is_unknown_is_refused() {
 }
 
 #[test]
-fn a_group_comes_only_to_who_has_a_part_in_it_or_joins_and_a_known_one_never_changes() {
+fn group_needs_membership_or_join_and_never_changes() {
     let giver = certified();
     let known = namespace(&giver.certificate);
     let given = bundle(&giver, &["group-1"]);

@@ -1,4 +1,4 @@
-//! What an account's transaction asks of a contract.
+//! Contract functions that are called by transaction.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
@@ -153,7 +153,7 @@ impl Function {
         })
     }
 
-    /// What is voted on, where the function is a vote; none where one account decides.
+    /// The change that the function votes for; `None` if a single account decides.
     pub(crate) fn wish(self, arguments: &[Argument]) -> Option<Wish> {
         Some(match (self, arguments) {
             (Self::AddSealer, [Argument::Node(node)]) => Wish::Role(*node, Role::Sealer),

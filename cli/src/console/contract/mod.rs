@@ -11,9 +11,7 @@ use althing_types::Address;
 
 /// SystemConfig.
 const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
-/// Consensus.
 const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
-/// Permission.
 const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
 /// ContractLifeCycle.
 const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
@@ -30,7 +28,7 @@ pub(super) const CNS: &str = "_sys_cns_";
 pub(super) struct Call {
     /// Which contract.
     pub to: Address,
-    /// What it is called with.
+    /// ABI-encoded call data.
     pub input: Bytes,
 }
 

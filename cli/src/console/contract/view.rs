@@ -1,4 +1,4 @@
-//! What a contract tells.
+//! Read-only contract functions.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, sol};
@@ -36,17 +36,16 @@ pub(crate) enum View {
     VotesOfMember,
     /// The open votes on the threshold.
     VotesOfThreshold,
-    /// The operators.
     Operators,
     /// Whether an account is frozen.
     AccountStatus,
     /// Whether a contract is.
     ContractStatus,
-    /// Who freezes and unfreezes a contract.
+    /// The accounts that may freeze and unfreeze a contract.
     StatusManagers,
-    /// Who writes to a table of the ledger.
+    /// The accounts that may write to a table of the ledger.
     Granted(&'static str),
-    /// Who writes to a contract.
+    /// The accounts that may write to a contract.
     GrantedWrite,
 }
 
@@ -59,18 +58,14 @@ pub(crate) struct Grant {
     pub enable_num: String,
 }
 
-/// What was told.
+/// The decoded result of a view.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Seen {
     /// Accounts with what was granted to them.
     Grants(Vec<Grant>),
-    /// Accounts.
     Accounts(Vec<Address>),
-    /// A number.
     Number(i64),
-    /// A text.
     Text(String),
-    /// JSON.
     Json(Value),
     /// FISCO's code for why there is nothing to tell.
     Code(i64),
@@ -109,7 +104,7 @@ impl View {
         })
     }
 
-    /// What an answer says; none when it is no such answer, as when there is no such contract.
+    /// Decodes a call's output; `None` if it is malformed, as when the contract does not exist.
     pub(crate) fn told(self, output: &[u8]) -> Option<Seen> {
         Some(match self {
             Self::Members => grants(&listCommitteeMembersCall::abi_decode_returns(output).ok()?)?,

@@ -40,7 +40,7 @@ impl<P: Place> Session<P> {
     }
 }
 
-/// What manifests have to do with it: they are what makes nodes here, and the console does not change them.
+/// A note on how the command relates to the manifests, which define the nodes and which the console does not change.
 fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
     let declared = node.groups.iter().find(|(id, _)| *id == group).map(|(_, name)| name);
     let node = &node.name;

@@ -1,4 +1,4 @@
-//! What FISCO's SDKs look at before they send a change of who takes part (FISCO BCOS 2.x java-sdk, `ConsensusService`).
+//! The checks that FISCO's SDKs run before sending a membership change (FISCO BCOS 2.x java-sdk, `ConsensusService`).
 
 use althing_types::NodeId;
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use crate::console::error::Refusal;
 use crate::console::place::{Place, RunningNode};
 use crate::console::table::Argument;
 
-/// What one node knows about who is there.
+/// Peers and members as reported by one node.
 #[derive(Debug, Default)]
 struct Lists {
     connected: Vec<String>,

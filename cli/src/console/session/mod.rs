@@ -29,7 +29,7 @@ use super::place::{Place, RunningNode};
 use super::table::{Argument, Verb};
 use super::{Choice, help};
 
-/// What is asked next.
+/// The selected node, group and agency, kept between commands.
 #[derive(Debug)]
 pub(super) struct Session<P> {
     place: P,
@@ -66,7 +66,7 @@ impl<P: Place> Session<P> {
         format!("[group:{}]> ", self.group)
     }
 
-    /// What Nodes and Agencies are called here.
+    /// The names of the namespace's Nodes and Agencies.
     pub(super) fn names(&self) -> Names<'_> {
         let known = self.place.known();
         Names {
@@ -239,7 +239,7 @@ impl<P: Place> Session<P> {
         ))
     }
 
-    /// What can be completed with now. What cannot be asked for is not offered.
+    /// The current completion candidates. A failed query contributes none.
     pub(super) async fn vocabulary(&self) -> Words {
         let known = self.place.known();
         let connected = self.call("getNodeIDList", json!([self.group])).await;
@@ -248,7 +248,7 @@ impl<P: Place> Session<P> {
         let texts = |value: Option<Value>| -> Vec<String> {
             let list = value.as_ref().and_then(Value::as_array).cloned().unwrap_or_default();
             let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
-            // What others say is put on the line that a person runs: only what looks as it should.
+            // These untrusted strings end up on the user's command line, so accept only alphanumeric ones.
             list.iter()
                 .map(text)
                 .filter(|text| text.bytes().all(|byte| byte.is_ascii_alphanumeric()))

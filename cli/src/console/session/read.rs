@@ -27,7 +27,7 @@ impl<P: Place> Session<P> {
         self.shown(view, arguments, told)
     }
 
-    /// What a call of a contract would return, and who told; no output when it fails. Nothing is changed by it.
+    /// Simulates a contract call. Returns the responding node and the output, which is absent if the call fails.
     pub(super) async fn try_call(
         &self,
         node: Option<&RunningNode>,

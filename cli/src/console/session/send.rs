@@ -26,7 +26,6 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// Letters of a change's identity.
 const ID_LETTERS: usize = 14;
 
-/// Who signs.
 struct Signer {
     agency: AgencyName,
     account: Address,
@@ -44,7 +43,7 @@ impl<P: Place> Session<P> {
             .call(arguments)
             .with_context(|| format!("{command}: its parameters are not its own"))?;
         let signer = self.signer().await?;
-        // What the chain would refuse, or does not know, makes no transaction.
+        // Simulate first, so that a refused or unsupported call sends no transaction.
         let (node, output) = self.try_call(None, &call, signer.account).await?;
         self.check_membership(&node, function, arguments).await?;
         self.understood(&node, command, &call, output.as_deref())?;
@@ -186,7 +185,7 @@ impl<P: Place> Session<P> {
         }
     }
 
-    /// What happens after a vote that passed.
+    /// Describes the consequences of a vote that passed.
     fn what_follows(&self, wish: &Wish) -> Option<String> {
         let name = self.names().subject(&wish.subject());
         match wish {

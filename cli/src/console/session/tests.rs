@@ -124,7 +124,7 @@ fn output(bytes: &[u8], status: &str) -> Value {
 }
 
 #[test]
-fn a_node_that_cannot_say_is_passed_over_and_one_that_refuses_is_believed() {
+fn session_skips_unavailable_node_but_accepts_refusal() {
     let answers: Answers = |node, _| match node {
         "node-0" => json!({"error": {"code": -40_009, "message": "not in the group"}}),
         _ => json!({"result": "0x7"}),
@@ -145,7 +145,7 @@ fn a_node_that_cannot_say_is_passed_over_and_one_that_refuses_is_believed() {
 }
 
 #[test]
-fn when_no_node_answers_the_first_of_them_is_named_with_its_reason() {
+fn error_names_first_node_when_none_answers() {
     let (told, asked) = carry_out(|_, _| Value::Null, "getBlockNumber");
     let told = told.unwrap_err().to_string();
     assert!(told.contains("node-0") && told.contains("connection refused"), "{told}");
@@ -153,7 +153,7 @@ fn when_no_node_answers_the_first_of_them_is_named_with_its_reason() {
 }
 
 #[test]
-fn a_contract_that_the_node_does_not_know_is_told_and_nothing_is_sent() {
+fn session_sends_nothing_when_contract_is_unknown() {
     // Where there is no code a call returns nothing; an unknown function ends as an exception, or is reverted.
     let unknown: [Answers; 3] = [
         |_, _| output(&[], "0x0"),
@@ -189,7 +189,7 @@ fn what_the_contract_would_refuse_is_not_sent() {
 }
 
 #[test]
-fn what_an_agency_decides_is_sent_in_fisco_s_format_with_the_key_of_its_edition() {
+fn decision_is_sent_in_fisco_format_with_edition_key() {
     let answers: Answers = |_, method| match method {
         "call" => output(&alloy_primitives::I256::ONE.abi_encode(), "0x0"),
         "getTransactionReceipt" => {

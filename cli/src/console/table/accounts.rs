@@ -1,4 +1,4 @@
-//! What accounts may do, and what may happen to accounts and contracts.
+//! Commands for permissions and for the life cycle of accounts and contracts.
 
 use super::{Kind, Parameter, Row, Section, Verb};
 use crate::console::contract::{CNS, DEPLOY, Function, View};

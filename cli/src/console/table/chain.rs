@@ -1,4 +1,4 @@
-//! What nodes and ledgers say.
+//! Commands that query nodes and ledgers.
 
 use super::{Kind, Parameter, Question, Row, Section, Shape, Verb};
 

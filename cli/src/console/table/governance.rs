@@ -1,4 +1,4 @@
-//! Who decides: the committee's seats, weights and threshold.
+//! Commands for the committee's seats, weights and threshold.
 
 use super::{Kind, Parameter, Row, Section, Verb};
 use crate::console::contract::{Function, View};

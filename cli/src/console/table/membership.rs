@@ -1,4 +1,4 @@
-//! Who takes part, and what blocks are held to.
+//! Commands for membership and block limits.
 
 use super::{Kind, Parameter, Question, Row, Section, Shape, Verb};
 use crate::console::contract::Function;

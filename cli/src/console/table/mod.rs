@@ -21,11 +21,11 @@ pub(super) struct Row {
     pub aliases: &'static [&'static str],
     /// Under which heading `help` lists it.
     pub section: Section,
-    /// What it takes, in order.
+    /// In positional order.
     pub parameters: &'static [Parameter],
-    /// What it does, in one line.
+    /// One line for `help`.
     pub summary: &'static str,
-    /// What else there is to know; empty when nothing.
+    /// Additional help text; may be empty.
     pub more: &'static str,
     /// How it is carried out.
     pub verb: Verb,
@@ -34,21 +34,20 @@ pub(super) struct Row {
 /// The headings of `help`, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Section {
-    /// What nodes and ledgers say.
+    /// Queries of nodes and ledgers.
     Chain,
-    /// Who seals and who observes.
+    /// Sealers and observers.
     Membership,
     /// Which groups a node runs.
     Groups,
-    /// What blocks are held to.
+    /// Block limits.
     Configuration,
-    /// Who decides.
+    /// The committee.
     Governance,
-    /// What accounts may do.
     Permissions,
-    /// What may happen to contracts and accounts.
+    /// Freezing and unfreezing of contracts and accounts.
     LifeCycle,
-    /// Who signs.
+    /// The signing account.
     Accounts,
     /// The console itself.
     Console,

@@ -1,4 +1,4 @@
-//! What concerns the console itself.
+//! Commands that control the console itself.
 
 use super::{Kind, Parameter, Row, Section, Verb};
 

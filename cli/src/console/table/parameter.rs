@@ -1,4 +1,4 @@
-//! What commands take: typed once, checked here, never again.
+//! Command parameters, parsed and validated once into typed values.
 
 use althing_governance::setting_names;
 use althing_operator::governance::Names;
@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 pub(crate) struct Parameter {
     /// FISCO's name of it.
     pub name: &'static str,
-    /// What it is.
     pub kind: Kind,
     /// How often it is given.
     pub need: Need,
@@ -44,20 +43,16 @@ impl Parameter {
     }
 }
 
-/// What a parameter is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A node of the consortium.
     NodeId,
-    /// An account.
     Account,
-    /// A contract.
     Contract,
     /// The hash of a block or a transaction.
     Hash,
     /// The number of a block, or a place in one.
     Number,
-    /// A group.
     Group,
     /// Yes or no.
     Boolean,
@@ -73,7 +68,6 @@ pub(crate) enum Kind {
     Timestamp,
     /// A node that can be asked.
     EndPoint,
-    /// A command.
     Command,
 }
 
@@ -84,11 +78,8 @@ pub(crate) enum Argument {
     Node(NodeId),
     /// An account or a contract.
     Address(Address),
-    /// A hash.
     Hash(B256),
-    /// A number.
     Number(u64),
-    /// A group.
     Group(GroupId),
     /// Yes or no.
     Boolean(bool),
@@ -118,7 +109,7 @@ impl Argument {
 pub(crate) struct Wrong {
     /// FISCO's code for it, where there is one.
     pub code: Option<i64>,
-    /// What is accepted.
+    /// Describes the accepted values.
     pub accepted: String,
 }
 
@@ -128,7 +119,7 @@ const BAD_SETTING: i64 = -51_300;
 const OUT_OF_RANGE: i64 = -52_003;
 
 impl Kind {
-    /// What is accepted, in words.
+    /// Describes the accepted values.
     pub(crate) const fn accepts(self) -> &'static str {
         match self {
             Self::NodeId => "128 hex digits, or the name of a Node of this namespace",
@@ -296,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_accepted_is_refused_with_fisco_s_code_where_it_has_one() {
+    fn invalid_parameter_is_refused_with_fisco_code_if_any() {
         for (kind, word, code) in [
             (Kind::NodeId, "abc", Some(-51_100)),
             (Kind::NodeId, &"zz".repeat(64), Some(-51_100)),

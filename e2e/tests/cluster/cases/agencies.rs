@@ -10,14 +10,13 @@ use futures::future::try_join_all;
 use super::consortium::{CONVERGENCE, PROMISED, Running, ledger, manifests, uid, whole};
 
 const MARK: &str = "configmap/althing.operator";
-/// The agencies.
 const AGENCIES: [&str; 3] = ["one", "two", "three"];
 /// How long nothing may be written in the end.
 const QUIET: Duration = Duration::from_secs(8);
 /// The longest pause of a group that nobody disturbs.
 const PAUSE: Duration = Duration::from_secs(20);
 
-/// What an operator may do in its own namespace; in another, and in the whole cluster, none of it.
+/// Permissions that an operator has in its own namespace only.
 const OWN: [(&str, &str); 13] = [
     ("list", "secrets"),
     ("get", "secrets"),
@@ -33,7 +32,7 @@ const OWN: [(&str, &str); 13] = [
     ("create", "networkpolicies.networking.k8s.io"),
     ("create", "events.events.k8s.io"),
 ];
-/// What it may do nowhere.
+/// Permissions that an operator must not have in any namespace.
 const NOWHERE: [(&str, &str); 8] = [
     ("create", "pods/exec"),
     ("create", "serviceaccounts/token"),

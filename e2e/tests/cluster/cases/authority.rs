@@ -117,7 +117,7 @@ fn entropy(bytes: &mut [u8]) {
     let _ = SystemRandom::new().fill(bytes);
 }
 
-/// What goes into a certificate that begins now. Whose it is matters to error messages only.
+/// An order for a certificate valid from now. Its subject identity appears only in error messages.
 fn order(role: Role, name: &str, dns_names: Vec<String>) -> anyhow::Result<CertificateOrder> {
     let subject = Identity::first_chain_ca(CONSORTIUM.to_owned().try_into()?);
     let now = Timestamp::from_second(Timestamp::now().as_second())?;

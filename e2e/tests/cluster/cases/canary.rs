@@ -15,7 +15,7 @@ use super::sovereign::Home;
 
 /// Bytes of a private key of both curves.
 const KEY_BYTES: usize = 32;
-/// What stands before them in DER: an OCTET STRING of 32 bytes.
+/// The DER header of an OCTET STRING of 32 bytes.
 const BEFORE: [u8; 2] = [0x04, 0x20];
 /// Letters of a base64 text that are looked for: more than chance finds.
 const LETTERS: usize = 32;

@@ -13,9 +13,7 @@ use super::consortium::{CONVERGENCE, Running, allow_delete, gone, manifests, nod
 /// How long Kubernetes may take to collect what has lost its owner.
 const COLLECTED: Duration = Duration::from_secs(90);
 
-pub(crate) async fn a_node_deleted_and_applied_again_keeps_its_identity_and_its_ledger(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn node_keeps_identity_and_ledger_when_recreated(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let watchdog = Watchdog::start(&running.ledger).await?;
     let (id, key) = (node_id(&case, "node-0").await?, uid(&case, "secret/node-0-key").await?);
@@ -123,7 +121,7 @@ pub(crate) async fn the_deletion_policy_decides_about_key_and_volume(case: Case)
     running.ends_well().await
 }
 
-pub(crate) async fn a_group_and_a_consortium_deleted_leave_their_records_and_keys(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn deleted_group_and_consortium_leave_records_and_keys(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 1).await?;
     let kept = [
         "configmap/group-1-genesis",
@@ -164,9 +162,7 @@ pub(crate) async fn a_group_and_a_consortium_deleted_leave_their_records_and_key
     running.ends_well().await
 }
 
-pub(crate) async fn a_namespace_ends_with_everything_in_it_with_the_operator_and_without(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn namespace_is_deleted_with_or_without_operator(case: Case) -> anyhow::Result<()> {
     let namespaces = [
         case.another_namespace("one").await?,
         case.another_namespace("two").await?,

@@ -17,9 +17,7 @@ const NAMESPACES: [&str; 3] = ["agency-a", "agency-b", "agency-c"];
 /// For one page; each command that waits says itself how long.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-pub(crate) async fn a_consortium_is_started_joined_rotated_and_revoked_as_the_pages_say(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn documented_start_join_rotation_and_revocation_work(case: Case) -> anyhow::Result<()> {
     definitions(&case).await?;
     for namespace in NAMESPACES {
         case.own_namespace(namespace).await?;

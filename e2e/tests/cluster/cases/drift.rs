@@ -1,4 +1,4 @@
-//! Whatever somebody changes by hand is put right again, soon, and without a restart.
+//! The operator reverts manual changes promptly and without a restart.
 
 use std::time::{Duration, Instant};
 
@@ -20,7 +20,6 @@ enum Injection {
 }
 use Injection::{Delete, Merge, Orphan};
 
-/// One drift.
 struct Drift {
     what: &'static str,
     object: &'static str,
@@ -156,7 +155,7 @@ fn table() -> Vec<Drift> {
     ]
 }
 
-/// What is compared: the object without what the API server counts, chooses or adds, and without what is made anew.
+/// The object without server-populated and regenerated fields, for comparison.
 fn essence(object: &Value) -> Value {
     let mut essence = object.clone();
     let metadata = json!({
@@ -208,7 +207,7 @@ async fn inject(case: &Case, drift: &Drift) -> anyhow::Result<()> {
     done.with_context(|| format!("{}: {}", drift.object, drift.what))
 }
 
-/// Injects one drift; how long it took until the object was as before. What is deleted must have been made again.
+/// Injects one drift and returns the time until its repair. A deleted object must have been recreated.
 async fn repaired(case: &Case, drift: &Drift) -> anyhow::Result<Duration> {
     let before = case.get(drift.object).await?.context("the object before its drift")?;
     let started = Instant::now();

@@ -11,9 +11,7 @@ use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, tell_each_other, t
 /// The group of both.
 const GROUP: &str = "ledgergroup/group-1";
 
-pub(crate) async fn a_group_that_two_agencies_wrote_differently_starts_nowhere_and_the_field_is_named(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn genesis_mismatch_blocks_group_and_names_field(case: Case) -> anyhow::Result<()> {
     let homes = two_agencies(&case).await?;
     let [a, b] = homes.as_slice() else {
         anyhow::bail!("two agencies")

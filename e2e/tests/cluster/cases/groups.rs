@@ -175,7 +175,7 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
     let external = Object::node(&case, "node-b").is_ready(TOLD).await?;
     ensure!(external["status"]["nodeId"] == id, "status {}", external["status"]);
 
-    // Nobody starts it before everybody says that they mean the same document.
+    // The group starts only after all agencies confirm the same genesis.
     let group = Object::group(&case, "group-1");
     let message = group.says("Reconciling", "GenesisUnconfirmed", TOLD).await?;
     ensure!(message.contains("spec.genesis.hash"), "it says: {message}");

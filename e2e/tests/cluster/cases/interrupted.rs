@@ -144,7 +144,7 @@ fn is_well(object: &Value) -> bool {
         && says("RestartPending", "False").unwrap_or(true)
 }
 
-/// What each step ends in when nothing disturbs it; computed once for all cases.
+/// The inventory after each step of an undisturbed run; computed once for all cases.
 static UNDISTURBED: OnceCell<Vec<Inventory>> = OnceCell::const_new();
 
 async fn undisturbed(case: &Case) -> anyhow::Result<&'static Vec<Inventory>> {

@@ -58,9 +58,7 @@ pub(crate) async fn a_missing_key_stalls_its_node_alone_and_is_never_made_again(
     running.ends_well().await
 }
 
-pub(crate) async fn a_node_without_its_ledger_abstains_until_it_is_safe_and_takes_part_again(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn node_abstains_until_safe_when_ledger_is_lost(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let (claim, id) = ("persistentvolumeclaim/node-0-data", node_id(&case, "node-0").await?);
     let (key, lost) = (uid(&case, "secret/node-0-key").await?, uid(&case, claim).await?);
@@ -126,7 +124,7 @@ pub(crate) async fn a_replica_that_takes_over_in_the_middle_makes_no_second_key(
     let first = key_uids(&case).await?;
     leader.kill().await?;
     second.shows("althing_leader 1", CONVERGENCE).await?;
-    // Who is killed may not hear of the last keys that it made, and the API server then logs no answer to it.
+    // A killed operator may miss the responses for its last keys, and the API server then logs none.
     let uids = made_once(&case, second.user(), audit.as_ref(), KEYS - AT_ONCE).await?;
     let is_kept = |(name, uid): (&String, &String)| uids.get(name) == Some(uid);
     ensure!(first.iter().all(is_kept), "keys of the first replica were made again");
@@ -186,7 +184,7 @@ async fn made_once(
     Ok(uids)
 }
 
-/// What the API server answered to every request that made a key: by the name of its Secret, how often one came of it.
+/// Counts the successful key creations in the audit log, by Secret name.
 fn keys_made(audit: &Audit, user: &str) -> anyhow::Result<BTreeMap<String, usize>> {
     let mut made = BTreeMap::new();
     for write in audit.writes_of(user)? {

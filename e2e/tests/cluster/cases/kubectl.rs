@@ -1,4 +1,4 @@
-//! What `kubectl althing` tells a person (DESIGN.md 7).
+//! The output of `kubectl althing` (DESIGN.md 7).
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -168,7 +168,7 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
     Ok(())
 }
 
-/// Whoever does not know the chain, or has no part in a group, is told so, and nothing is written.
+/// An import fails with an explanation and writes nothing if the reader lacks the chain or is not in the group.
 async fn a_reader_without_the_chain_or_a_part_refuses(
     case: &Case,
     theirs: &Case,

@@ -70,7 +70,7 @@ async fn all_pods(homes: &[Home]) -> anyhow::Result<BTreeMap<String, (String, bo
     Ok(all)
 }
 
-/// Whoever waits says for what: a node of one of the agencies waits for the lease, as `why` tells.
+/// Waits until `why` reports that a node of one of the agencies is waiting for the lease.
 async fn waits_for_the_lease(case: &Case, homes: &[Home]) -> anyhow::Result<()> {
     case.eventually("a node to say that it waits for the lease", CONVERGENCE, || async {
         let mut told = String::new();

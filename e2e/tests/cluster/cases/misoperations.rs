@@ -1,4 +1,4 @@
-//! What people get wrong: applied, seen, put right again, and nothing else is needed.
+//! User errors: each is applied, reported and reverted, and needs no further repair.
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +19,7 @@ const PAUSE: Duration = Duration::from_secs(40);
 /// No misoperation deletes this Service, so the operator must not either: its clients would lose their address.
 const BYSTANDER: &str = "service/node-2";
 
-/// What is to be seen of a misoperation.
+/// The expected symptom of a misoperation.
 enum Sight {
     /// Plural, name, condition, reason, and a part of the message; how soon.
     Said(
@@ -51,7 +51,6 @@ enum Deed {
 }
 use Deed::{Apply, Delete, Patch, Repaired, Replace, Restore};
 
-/// One misoperation.
 struct Misoperation {
     name: &'static str,
     done: Vec<Deed>,
@@ -68,7 +67,7 @@ const fn misoperation(name: &'static str, done: Vec<Deed>, seen: Sight, undone: 
     }
 }
 
-/// Does it, sees it, undoes it, and waits until all is well. What must be restored is remembered from before.
+/// Applies a misoperation, checks its symptom, reverts it and waits for recovery. Objects to restore are saved first.
 async fn happens(running: &Running, it: &Misoperation) -> anyhow::Result<()> {
     let case = &running.case;
     let mut before = vec![];
@@ -164,7 +163,7 @@ async fn sealers(case: &Case) -> anyhow::Result<std::collections::BTreeMap<Strin
     Ok(pods)
 }
 
-/// What the operator finds in manifests, and in objects beside them.
+/// Misoperations that the operator detects in manifests and related objects.
 fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperation> {
     let settings = |key: &str, value: &str| {
         let change = json!({"spec": {"local": {"settings": {key: value}}}});
@@ -402,9 +401,7 @@ fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperati
     ]
 }
 
-pub(crate) async fn what_only_the_operator_can_see_is_said_and_heals_without_a_restart(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn operator_reports_mistakes_that_heal_without_restart(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let key = case.get("secret/node-0-key").await?.context("a key")?;
     let peer = node_id(&case, "node-1").await?;
@@ -416,7 +413,7 @@ pub(crate) async fn what_only_the_operator_can_see_is_said_and_heals_without_a_r
     all(&running, &seen_by_the_operator(&peer, &twin, &key), true).await
 }
 
-/// What disturbs the pod of one node.
+/// Misoperations that affect one node's pod.
 fn at_one_node() -> Vec<Misoperation> {
     let spec = |spec: Value| vec![Patch("ledgernode/node-1", json!({"spec": spec}))];
     let said = |name, reason, part| Said("ledgernodes", name, "Reconciling", reason, part, TRIED);

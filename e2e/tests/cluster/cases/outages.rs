@@ -21,7 +21,7 @@ pub(super) const MACHINES: usize = 3;
 const SILENT: Duration = Duration::from_secs(35);
 /// The longest pause of a group that loses one of four: the next leaders' timeouts.
 const PAUSE: Duration = Duration::from_secs(60);
-/// What the operator may do beside its usual Role, to know of machines.
+/// Additional permissions that let the operator watch machines.
 pub(super) const RIGHTS: &str = "apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: machines}

@@ -22,12 +22,11 @@ const AGREED: Duration = Duration::from_secs(60);
 /// The longest pause of a group through a fault and what heals it.
 const PAUSE: Duration = Duration::from_secs(90);
 
-/// What is changed.
 #[derive(Clone, Copy, Debug)]
 enum Change {
     /// A sealer becomes an observer, or is no member any more.
     Leaves(usize, &'static str),
-    /// Who left seals again.
+    /// A node that left becomes a sealer again.
     Seals(usize),
     /// Both nodes of an agency restart, under leases.
     Restart(usize),
@@ -35,7 +34,7 @@ enum Change {
     Group(u32),
 }
 
-/// What goes wrong meanwhile.
+/// A fault injected during a change.
 #[derive(Clone, Copy, Debug)]
 enum Fault {
     Killed(usize),
@@ -47,7 +46,7 @@ struct Scene {
     homes: Vec<Home>,
     dice: Dice,
     ids: Vec<String>,
-    /// Who does not seal group 1.
+    /// The node that currently does not seal group 1.
     away: Option<usize>,
     /// How often each node's role was changed.
     changes: [u32; 4],
@@ -215,7 +214,7 @@ impl Scene {
         };
         let (sealers, observers) = (with("Sealer")?, with("Observer")?);
         for home in &self.homes {
-            // Who left the group does not say what holds there.
+            // A node that left the group has stale state.
             let member = home.nodes().iter().find(|node| {
                 let held = SEALERS.iter().zip(&self.roles).find(|(name, _)| name == node);
                 held.is_some_and(|(_, role)| *role != "Free")
@@ -246,9 +245,7 @@ fn node_id(scene: &Scene, node: &str) -> anyhow::Result<String> {
     Ok(found.context("a node")?.1.clone())
 }
 
-pub(crate) async fn changes_of_every_kind_survive_kills_and_partitions_at_random_points(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn changes_survive_kills_and_partitions_at_random_points(case: Case) -> anyhow::Result<()> {
     let points = std::env::var(VARIABLE)
         .ok()
         .and_then(|points| points.parse().ok())
@@ -284,7 +281,7 @@ pub(crate) async fn changes_of_every_kind_survive_kills_and_partitions_at_random
         watched.acknowledged.len(),
         watched.longest_pause
     );
-    // What every member of every group holds is one chain.
+    // All members of each group must have the same chain.
     for id in 1..=scene.groups {
         one_chain(&scene, id).await?;
     }

@@ -1,11 +1,11 @@
-//! What a schema or a rule of it can refuse is refused at apply, with a sentence that says what is accepted.
+//! Schemas and their validation rules refuse invalid manifests at apply, with a message that names the accepted values.
 
 use althing_e2e::cluster::Case;
 use anyhow::{Context, bail, ensure};
 
 use super::consortium::{API, group, manifests, node, uid};
 
-/// What the API server refuses: what is applied, and what its sentence must say is accepted.
+/// Invalid manifests, each with the text expected in the API server's error.
 fn refused() -> Vec<(&'static str, String, &'static str)> {
     let consortium = |spec: &str| format!("{API}\nkind: Consortium\nmetadata: {{name: other}}\nspec: {{{spec}}}\n");
     let group = |more: &str| group("group-2", 2, more);

@@ -55,7 +55,7 @@ impl Scene {
             .await
     }
 
-    /// What the members' bundles say is carried to the registrar, again and again, until its status is as it should be.
+    /// Imports the members' bundles at the registrar repeatedly, until its status satisfies `is_so`.
     async fn until<T>(&self, what: &str, is_so: impl Fn(&Value) -> Option<T> + Sync) -> anyhow::Result<T> {
         let case = &self.registry.case;
         case.eventually(what, CONVERGENCE, || async {
@@ -216,9 +216,7 @@ impl Scene {
     }
 }
 
-pub(crate) async fn a_registrar_without_nodes_rolls_its_key_over_and_revokes_an_agency_elsewhere(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn registrar_without_nodes_rolls_over_and_revokes_agency(case: Case) -> anyhow::Result<()> {
     let scene = Scene::start(&case).await?;
     let [a, _] = &scene.members;
     let ledger = a.ledger(1, &SEALERS[..3]);

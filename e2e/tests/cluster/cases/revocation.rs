@@ -14,9 +14,7 @@ const PROMISED: Duration = Duration::from_secs(90);
 /// The longest pause of a group that a change passes through.
 const PAUSE: Duration = Duration::from_secs(20);
 
-pub(crate) async fn who_is_revoked_loses_every_connection_and_a_sealer_is_voted_out_first(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn revocation_disconnects_and_votes_sealer_out_first(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 5).await?;
     // Those that stay: who leaves the group hears nothing of it any more.
     let watchdog = Watchdog::start(&ledger(&case, 3)).await?;
@@ -102,7 +100,7 @@ impl Scene {
             .await
     }
 
-    /// What a node reads keeps one out and not the other.
+    /// Checks that the node's `config.ini` contains `out` and does not contain `not`.
     async fn lists(&self, node: &str, out: &str, not: &str) -> anyhow::Result<()> {
         let files = self.case.get(&format!("configmap/{node}-config")).await?;
         let files = files.context("the files of a node")?["data"]["config.ini"].to_string();
@@ -110,7 +108,6 @@ impl Scene {
         Ok(())
     }
 
-    /// Whom a node is connected to.
     async fn peers(&self, node: &str) -> anyhow::Result<Value> {
         let rpc = self.running.ledger.rpc(node).await?;
         Ok(rpc.call("getPeers", json!([1])).await?)

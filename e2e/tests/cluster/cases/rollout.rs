@@ -111,7 +111,7 @@ pub(crate) async fn the_leader_is_restarted_last(case: Case) -> anyhow::Result<(
     let before = scene.uids().await?;
     let watch = PodWatch::start(&case).await?;
     let names = names(&scene).await?;
-    // Nobody sends anything, so that the same node leads until it is restarted.
+    // The group is idle, so the same node leads until it is restarted.
     let leader = case
         .eventually("a leader", TOLD, || async { leader(&scene, &names).await })
         .await?;

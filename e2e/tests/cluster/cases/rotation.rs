@@ -121,7 +121,7 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
     for session in &mut sessions {
         session.asks().await?;
     }
-    // Whoever comes later is let in with what there is now.
+    // A new client is admitted with the current certificates.
     session((&case, "agency-a"), (&case, "node-0")).await?.asks().await?;
     scene.running.is_whole().await?;
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");

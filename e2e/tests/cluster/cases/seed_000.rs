@@ -22,11 +22,11 @@ const AGENCIES: [(&str, &[&str]); 4] = [
 /// The longest pause of a group that a change passes through.
 const PAUSE: Duration = Duration::from_secs(20);
 
-pub(crate) async fn seed_000_between_four_agencies_that_share_nothing_but_bundles(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn seed_000_between_four_agencies_runs_on_bundles(case: Case) -> anyhow::Result<()> {
     on_one_cluster(&case, Edition::Standard).await
 }
 
-pub(crate) async fn seed_000_sm_between_four_agencies_that_share_nothing_but_bundles(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn seed_000_sm_between_four_agencies_runs_on_bundles(case: Case) -> anyhow::Result<()> {
     on_one_cluster(&case, Edition::Sm).await
 }
 
@@ -39,9 +39,7 @@ async fn on_one_cluster(case: &Case, edition: Edition) -> anyhow::Result<()> {
     keys_are_found_nowhere_but_in_their_secret(&homes).await
 }
 
-pub(crate) async fn seed_000_between_agencies_on_two_clusters_that_share_nothing_but_files(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn seed_000_between_agencies_on_two_clusters_runs_on_files(case: Case) -> anyhow::Result<()> {
     case.on_a_second_cluster(async |second| {
         let mut homes = vec![];
         // A and C on one, B and D on the other: every group spans both.

@@ -147,7 +147,7 @@ impl Home {
         Ok(value.as_str().context("a text")?.to_owned())
     }
 
-    /// What it gives to others.
+    /// Exports the agency's bundle, retrying until it is complete.
     pub(crate) async fn bundle(&self, arguments: &[&str]) -> anyhow::Result<String> {
         let what = format!("a whole bundle of {}", self.agency);
         self.case

@@ -1,5 +1,5 @@
-//! Who takes part, by manifests and votes: the operator signs with its agency's governance key, and tells how each change stands
-//! (issue 5).
+//! Membership changes by manifests and votes: the operator signs with its agency's governance key and reports each change's progress (issue
+//! 5).
 
 use std::time::Duration;
 
@@ -10,7 +10,6 @@ use serde_json::{Value, json};
 
 use super::consortium::{CONVERGENCE, Running, gone, ledger, node_id, whole};
 
-/// The group.
 const GROUP: &str = "ledgergroup/group-1";
 /// The longest pause of a group that a change passes through: one round of proofs of life.
 const PAUSE: Duration = Duration::from_secs(20);

@@ -1,4 +1,4 @@
-//! What is wrong or not there yet is said within ten seconds, with the next step, and heals by itself when it is corrected.
+//! An invalid or missing object is reported within ten seconds, with a remedy, and recovery is automatic once it is corrected.
 
 use std::time::Duration;
 
@@ -176,9 +176,7 @@ async fn quota(case: &Case, pods: u8) -> anyhow::Result<()> {
         .map(drop)
 }
 
-pub(crate) async fn a_pod_that_a_quota_refuses_says_so_and_starts_when_the_quota_allows(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn pod_over_quota_is_reported_and_starts_when_allowed(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let audit = Audit::begin(&case)?;
     quota(&case, 0).await?;
@@ -279,7 +277,7 @@ pub(crate) async fn a_genesis_that_differs_from_its_pin_starts_nothing(case: Cas
     ends_well(&case, operator, audit).await
 }
 
-/// What the API server refuses: the document, and the words of its sentence.
+/// Invalid manifests, each with the text expected in the API server's error.
 fn refused() -> Vec<(String, &'static str)> {
     let external = |more: &str| format!("{{agency: agency-b, external: {{address: \"b.example:30300\"}}{more}}}");
     let registrar = "{chainId: 7, registrar: {managed: {}, secretName: bought}}";

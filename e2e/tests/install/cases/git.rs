@@ -67,7 +67,7 @@ async fn sync(flux: &Flux<'_>, repository: &Repository) -> anyhow::Result<()> {
     flux.has_applied(CONSORTIUM, &artifact).await
 }
 
-/// What was changed or deleted by hand is as Git has it after the next look.
+/// The next reconciliation restores manually changed or deleted objects from Git.
 async fn drift(site: &Site, flux: &Flux<'_>) -> anyhow::Result<()> {
     let edit = r#"--patch={"spec":{"approval":"Manual"}}"#;
     site.kubectl(&["patch", "agency", "agency-d", "--type=merge", edit])
@@ -80,7 +80,7 @@ async fn drift(site: &Site, flux: &Flux<'_>) -> anyhow::Result<()> {
     site.is_whole().await
 }
 
-/// Nobody needs it, so it goes when its manifest goes; its key and its volume stay, and with its manifest it is back.
+/// A free node is pruned with its manifest. Its key and volume remain, so restoring the manifest restores the node.
 async fn prune_of_a_free_node(
     site: &Site,
     flux: &Flux<'_>,

@@ -13,12 +13,10 @@ const PAUSE: Duration = Duration::from_secs(20);
 /// The charts.
 const DEFINITIONS: &str = "charts/althing-crds";
 const OPERATOR: &str = "charts/althing";
-/// What an upgrade changes.
+/// The Helm value that the upgrade changes.
 const CHANGE: [&str; 2] = ["--set", "log.level=debug"];
 
-pub(crate) async fn helm_4_installs_upgrades_rolls_back_and_uninstalls_without_touching_a_ledger(
-    site: &Site,
-) -> anyhow::Result<()> {
+pub(crate) async fn helm_4_release_lifecycle_leaves_ledgers_untouched(site: &Site) -> anyhow::Result<()> {
     life(site, Helm::Four).await
 }
 

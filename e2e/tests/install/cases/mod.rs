@@ -36,7 +36,7 @@ const PEER: &str = "ALTHING_E2E_PEER";
 pub(crate) fn all() -> Vec<Named> {
     match std::env::var(PEER).as_deref() {
         Err(_) => {
-            let round = case!(sample::every_object_is_ready_and_every_ledger_goes_on_in_three_minutes);
+            let round = case!(sample::sample_is_ready_and_seals_within_three_minutes);
             let mut cases = vec![round; sample::rounds()];
             cases.extend([
                 case!(sample::an_operator_of_one_namespace_does_the_same, Form::Namespaced),
@@ -44,7 +44,7 @@ pub(crate) fn all() -> Vec<Named> {
                     platform::sample_is_used_when_a_platform_enforces_rules,
                     Form::Namespaced
                 ),
-                case!(helm::helm_4_installs_upgrades_rolls_back_and_uninstalls_without_touching_a_ledger),
+                case!(helm::helm_4_release_lifecycle_leaves_ledgers_untouched),
             ]);
             cases
         }

@@ -20,7 +20,7 @@ pub(crate) fn rounds() -> usize {
     named.and_then(|rounds| rounds.parse().ok()).unwrap_or(ROUNDS)
 }
 
-pub(crate) async fn every_object_is_ready_and_every_ledger_goes_on_in_three_minutes(site: &Site) -> anyhow::Result<()> {
+pub(crate) async fn sample_is_ready_and_seals_within_three_minutes(site: &Site) -> anyhow::Result<()> {
     let started = Instant::now();
     site.install_by_kubectl().await?;
     site.apply_sample().await?;
@@ -39,7 +39,7 @@ pub(crate) async fn every_object_is_ready_and_every_ledger_goes_on_in_three_minu
 }
 
 pub(crate) async fn an_operator_of_one_namespace_does_the_same(site: &Site) -> anyhow::Result<()> {
-    every_object_is_ready_and_every_ledger_goes_on_in_three_minutes(site).await?;
+    sample_is_ready_and_seals_within_three_minutes(site).await?;
     deletion_of_the_folder_keeps_keys_and_ledgers(site).await
 }
 

@@ -22,7 +22,7 @@ impl Pbft {
         let distance = height - self.round.slot.height;
         let Some(sender) = message.sender() else {
             if let Message::Committed(committed) = &message {
-                // Whoever committed a height stands one above it.
+                // A sealer that committed a height has moved on to the next.
                 for holder in self.holders(&committed.certificate) {
                     self.note_ahead(holder, height.saturating_add(1));
                 }
@@ -44,7 +44,7 @@ impl Pbft {
         }
     }
 
-    /// What was kept for this height is taken as if it came now.
+    /// Processes the messages buffered for this height as if they had just arrived.
     pub(super) fn rule_future(&mut self) -> bool {
         let due = self.future.take(self.round.slot.height);
         let any = !due.is_empty();

@@ -61,7 +61,7 @@ impl Pbft {
         }
     }
 
-    /// Who should have a certified block: those who committed it.
+    /// The sealers that voted to commit a certified block, and so should have it.
     pub(super) fn holders(&self, certificate: &VoteCertificate) -> Vec<NodeId> {
         certificate
             .votes
@@ -112,7 +112,7 @@ impl Pbft {
         self.out.extend(useless.into_iter().map(Output::Discard));
     }
 
-    /// What a block that sync wrote was certified under; what was thought of its height before does not count any more.
+    /// Records the recovery, if any, under which a synced block was certified, replacing any earlier one for that height.
     pub(super) fn learn_recovery(&mut self, height: u64, recovery: Option<B256>) {
         let known = self.domains.recovered().filter(|known| known.height != height);
         let learnt = recovery.map(|digest| Recovered { height, digest });

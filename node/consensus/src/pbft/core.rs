@@ -17,7 +17,7 @@ use crate::{
     Refusal, RoundChange, Settings, SignedBy, Slot, Tag, Timer, To, Vote, VoteCertificate, encode_message,
 };
 
-/// What this node signed and waits to see on the disk, before it counts it itself.
+/// A message signed by this node, which counts locally only once it is durable.
 #[derive(Debug)]
 pub(super) enum Unsaved {
     Vote(Vote),
@@ -166,7 +166,7 @@ impl Pbft {
         }
     }
 
-    // What every rule asks.
+    // Queries shared by the rules.
 
     pub(super) fn quorum(&self) -> usize {
         self.sealers.quorum() - usize::from(self.faults.quorum_too_small)
@@ -194,7 +194,7 @@ impl Pbft {
         self.out.push(Output::Refused { sender, reason });
     }
 
-    // What every rule does.
+    // Actions shared by the rules.
 
     pub(super) fn sign(&self, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;

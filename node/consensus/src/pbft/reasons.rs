@@ -58,7 +58,7 @@ impl Reasons {
         self.heartbeat || self.waiting.values().any(|fruitless| *fruitless < FRUITLESS_ROUNDS_MAX)
     }
 
-    /// A round ran out of time and the height was decided. What was included is turned off next; the rest still waits.
+    /// Records that a height was decided after a round timed out. Included transactions are cleared next; the rest keep waiting.
     pub(super) fn round_was_fruitless(&mut self) {
         for fruitless in self.waiting.values_mut() {
             *fruitless = fruitless.saturating_add(1);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn once_a_waiting_transaction_is_gone_the_others_are_reasons_again() {
+    fn waiting_transactions_count_again_when_one_is_removed() {
         let [stuck, other] = [B256::repeat_byte(1), B256::repeat_byte(2)];
         let mut reasons = Reasons::default();
         for transaction in [stuck, other] {

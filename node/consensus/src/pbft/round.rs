@@ -1,4 +1,4 @@
-//! What is known about the height in flight.
+//! The state of the height being decided.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

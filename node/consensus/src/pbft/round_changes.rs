@@ -9,7 +9,7 @@ use althing_types::NodeId;
 use super::candidates::Candidates;
 use crate::{PreparedClaim, RoundChange, VoteCertificate};
 
-/// What became of a round change.
+/// The result of adding a round change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Added {
     /// Kept, or completed by its proof.
@@ -64,7 +64,7 @@ impl RoundChanges {
         self.0.values().filter(|entry| entry.change.slot.view >= view).count()
     }
 
-    /// Who has left every view below this one.
+    /// The sealers with a round change for this view or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
         let there = move |entry: &Entry| entry.change.slot.view >= view;
         self.0
@@ -80,8 +80,8 @@ impl RoundChanges {
         views.get(sealers.checked_sub(1)?).copied()
     }
 
-    /// What justifies a proposal in this view: the round changes for it that claim nothing, or whose claim is proven and
-    /// whose block is at hand. None below quorum.
+    /// Builds the justification for a proposal in this view from its round changes that either claim nothing or have a proven claim on an
+    /// available block. Returns `None` below quorum.
     pub(super) fn justify(&self, view: u64, quorum: usize, candidates: &Candidates) -> Option<Justification> {
         let at_hand = |block: &B256| candidates.get(block).is_some();
         let usable = |entry: &&Entry| match entry.change.claim {

@@ -71,7 +71,7 @@ impl Pbft {
         self.finish_taking_up();
     }
 
-    /// What the log holds was signed by this node: it stands, and is sent again verbatim when a peer connects.
+    /// Restores a logged record. This node signed it, so it remains binding and is resent verbatim when a peer connects.
     fn take_up(&mut self, record: Record) {
         match record {
             Record::Proposed(proposal) => self.take_up_proposal(*proposal),

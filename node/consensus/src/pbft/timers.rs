@@ -55,7 +55,6 @@ impl Alarm {
     }
 }
 
-/// All timers.
 #[derive(Debug, Default)]
 pub(super) struct Timers {
     pub(super) round: Alarm,

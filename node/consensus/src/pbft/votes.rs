@@ -11,7 +11,7 @@ use crate::{Phase, SignedBy, SignedTag, Slot, VoteCertificate};
 /// needs its latest; a liar pushes out nothing but its own.
 const VIEWS_MAX: usize = 8;
 
-/// What became of a vote.
+/// The result of adding a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Added {
     /// It counts.
@@ -66,7 +66,7 @@ impl Votes {
         Added::New
     }
 
-    /// Who has voted in this view or a later one.
+    /// The sealers that voted in this view or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
         let there =
             move |views: &BTreeMap<u64, SignedTag>| views.last_key_value().is_some_and(|(last, _)| *last >= view);
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_vote_of_a_sealer_in_a_view_counts_and_the_second_is_a_conflict() {
+    fn first_vote_in_a_view_counts_and_second_conflicts() {
         let (a, b) = (B256::repeat_byte(1), B256::repeat_byte(2));
         let mut votes = Votes::default();
         assert_eq!(votes.add(0, a, &by(1)), Added::New);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sealer_that_votes_in_ever_higher_views_pushes_out_only_its_own_votes() {
+    fn sealer_evicts_only_its_own_votes_when_views_rise() {
         let block = B256::repeat_byte(1);
         let mut votes = Votes::default();
         votes.add(0, block, &by(2));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_certificate_holds_the_votes_of_one_view_for_one_block_ascending_by_sealer() {
+    fn certificate_holds_sorted_votes_of_one_view_and_block() {
         let (a, b) = (B256::repeat_byte(1), B256::repeat_byte(2));
         let mut votes = Votes::default();
         for (view, block, sealer) in [(1, a, 3), (1, a, 1), (1, b, 2), (2, a, 4)] {

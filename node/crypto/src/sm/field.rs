@@ -33,7 +33,6 @@ impl Fe {
         (number < SM2_PRIME).then(|| Self(*number.as_limbs()).mul(&INTO_FORM))
     }
 
-    /// The number.
     #[cfg(test)]
     pub(super) fn number(&self) -> U256 {
         U256::from_limbs(self.mul(&Self([1, 0, 0, 0])).0)
@@ -93,7 +92,7 @@ impl Fe {
     #[inline]
     pub(super) fn square(&self) -> Self {
         let a = &self.0;
-        // What stands beside the diagonal, once.
+        // The off-diagonal products, each computed once.
         let (t1, carry) = mac(0, a[0], a[1], 0);
         let (t2, carry) = mac(0, a[0], a[2], carry);
         let (t3, t4) = mac(0, a[0], a[3], carry);

@@ -32,9 +32,8 @@ pub(crate) const SM2: Curve = Curve {
 
 /// The SM edition, as FISCO BCOS has it.
 ///
-/// What is signed is always a digest, and SM2 hashes it once more together with the signer's public key and the identity of
-/// GM/T 0009. An account's signature has its public key beside it: SM2 as published gives no way to find the key, and FISCO's
-/// transactions carry it.
+/// The signed message is always a digest, which SM2 hashes again with the signer's public key and the identity of GM/T 0009. An account
+/// signature includes the public key: standard SM2 defines no key recovery, and FISCO's transactions carry the key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SmSuite;
 

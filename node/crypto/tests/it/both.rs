@@ -1,4 +1,4 @@
-//! What every edition promises.
+//! Tests run in every edition.
 
 use alloy_primitives::{B256, Bytes, U256};
 use althing_crypto::{AccountSignature, SignatureError, Signer};

@@ -12,7 +12,7 @@ use crate::support::{Edition, beside, editions, pkcs8, sec1};
 /// Keys of each edition that cases are made of.
 const KEYS: u8 = 4;
 
-/// What a case found that may not be.
+/// Describes an invalid input that was accepted.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct FalseAccept(pub(crate) String);
 

@@ -38,7 +38,7 @@ fn keys_digests_and_signatures_of_the_java_sdk_are_ours() {
 }
 
 #[test]
-fn a_signature_of_the_java_sdk_names_its_signer_by_the_key_we_make() {
+fn java_sdk_signature_carries_the_key_we_derive() {
     for block in blocks(PRINTED).iter().filter(|block| block["edition"] == "sm") {
         let key = SmSuite.account_key_of(&bytes(block["secret"])).unwrap();
         let own = key.sign(&word(block["digest"])).to_bytes();

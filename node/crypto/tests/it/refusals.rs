@@ -47,7 +47,7 @@ fn r_or_s_outside_the_curve_s_order_is_refused() {
                 assert_eq!(found, Err(SignatureError::OutOfRange));
             }
         }
-        // What is left of a signature when the order is added to r or s is no second form of it.
+        // Adding the curve order to r or s must not yield a second valid encoding.
         for (number, at) in [(r, 0), (s, 32)] {
             if let Some(second) = number.checked_add(order) {
                 let mut bytes = signature;
@@ -132,7 +132,7 @@ fn an_account_s_public_key_that_is_no_point_is_refused() {
 }
 
 #[test]
-fn an_sm2_signature_whose_numbers_add_up_to_the_order_is_refused() {
+fn sm2_signature_is_refused_when_r_plus_s_is_the_order() {
     // The public key would be multiplied by zero: r = e + x(s·G) is a signature of everybody's.
     let [_, sm] = editions();
     let (key, _) = signed(&sm);

@@ -38,7 +38,7 @@ proptest! {
 }
 
 #[test]
-fn every_length_around_a_step_of_the_index_s_encoding_has_ethereum_s_root() {
+fn root_matches_ethereum_at_index_encoding_boundaries() {
     for length in [1, 2, 16, 17, 127, 128, 129, 255, 256, 257, 1000, 65_536, 65_537] {
         let items: Vec<_> = (0..length)
             .map(|n: u32| n.to_be_bytes().repeat(1 + n as usize % 12))

@@ -85,7 +85,6 @@ pub(crate) fn pkcs8_of(
     pem::encode_string("PRIVATE KEY", LineEnding::LF, &info.to_der().unwrap()).unwrap()
 }
 
-/// SEC1.
 pub(crate) fn sec1(curve: Option<ObjectIdentifier>, secret: &[u8], point: Option<&[u8]>) -> String {
     let key = EcPrivateKey {
         private_key: secret,

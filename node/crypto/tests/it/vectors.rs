@@ -1,4 +1,4 @@
-//! What was published about SM2, SM3 and SM4.
+//! Published test vectors for SM2, SM3 and SM4.
 
 use alloy_primitives::{B256, hex};
 use althing_crypto::{SmSuite, Suite};

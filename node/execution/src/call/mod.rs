@@ -25,7 +25,7 @@ use crate::state::{Ancestors, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
 use crate::{BlockContext, InvalidReason, Rules};
 
-/// What is asked. Its default is a call to nobody from the zero address, which is a creation of empty code.
+/// The parameters of a call. The default is sent from the zero address with no recipient, so it creates an empty contract.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallRequest {
     /// The sender; any address, whether it exists, holds code, or owns nothing.
@@ -75,7 +75,7 @@ impl std::fmt::Debug for CallContext<'_> {
 pub enum CallOutcome {
     /// It succeeded.
     Success {
-        /// What it returned; of a creation, the code.
+        /// The return data; for a creation, the deployed code.
         output: Bytes,
         /// The gas it used.
         gas_used: u64,

@@ -8,23 +8,18 @@ use revm::context::BlockEnv;
 
 use crate::evm_hash::code_hash;
 
-/// What is pretended about accounts.
+/// Account state to substitute for the duration of a call.
 pub type StateOverrides = BTreeMap<Address, AccountOverride>;
 
-/// What is pretended about one account; none is as it is.
+/// Overrides for one account; `None` keeps the stored value.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct AccountOverride {
-    /// Its balance.
     pub balance: Option<U256>,
-    /// Its nonce.
     pub nonce: Option<u64>,
-    /// Its code.
     pub code: Option<Bytes>,
-    /// Its storage.
     pub storage: StorageOverride,
 }
 
-/// What is pretended about the storage of an account.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum StorageOverride {
     /// It is as it is.
@@ -36,7 +31,7 @@ pub enum StorageOverride {
     Patch(BTreeMap<U256, U256>),
 }
 
-/// What is pretended about the block; none is as it is. The base fee is 0 on this ledger and stays 0.
+/// Overrides for the block environment; `None` keeps the block's value. The base fee is always 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BlockOverrides {
     /// Height.
@@ -45,9 +40,9 @@ pub struct BlockOverrides {
     pub timestamp: Option<u64>,
     /// Gas of the block.
     pub gas_limit: Option<u64>,
-    /// What `COINBASE` gives.
+    /// The value of `COINBASE`.
     pub beneficiary: Option<Address>,
-    /// What `PREVRANDAO` gives.
+    /// The value of `PREVRANDAO`.
     pub prevrandao: Option<B256>,
 }
 

@@ -26,7 +26,7 @@ sol! {
 
 pub(super) use AccountsOfTheCommittee::*;
 
-/// What it is called by.
+/// The contract's Solidity function signatures.
 pub(super) const FUNCTIONS: &[&str] = AccountsOfTheCommitteeCalls::SIGNATURES;
 
 /// FISCO's codes that no rule of ours has.
@@ -40,7 +40,7 @@ const FROZEN_ALREADY: i32 = -52_011;
 /// How many accounts are frozen: where none is, nobody looks any further.
 const FROZEN: U256 = U256::ZERO;
 
-/// What a call asks for; or the answer to one that asks for nothing there could be.
+/// Decodes a call into the requested change, or returns the reply to an invalid request.
 pub(super) fn wish(
     governance: &Governance,
     env: &mut Call<'_, '_>,

@@ -1,5 +1,5 @@
-//! 0x1008: FISCO's committee (FISCO BCOS 2.x, `ChainGovernancePrecompiled`): seats, weights and the threshold. What it decides about
-//! accounts is in `accounts`.
+//! 0x1008: FISCO's committee (FISCO BCOS 2.x, `ChainGovernancePrecompiled`): seats, weights and the threshold. Votes on accounts are in
+//! `accounts`.
 
 use std::collections::BTreeMap;
 
@@ -84,7 +84,7 @@ fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> 
     })
 }
 
-/// What a call asks for; or the answer to one that asks for nothing there could be.
+/// Decodes a call into the requested change, or returns the reply to an invalid request.
 fn wish(governance: &Governance, input: &[u8]) -> Result<Wish, Reply> {
     let unknown = |_| Reply::Unknown;
     let refuse = |code| Reply::View(number(code));

@@ -17,7 +17,7 @@ sol! {
         /// FISCO called it `keccak256` at first, which Solidity has a function of.
         function keccak256Hash(bytes data) view returns (bytes32);
         function keccak256(bytes data) view returns (bytes32);
-        /// `message` is what was signed, which SM2 hashes once more; the key is 64 bytes. Who signed is 0 where nobody did.
+        /// `message` is the signed digest, which SM2 hashes again; the key is 64 bytes. The address is 0 if verification fails.
         function sm2Verify(bytes32 message, bytes publicKey, bytes32 r, bytes32 s) view returns (bool, address);
     }
 }
@@ -61,7 +61,7 @@ fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failure> {
     }
 }
 
-/// Who signed: the account of the key, if the signature is one by it.
+/// Returns the public key's account if the signature is valid.
 fn signer(call: &sm2VerifyCall) -> Option<Address> {
     let key = <[u8; 64]>::try_from(call.publicKey.as_ref()).ok()?;
     let signature = AccountSignature {

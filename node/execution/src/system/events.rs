@@ -1,4 +1,4 @@
-//! What happened, as events of the contract of our own, so that clients and operators can follow it.
+//! Emits governance events as logs of Althing's governance contract, for clients and operators to follow.
 
 use alloy_primitives::{LogData, hex};
 use alloy_sol_types::SolEvent;

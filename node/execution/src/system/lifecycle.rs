@@ -6,7 +6,7 @@
 //!                                        H + n its n-th further manager
 //! ```
 //!
-//! Who has signed the transaction that creates a contract is its first manager, also where another contract creates it.
+//! The signer of the creating transaction is a contract's first manager, even if another contract performs the creation.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
@@ -57,7 +57,7 @@ const MANAGERS_MAX: u64 = 32;
 /// How many contracts are frozen: where none is, nobody looks any further.
 const FROZEN: U256 = U256::ZERO;
 
-/// What is known of a contract.
+/// The stored lifecycle state of a contract.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Record {
     is_frozen: bool,
@@ -133,7 +133,7 @@ fn run(governance: &Governance, words: &mut Storage<'_, '_>, input: &[u8]) -> Re
     }
 }
 
-/// What stands at an address is looked at first, then who asks.
+/// Checks the kind of the address first, then the right of the signer.
 fn check(governance: &Governance, words: &mut Storage<'_, '_>, contract: Address) -> Result<Result<(), i32>, Failure> {
     if let Err(code) = exists(words, contract)? {
         return Ok(Err(code));
@@ -273,7 +273,7 @@ pub(super) fn is_frozen_at<W: Words>(words: &mut W, place: U256) -> Result<bool,
     Ok(Record::of(words.word(LIFE_CYCLE, place)?).is_frozen)
 }
 
-/// A contract was created. Whatever was known of an older one at this address is forgotten.
+/// Records a new contract, replacing the record of an older one at this address.
 pub(super) fn created(words: &mut Storage<'_, '_>, contract: Address) -> Result<(), Failure> {
     if Record::load(words, contract)?.is_frozen {
         count(words, false)?;

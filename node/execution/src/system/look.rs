@@ -1,4 +1,4 @@
-//! What transactions are asked before they do something: looks at the lists of the contracts here, without a trace.
+//! Reads the system contracts' lists for permission checks, without side effects.
 
 use alloy_primitives::map::HashMap;
 use alloy_sol_types::SolCall;

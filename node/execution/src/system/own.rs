@@ -34,12 +34,12 @@ const PROOF_GAS: u64 = 55_000;
 
 /// Keeps the signature apart from every other one of a node.
 const ALIVE: &[u8] = b"althing/alive/v1";
-/// What is said of a text that names no node.
+/// The code and message for a malformed nodeID.
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "no nodeID: 128 hex digits are accepted");
 /// FISCO's code for what it has no other one for.
 const NO_PERMISSION: i32 = -50_000;
 
-/// What a node signs to prove that it holds a block of a group.
+/// The digest that a node signs to prove that it holds a block of a group.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256) -> B256 {
     hash(&alive_bytes(genesis, node, height, block))
 }
@@ -66,7 +66,7 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256) -> Vec<
     .concat()
 }
 
-/// What is wrong with a call before any rule was asked.
+/// The outer error is the code and message for arguments rejected before any governance rule is applied.
 type Asked = Result<Result<Outcome, Refusal>, (i32, &'static str)>;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {

@@ -32,11 +32,11 @@ pub(super) const CONTRACT: Contract = Contract {
     run: |call, input| run(&governed::load(call)?, &mut call.storage(), input),
 };
 
-/// Who may deploy contracts.
+/// The table of accounts that may deploy contracts.
 pub(super) const DEPLOY: &str = "_sys_tables_";
-/// Who may write to the name service.
+/// The table of accounts that may write to the name service.
 pub(super) const NAMES: &str = "_sys_cns_";
-/// What only votes decide.
+/// Tables for matters that only votes decide.
 const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
 
 const NO_PERMISSION: i32 = -50_000;
@@ -138,7 +138,7 @@ fn remove(governance: &Governance, words: &mut Storage<'_, '_>, table: &str, acc
     if !governance.may_decide(&words.account()) {
         return Ok(NO_PERMISSION);
     }
-    // What was voted on is not undone by one seat.
+    // A single seat cannot undo the result of a vote.
     if governance.operators().contains_key(&account) {
         return Ok(ONLY_BY_VOTE);
     }
@@ -193,7 +193,7 @@ fn revoke_write(words: &mut Storage<'_, '_>, contract: Address, account: Address
     Ok(DONE)
 }
 
-/// What a vote on operators did, in FISCO's tables: an operator has a row of both.
+/// Applies a vote on operators to FISCO's tables: an operator has a row of both.
 pub(super) fn follow(words: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), Failure> {
     for table in [DEPLOY, NAMES].map(Table::system) {
         match (table.has(words, account)?, is_operator) {

@@ -43,10 +43,10 @@ pub(super) fn recovery_in(input: &[u8]) -> Result<Recovery, RecoveryFault> {
     Recovery::decode(&call.document).map_err(|error| RecoveryFault::Document(error.to_string()))
 }
 
-/// Who signed a recovery.
+/// Returns the accounts that signed a recovery.
 ///
 /// # Errors
-/// A signature that no account can have made.
+/// A signature is invalid.
 pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeSet<Address>, RecoveryFault> {
     let digest = recovery.digest(suite.hash_fn());
     let signer = |(index, bytes): (usize, &AccountSignatureBytes)| {
@@ -57,10 +57,10 @@ pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeS
     recovery.signatures.iter().enumerate().map(signer).collect()
 }
 
-/// Whether a recovery counts on the newest block, whose height and hash are given and after which this is the governance.
+/// Validates a recovery against the newest block, given its height, its hash and the governance state after it.
 ///
 /// # Errors
-/// What it lacks, in a sentence.
+/// The requirement that the recovery does not meet.
 pub fn check_recovery(
     governance: &Governance,
     recovery: &Recovery,

@@ -45,7 +45,7 @@ impl Table {
         }
     }
 
-    /// What a contract keeps.
+    /// The table of accounts that may write to a contract.
     pub(super) fn contract(address: Address) -> Self {
         Self {
             head: slot_of(&[b"c_", address.as_slice()]),
@@ -95,7 +95,6 @@ impl Table {
         Ok(self.head(words)?.rows)
     }
 
-    /// All rows.
     pub(super) fn rows<W: Words>(self, words: &mut W) -> Result<Vec<Row>, W::Error> {
         let mut rows = vec![];
         for index in 0..self.len(words)? {

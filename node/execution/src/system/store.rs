@@ -47,10 +47,10 @@ pub(super) fn load<E: From<StateError>>(
     Ok(Some(found))
 }
 
-/// Who takes part after a block, by the state; none in a state without governance.
+/// Loads the governance from a state; `None` if the state has none.
 ///
 /// # Errors
-/// A state that cannot be read, or that no program wrote.
+/// The state is unreadable or corrupt.
 pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, StateError> {
     load(|slot| state.storage(&GOVERNANCE, &slot))
 }

@@ -121,12 +121,11 @@ impl Storage<'_, '_> {
         self.context.block().number().saturating_to()
     }
 
-    /// Who signed the transaction.
+    /// The transaction's signer.
     pub(super) fn account(&self) -> Address {
         self.context.tx().caller()
     }
 
-    /// What is at an address.
     pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, Failure> {
         self.charge(READ_GAS)?;
         Ok(address_kind(self.context, address)?)

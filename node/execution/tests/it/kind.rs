@@ -1,4 +1,4 @@
-//! What kinds of groups there are.
+//! The combinations of edition and EVM hash under test.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use althing_types::HashFn;
 use althing_types::genesis::{Cryptography, EvmHash};
 use p256::pkcs8::{EncodePrivateKey, LineEnding};
 
-/// What genesis says of it.
+/// A group's edition and EVM hash, as set in its genesis.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Kind {
     pub(crate) cryptography: Cryptography,
@@ -38,7 +38,6 @@ impl Kind {
         Rules::of_version(1, self.suite(), self.evm_hash).unwrap()
     }
 
-    /// What its EVM hashes with.
     pub(crate) fn evm_hash(self) -> HashFn {
         match self.evm_hash {
             EvmHash::Keccak256 => StandardSuite.hash_fn(),

@@ -65,7 +65,7 @@ fn the_example_of_eip_155_recovers_to_its_sender() {
 }
 
 #[test]
-fn a_transaction_without_chain_id_recovers_and_is_known_as_unprotected() {
+fn transaction_recovers_as_unprotected_without_chain_id() {
     let (secret, address) = key(3);
     let open = signed(legacy(None), &secret);
     assert!(!is_replay_protected(&open));
@@ -74,7 +74,7 @@ fn a_transaction_without_chain_id_recovers_and_is_known_as_unprotected() {
 }
 
 #[test]
-fn a_fisco_signature_of_the_other_parity_is_somebody_else_s_and_of_the_other_s_nobody_s() {
+fn flipped_parity_changes_sender_and_negated_s_is_refused() {
     let request = FiscoRequest::default();
     let own = fisco_signed(&request, &[9; 32]);
     let FiscoSignature { r, s, .. } = own.fisco().unwrap().signature.clone();

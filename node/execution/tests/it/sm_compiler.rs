@@ -98,7 +98,7 @@ fn it_calls_contracts_of_the_ledger_and_whoever_signed_acts() {
 }
 
 #[test]
-fn what_it_creates_has_its_address_by_sm3_and_code_that_is_known_by_sm3() {
+fn created_contract_has_sm3_address_and_code_hash() {
     let (mut chain, contract) = deployed();
     let output = ok(&mut chain, 7, contract, &childCall {});
     let (made, number) = <(Address, U256)>::abi_decode_params(&output).unwrap();

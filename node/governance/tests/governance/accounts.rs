@@ -55,7 +55,7 @@ fn votes_to_freeze_an_account_are_void_when_it_gets_a_seat() {
 }
 
 #[test]
-fn a_vote_for_a_seat_does_not_pass_once_its_account_is_an_operator_or_frozen() {
+fn seat_vote_fails_once_account_is_operator_or_frozen() {
     for wish in [freeze(7), operator(7)] {
         let mut scene = Scene::new(4, 4);
         scene.vote(1, Wish::Weight(account(7), 1)).unwrap();
@@ -129,7 +129,7 @@ fn nobody_makes_the_state_large_with_accounts() {
         scene.vote(9, Wish::Frozen(nth(number), true)).unwrap();
     }
     assert!(is_full(scene.vote(9, Wish::Frozen(nth(9_999), true))));
-    // Who has a number can still change.
+    // An account that already has a counter can still change.
     scene.vote(9, Wish::Frozen(nth(1), false)).unwrap();
     scene.vote(9, Wish::Operator(nth(1), false)).unwrap();
     let bytes = scene.group.encode();

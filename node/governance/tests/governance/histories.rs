@@ -93,7 +93,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
     prop::collection::vec(some, 1..100).prop_map(|acts| acts.concat())
 }
 
-/// What really is: who lives, and since when who does not has been dead.
+/// The ground truth: the dead nodes, and the times of liveness proofs.
 struct World {
     scene: Scene,
     dead: BTreeSet<u8>,
@@ -199,7 +199,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2_000, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_change_without_a_current_majority_and_no_sealers_without_a_proven_quorum(acts in acts()) {
+    fn changes_need_current_majority_and_sealers_proven_quorum(acts in acts()) {
         let mut world = World { scene: Scene::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
         let mut forced = BTreeSet::new();
         let (mut frozen, mut operators) = (BTreeSet::new(), BTreeSet::new());
@@ -247,7 +247,7 @@ proptest! {
                 for (subject, of) in [(Subject::Account(account), &mut frozen), (Subject::Operator(account), &mut operators)] {
                     let is = group.value(&subject) == Value::Is(true);
                     let was = of.contains(&account);
-                    // What is so of an account changes by a change about it that passed, and by nothing else.
+                    // An account's status changes if and only if a change to it passes.
                     prop_assert_eq!(is != was, before.next_number(&subject) != group.next_number(&subject), "{:?}", act);
                     if is { of.insert(account) } else { of.remove(&account) };
                 }

@@ -65,7 +65,7 @@ fn an_observer_s_lease_needs_nobody() {
 }
 
 #[test]
-fn a_group_that_tolerates_no_fault_stands_still_only_when_that_is_announced() {
+fn lease_needs_announced_pause_when_no_fault_is_tolerated() {
     let mut scene = Scene::new(3, 4);
     scene.prove(1..=3);
     assert_eq!(ask(&mut scene, 1, 1), Err(Refusal::PauseOnly(node(1))));
@@ -78,7 +78,7 @@ fn a_group_that_tolerates_no_fault_stands_still_only_when_that_is_announced() {
 }
 
 #[test]
-fn an_announced_pause_helps_nobody_in_a_group_that_tolerates_a_fault() {
+fn pause_grants_no_lease_when_group_tolerates_a_fault() {
     let mut scene = Scene::new(4, 4);
     scene.prove([1, 2, 3]);
     let announced = LeaseWish {
@@ -106,7 +106,7 @@ fn a_lease_ends_by_itself_and_so_does_a_wish() {
 }
 
 #[test]
-fn a_leased_sealer_does_not_count_for_a_change_whatever_it_proved_before() {
+fn leased_sealer_does_not_count_as_live_for_a_change() {
     let mut scene = Scene::new(4, 4);
     scene.prove(1..=4);
     ask(&mut scene, 1, 1).unwrap();
@@ -157,7 +157,7 @@ fn a_lease_has_an_end_within_an_hour_and_a_reason_of_a_line() {
 }
 
 #[test]
-fn a_lease_that_was_asked_for_anew_since_is_neither_replaced_nor_given_back_on_an_older_view() {
+fn renewed_lease_is_not_replaced_or_returned_by_stale_call() {
     let mut scene = Scene::new(4, 4);
     scene.prove(1..=4);
     let first = wish(&scene, 1, 5 * MINUTE);

@@ -95,7 +95,7 @@ fn a_proof_counts_for_a_minute_of_block_time() {
 }
 
 #[test]
-fn a_proof_counts_from_the_time_of_its_block_and_an_older_one_takes_nothing_back() {
+fn proof_counts_from_block_time_and_older_one_is_ignored() {
     let mut scene = Scene::new(4, 4);
     let proof = |scene: &mut Scene, ago_ms: u64| {
         let proof = Proof {
@@ -134,7 +134,7 @@ fn a_proof_is_about_a_late_block_and_by_a_member() {
 }
 
 #[test]
-fn a_step_that_lacks_something_for_ten_minutes_gives_way_and_can_be_advanced() {
+fn step_yields_after_ten_blocked_minutes_and_can_be_advanced() {
     let mut scene = Scene::new(4, 4);
     scene.agree(&role(9, Role::Sealer));
     scene.agree(&role(8, Role::Observer));
@@ -204,7 +204,7 @@ fn ballot(wish: Wish, number: u64, force: bool) -> Ballot {
 }
 
 #[test]
-fn what_lapsed_is_known_by_its_number_until_something_else_is_decided_about_its_node() {
+fn lapsed_change_is_kept_until_next_decision_on_its_node() {
     let mut scene = Scene::new(4, 4);
     let sealer = |number| ballot(role(9, Role::Sealer), number, false);
     scene.agree(&role(9, Role::Sealer));
@@ -255,7 +255,7 @@ fn what_is_carried_out_or_overtaken_has_not_lapsed() {
 }
 
 #[test]
-fn a_removal_that_waits_can_be_voted_down_when_its_node_has_become_the_last_sealer() {
+fn pending_removal_of_last_sealer_can_be_voted_down() {
     let mut scene = Scene::new(2, 4);
     scene.agree(&role(1, Role::Free));
     for seat in [1, 2, 3] {

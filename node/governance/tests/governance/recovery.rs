@@ -30,7 +30,7 @@ fn check(scene: &Scene, recovery: &Recovery, seats: &[u8]) -> Result<(), Recover
 }
 
 #[test]
-fn it_counts_strictly_above_the_threshold_and_strangers_weigh_nothing() {
+fn recovery_needs_seat_weight_strictly_above_threshold() {
     let scene = Scene::new(4, 4);
     let recovery = recovery(&scene, &[1, 2]);
     assert_eq!(check(&scene, &recovery, &[1, 2, 3]), Ok(()));
@@ -40,7 +40,7 @@ fn it_counts_strictly_above_the_threshold_and_strangers_weigh_nothing() {
 }
 
 #[test]
-fn a_group_without_a_committee_cannot_be_recovered_and_is_told_so() {
+fn recovery_is_refused_without_a_committee() {
     let scene = Scene::new(4, 0);
     let fault = check(&scene, &recovery(&scene, &[1, 2]), &[1, 2, 3]).unwrap_err();
     assert_eq!(fault, RecoveryFault::NoCommittee);
@@ -78,7 +78,7 @@ fn it_is_for_one_block_of_one_ledger_and_for_members_only() {
 }
 
 #[test]
-fn exactly_its_nodes_seal_and_those_that_did_observe_while_all_that_was_open_is_void() {
+fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     let mut scene = Scene::new(4, 4);
     scene.agree(&Wish::Role(node(5), Role::Observer));
     scene.agree(&Wish::Role(node(4), Role::Observer));
@@ -120,7 +120,7 @@ fn exactly_its_nodes_seal_and_those_that_did_observe_while_all_that_was_open_is_
 }
 
 #[test]
-fn no_other_change_of_the_sealers_fits_into_the_block_of_a_recovery() {
+fn recovery_excludes_other_sealer_changes_in_its_block() {
     let mut scene = Scene::new(4, 1);
     let recovery = recovery(&scene, &[1, 2]);
     scene.group.recover(scene.now, &recovery, ID).unwrap();

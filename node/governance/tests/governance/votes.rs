@@ -63,7 +63,7 @@ fn a_stale_manifest_votes_for_nothing() {
 }
 
 #[test]
-fn the_first_change_to_pass_moves_the_counter_and_its_rivals_die() {
+fn passed_change_advances_counter_and_voids_rivals() {
     let mut scene = Scene::new(4, 4);
     scene.vote(4, Wish::Role(node(9), Role::Sealer)).unwrap();
     scene.agree(&observer(9));
@@ -76,7 +76,7 @@ fn what_is_so_already_is_no_change() {
     let mut scene = Scene::new(4, 4);
     let sealer = |number| Wish::Role(node(number), Role::Sealer);
     assert_eq!(scene.vote(1, sealer(1)), Err(Refusal::NoChange));
-    // What was decided counts, also before it is carried out.
+    // A decision counts even before it is applied.
     scene.agree(&sealer(9));
     assert_eq!(scene.role(9), Role::Observer);
     assert_eq!(scene.vote(1, sealer(9)), Err(Refusal::NoChange));
@@ -103,7 +103,7 @@ fn a_vote_that_was_withdrawn_does_not_count() {
 }
 
 #[test]
-fn a_vote_that_was_given_since_is_not_taken_back_on_an_older_view() {
+fn stale_withdrawal_leaves_newer_vote_in_place() {
     let mut scene = Scene::new(4, 4);
     scene.vote(1, observer(9)).unwrap();
     let (seen, subject) = (scene.now.height, Subject::Node(node(9)));
@@ -145,7 +145,7 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
 }
 
 #[test]
-fn that_a_vote_ended_is_remembered_for_as_long_as_a_vote_of_before_is_taken() {
+fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
     let mut scene = Scene::new(4, 4);
     let (seen, subject) = (scene.now.height - 1, Subject::Node(node(9)));
     scene.vote(1, observer(9)).unwrap();
@@ -197,12 +197,12 @@ fn a_late_copy_of_a_vote_that_expired_is_no_vote() {
         scene.late(1, observer(9), seen),
         Err(Refusal::Late { seen, height, what })
     );
-    // Whoever knows the block of the vote decides anew.
+    // A ballot signed after seeing the vote's block is a new decision.
     assert_eq!(scene.late(1, observer(9), height), Ok(Outcome::Recorded));
 }
 
 #[test]
-fn what_was_signed_under_another_committee_is_void_when_it_comes_late() {
+fn late_vote_is_void_when_signed_under_another_committee() {
     let mut scene = Scene::new(4, 4);
     let seen = scene.now.height;
     scene.later(1_000);
@@ -264,7 +264,7 @@ fn a_vote_counts_to_its_last_block_and_its_last_millisecond() {
 }
 
 #[test]
-fn the_order_of_the_seats_does_not_matter_and_each_part_of_a_change_makes_another_one() {
+fn change_id_depends_on_every_part_but_not_on_vote_order() {
     let scene = Scene::new(4, 4);
     let first = scene.group.change(&observer(9), false);
     let mut all = vec![scene.group.id_of(&first)];
@@ -296,7 +296,7 @@ fn the_order_of_the_seats_does_not_matter_and_each_part_of_a_change_makes_anothe
     all.push(first.id(B256::ZERO, scene.group.epoch()));
     let different: BTreeSet<_> = all.iter().collect();
     assert_eq!(different.len(), all.len(), "{all:?}");
-    // Whoever opens it, it is the same change.
+    // The change is the same whichever seat votes first.
     let passed_by = |seats: [u8; 3]| {
         let mut scene = Scene::new(4, 4);
         for seat in seats {
@@ -312,7 +312,7 @@ fn the_order_of_the_seats_does_not_matter_and_each_part_of_a_change_makes_anothe
 }
 
 #[test]
-fn the_weight_of_now_decides_and_not_that_of_when_a_vote_was_given() {
+fn tally_uses_current_weights() {
     let mut scene = Scene::new(4, 4);
     scene.agree(&Wish::Weight(account(1), 4));
     // Four of seven.
@@ -400,7 +400,7 @@ fn system_configuration_is_voted_on_and_written_in_one_way() {
 }
 
 #[test]
-fn what_was_voted_on_holds_from_the_next_block_and_the_rest_is_genesis() {
+fn voted_settings_override_genesis_from_the_next_block() {
     let mut scene = Scene::new(4, 4);
     let genesis = SystemConfig::from(&genesis(4, 4));
     assert_eq!(scene.group.system_config(&genesis), genesis);
@@ -422,7 +422,7 @@ fn what_was_voted_on_holds_from_the_next_block_and_the_rest_is_genesis() {
 }
 
 #[test]
-fn without_a_committee_anybody_acts_and_nobody_takes_the_first_seat() {
+fn any_account_acts_but_gets_no_seat_without_a_committee() {
     let mut scene = Scene::new(4, 0);
     assert_eq!(scene.vote(9, observer(9)), Ok(Outcome::Passed));
     assert_eq!(scene.vote(9, Wish::Weight(account(9), 1)), Err(Refusal::NoCommittee));

@@ -17,7 +17,6 @@ use crate::{LedgerError, keys};
 pub struct Committed {
     /// The block; its parent is the head.
     pub block: Arc<Block>,
-    /// Its hash.
     pub hash: B256,
     /// The receipts, in the order of the transactions.
     pub receipts: Vec<Receipt>,
@@ -140,7 +139,7 @@ pub(super) fn write_block(
     }
 }
 
-/// What moves with the head.
+/// Adds the records that change with the head to `batch`.
 pub(super) fn write_head(batch: &mut Batch, head: &Head, sealers_changed: bool) {
     let record = HeadRecord {
         height: head.height,

@@ -35,7 +35,6 @@ pub struct LogQuery {
 /// A log with its place.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
-    /// The log.
     pub log: Log,
     /// The block's height.
     pub height: u64,
@@ -43,7 +42,6 @@ pub struct LogEntry {
     pub block_hash: B256,
     /// The block's time, seconds since 1970.
     pub timestamp: u64,
-    /// The transaction.
     pub transaction_hash: B256,
     /// The transaction's index in the block.
     pub transaction_index: u32,

@@ -36,13 +36,9 @@ pub struct Ledger {
 /// The newest committed block and what is true after it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Head {
-    /// Its height.
     pub height: u64,
-    /// Its hash.
     pub hash: B256,
-    /// Its header.
     pub header: Header,
-    /// Its section.
     pub section: Section,
     /// Transactions in all blocks so far.
     pub transactions_total: u64,

@@ -28,14 +28,13 @@ const CHECKED_AT_OPEN: u64 = 128;
 /// An open ledger.
 #[derive(Debug)]
 pub struct Opened {
-    /// The ledger.
     pub ledger: Ledger,
     /// Where the genesis it was opened with differs from block 0's, which holds (left: block 0, right: the file).
     /// Anything here is an alarm.
     pub genesis_differences: Vec<GenesisDifference>,
 }
 
-/// What tests and simulators may set otherwise.
+/// Parameters that tests and simulators may override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OpenOptions {
     /// Every how many blocks the whole state is hashed. Part of the protocol: all nodes of a group must agree.

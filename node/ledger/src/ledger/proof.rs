@@ -9,7 +9,7 @@ use crate::state::{LayeredNodes, decode_leaf};
 use crate::trie::{Trie, prove};
 use crate::{LedgerError, records};
 
-/// What `eth_getProof` answers.
+/// The result of `eth_getProof`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AccountProof {
     /// The account asked for.
@@ -25,7 +25,6 @@ pub struct AccountProof {
 /// The proof of one slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlotProof {
-    /// The slot.
     pub slot: U256,
     /// Its value; zero when it was never set.
     pub value: U256,

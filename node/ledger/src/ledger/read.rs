@@ -18,7 +18,6 @@ use crate::{LedgerError, keys};
 pub struct StoredBlock {
     /// The block hash.
     pub hash: B256,
-    /// The block.
     pub block: Arc<Block>,
     /// The senders, in the order of the transactions.
     pub senders: Vec<Address>,

@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_of_an_older_height_neither_sees_nor_spoils_the_latest_values() {
+    fn old_reader_neither_sees_nor_overwrites_latest_values() {
         let cache = StateCache::new(1 << 20, 1);
         let (address, slot) = (Address::ZERO, U256::from(7));
         cache.keep_slot(1, &address, &slot, U256::from(1));

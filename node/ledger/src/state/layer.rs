@@ -27,7 +27,7 @@ pub(crate) struct SlotChange {
     pub(crate) new: U256,
 }
 
-/// What one block changes, ascending by key, nothing that stays as it was.
+/// The changes of one block in ascending key order, without unchanged values.
 #[derive(Debug, Default)]
 pub(crate) struct Layer {
     pub(crate) height: u64,

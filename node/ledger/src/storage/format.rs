@@ -8,7 +8,7 @@ use crate::{OpenError, keys};
 /// The format this program writes and reads. Blocks in format 1 were executed with lower gas prices, and no peer could fetch them.
 pub const FORMAT_VERSION: u32 = 2;
 
-/// What a folder holds.
+/// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Found {
     /// Nothing yet.

@@ -10,7 +10,7 @@ use super::interface::{Batch, Entries, Entry, Storage, StorageError};
 /// A key in its column.
 type Place = (Column, Vec<u8>);
 
-/// Columns in memory. What it holds is gone when it is dropped.
+/// In-memory columns. The data is lost on drop.
 #[derive(Debug, Default)]
 pub struct InMemory {
     entries: RwLock<BTreeMap<Place, Vec<u8>>>,

@@ -30,7 +30,7 @@ impl<'a> Trie<'a> {
         Self { root, source, hash }
     }
 
-    /// The value of a key. What is loaded on the way stays, for the change that mostly follows.
+    /// Looks up a key. Nodes loaded along the path are kept, because an update usually follows.
     pub(crate) fn get(&mut self, key: &B256) -> Result<Option<Vec<u8>>, LedgerError> {
         let mut rest = Nibbles::unpack(key);
         let mut node = &mut self.root;
@@ -289,7 +289,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_root_after_any_changes_is_that_of_a_trie_built_anew_and_every_key_is_proved(rounds in changes()) {
+        fn updated_trie_matches_rebuilt_root_and_proves_every_key(rounds in changes()) {
             let (mut nodes, mut root, mut entries) = (Nodes::new(), EMPTY_ROOT_HASH, BTreeMap::new());
             for round in rounds {
                 let mut fresh = Nodes::new();

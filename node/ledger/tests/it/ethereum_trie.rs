@@ -97,7 +97,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn the_mpt_root_is_ethereums_and_every_value_is_proved_at_every_height(
+    fn mpt_matches_ethereum_and_proves_values_at_every_height(
         rounds in proptest::collection::vec(proptest::collection::vec(any::<(u8, u8, u8)>(), 0..24), 1..8)
     ) {
         let (_, ledger) = in_memory(StateKind::Mpt, 10_000);

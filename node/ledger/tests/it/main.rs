@@ -2,7 +2,7 @@
 //!
 //! `suite` is one set of tests that is compiled once for every edition: the edition is a constant of the module around it.
 
-#![allow(missing_docs, clippy::unwrap_used, reason = "tests")]
+#![allow(clippy::unwrap_used, reason = "tests")]
 #![allow(clippy::duplicate_mod, reason = "the suite, on purpose")]
 
 mod engines;

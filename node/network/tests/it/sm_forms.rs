@@ -1,4 +1,4 @@
-//! What only the SM edition has: an identifier in signatures, and more than one way to name a key.
+//! Features specific to the SM edition: the identifier in signatures, and alternative key algorithm encodings.
 
 use althing_network::RefusalReason;
 
@@ -7,7 +7,7 @@ use crate::sm::raw::Dial;
 use crate::sm::running::{start, within};
 
 #[tokio::test]
-async fn a_handshake_signed_under_the_identifier_of_certificates_is_refused() {
+async fn handshake_fails_when_signed_with_certificate_identifier() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
     let node = start(&agency.node("node-0"), &root, &[]).await;
@@ -36,7 +36,7 @@ fn of_a_commercial_authority(root: &pki::Authority) -> NodeFiles {
 }
 
 #[tokio::test]
-async fn nodes_whose_certificates_name_keys_and_signatures_in_either_form_connect_whoever_dials() {
+async fn nodes_connect_both_ways_with_either_algorithm_encoding() {
     let root = chain("trade");
     let (one, other) = (root.agency("agency-a").node("node-0"), of_a_commercial_authority(&root));
     for (first, second) in [(&one, &other), (&other, &one)] {

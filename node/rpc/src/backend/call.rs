@@ -103,14 +103,7 @@ pub struct BlockOverrides {
 /// How a call ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallOutcome {
-    /// It returned.
-    Returned {
-        /// What it returned.
-        output: Bytes,
-        /// Gas used.
-        gas_used: u64,
-    },
-    /// It failed.
+    Returned { output: Bytes, gas_used: u64 },
     Failed(CallFailure),
 }
 
@@ -121,25 +114,18 @@ pub enum CallFailure {
     Reverted {
         /// The revert data.
         output: Bytes,
-        /// What it says, where it is an `Error(string)` or a `Panic(uint256)` by either hash.
+        /// The decoded `Error(string)` or `Panic(uint256)`, with a selector of either hash.
         reason: Option<String>,
-        /// Gas used.
         gas_used: u64,
         /// FISCO's receipt status: 22 for `REVERT`, 25, 30 or 31 for a right that is lacking.
         status: u32,
     },
     /// An exceptional halt; the reason in Ethereum clients' words, such as `out of gas` or `invalid opcode: INVALID`.
-    Halted {
-        /// The reason.
-        reason: String,
-        /// Gas used.
-        gas_used: u64,
-    },
+    Halted { reason: String, gas_used: u64 },
     /// It could not begin, such as `insufficient funds for gas * price + value`.
     Refused(String),
 }
 
-/// What an estimate found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EstimateOutcome {
     /// The least gas.

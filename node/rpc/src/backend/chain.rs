@@ -7,9 +7,7 @@ use althing_types::{Account, Address, B256, Block, Bytes, Header, Log, Receipt, 
 /// A committed block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
-    /// Its height.
     pub height: u64,
-    /// Its hash.
     pub hash: B256,
 }
 
@@ -18,7 +16,6 @@ pub struct Head {
 pub struct HeaderView {
     /// The block hash.
     pub hash: B256,
-    /// The header.
     pub header: Header,
 }
 
@@ -27,7 +24,6 @@ pub struct HeaderView {
 pub struct BlockView {
     /// The block hash.
     pub hash: B256,
-    /// The block.
     pub block: Arc<Block>,
     /// The senders, one per transaction.
     pub senders: Arc<Vec<Address>>,
@@ -60,7 +56,6 @@ pub struct MinedTransaction {
 pub struct MinedReceipt {
     /// The transaction.
     pub mined: MinedTransaction,
-    /// Its receipt.
     pub receipt: Receipt,
     /// How many events the block has before this transaction's.
     pub first_log_index: u64,
@@ -111,9 +106,7 @@ pub struct AccountProof {
 /// The proof of one storage slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlotProof {
-    /// The slot.
     pub slot: U256,
-    /// Its value.
     pub value: U256,
     /// The trie nodes from the storage root to the slot.
     pub nodes: Vec<Bytes>,

@@ -3,7 +3,7 @@
 use althing_types::GroupId;
 use serde_json::Value;
 
-/// What a group is on one node.
+/// The state of a group on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lifecycle {
     /// The node has nothing of it.
@@ -68,7 +68,6 @@ pub enum LifecycleCode {
     NotDeleted = 0xe,
 }
 
-/// What became of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LifecycleAnswer {
     /// In a number.
@@ -85,7 +84,7 @@ impl LifecycleAnswer {
     }
 }
 
-/// Who changes what groups a node runs. Every method may wait for the disk or for a block under way, and is called on a blocking
+/// Changes the set of groups that a node runs. Every method may wait for the disk or for a block in progress, so it is called on a blocking
 /// thread of the runtime.
 pub trait GroupLifecycle: Send + Sync {
     /// Makes a group's files, from what the client asked for: `{"timestamp": "ms", "sealers": [nodeID, ...]}`. It does not run yet.
@@ -98,6 +97,6 @@ pub trait GroupLifecycle: Send + Sync {
     fn remove(&self, group: GroupId) -> LifecycleAnswer;
     /// Takes that back: the group is stopped.
     fn recover(&self, group: GroupId) -> LifecycleAnswer;
-    /// What a group is, and why where that is not as it should be.
+    /// The group's state, with the reason if it is abnormal.
     fn status(&self, group: GroupId) -> (Lifecycle, Option<String>);
 }

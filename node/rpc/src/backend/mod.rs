@@ -99,13 +99,13 @@ pub trait NodeBackend: Send + Sync {
     fn listening(&self) -> bool;
     /// How the node and its groups fare. Cheap.
     fn status(&self) -> NodeStatus;
-    /// Who changes what groups the node runs; none where that is switched off. Cheap.
+    /// `None` if group administration is disabled. Cheap.
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle>;
 }
 
 /// One group of the node. `height` is always that of a committed block; state questions mean the state after it.
 pub trait GroupBackend: Send + Sync {
-    /// Who the group is. Cheap.
+    /// The group's immutable properties. Cheap.
     fn info(&self) -> &GroupInfo;
     /// Whether this node gets the group's blocks: as a sealer, as an observer, or where free nodes are allowed. Cheap.
     fn is_member(&self) -> bool {
@@ -174,10 +174,10 @@ pub trait GroupBackend: Send + Sync {
     fn pending_nonce(&self, address: &Address) -> Result<u64, BackendError>;
     /// How much is in the pool. Cheap.
     fn pool_status(&self) -> PoolStatus;
-    /// What is in the pool, of one sender or of all, at most `limit` transactions of each list.
+    /// The pooled transactions of one sender or of all, at most `limit` per list.
     fn pool_content(&self, sender: Option<&Address>, limit: usize) -> PoolContent;
 
-    /// What happens from now on. A reader that falls behind loses the oldest events and reads the chain instead.
+    /// Subscribes to future events. A lagging receiver loses the oldest and must read the chain instead.
     fn events(&self) -> broadcast::Receiver<GroupEvent>;
 
     /// The consensus as this node sees it. Cheap.

@@ -30,9 +30,9 @@ pub enum SubmitError {
     /// The account cannot pay the value.
     #[error("insufficient funds for gas * price + value: balance {balance}, tx cost {cost}")]
     InsufficientFunds {
-        /// What it has.
+        /// The sender's balance.
         balance: U256,
-        /// What it would need.
+        /// The balance that the transaction requires.
         cost: U256,
     },
     /// Less gas than the transaction costs before it runs.
@@ -48,7 +48,6 @@ pub enum SubmitError {
     GasOverLimit {
         /// The gas given.
         found: u64,
-        /// The limit.
         limit: u64,
     },
     /// Signed for another chain.
@@ -106,7 +105,6 @@ pub struct PoolStatus {
     pub queued: u64,
 }
 
-/// What is in the pool.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PoolContent {
     /// Transactions that could be included now.

@@ -1,4 +1,4 @@
-//! Who a node and a group are, how they fare, and what happens.
+//! Identity, status and events of a node and its groups.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -41,10 +41,9 @@ pub struct PeerInfo {
     pub name: String,
 }
 
-/// Who a group is; none of it changes while the group runs.
+/// Properties that do not change while the group runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupInfo {
-    /// The group.
     pub group: GroupId,
     /// The consortium's chain id.
     pub chain_id: u64,
@@ -56,22 +55,16 @@ pub struct GroupInfo {
     pub own: NodeId,
     /// How blocks are agreed on.
     pub consensus: ConsensusKind,
-    /// What the state root commits to.
+    /// The commitment scheme of the state root.
     pub state: StateKind,
     /// Gas a call may use when it names none.
     pub gas_limit: u64,
 }
 
-/// What happens in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupEvent {
     /// A block is committed and durable.
-    Committed {
-        /// Its height.
-        height: u64,
-        /// Its hash.
-        hash: B256,
-    },
+    Committed { height: u64, hash: B256 },
     /// A transaction entered the pool.
     Pending(B256),
     /// The group has stopped on this node; nothing follows.
@@ -85,7 +78,7 @@ pub struct ConsensusStatus {
     pub view: Option<u64>,
     /// The view this node wants to move to; the same when it is content.
     pub to_view: Option<u64>,
-    /// Who leads this round.
+    /// The leader of the current round.
     pub leader: Option<NodeId>,
     /// Whether this node gave up on the leader.
     pub leader_failed: bool,
@@ -106,16 +99,15 @@ pub struct SyncStatus {
     pub starting_height: u64,
     /// The highest block a peer announced, or the own head.
     pub highest: Head,
-    /// What each connected member announced last.
+    /// The latest announcement of each connected peer.
     pub peers: Vec<PeerHead>,
 }
 
-/// What a peer announced.
+/// The head that a peer announced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PeerHead {
     /// The peer.
     pub node_id: NodeId,
-    /// Its head.
     pub head: Head,
     /// Its block 0.
     pub genesis_hash: B256,
@@ -137,7 +129,6 @@ pub struct Totals {
 pub struct NodeStatus {
     /// The version of the software.
     pub version: String,
-    /// This node.
     pub node_id: NodeId,
     /// When it started, seconds since 1970.
     pub started_at: u64,
@@ -149,7 +140,7 @@ pub struct NodeStatus {
     pub groups: BTreeMap<GroupId, GroupStatus>,
 }
 
-/// What a node shows its peers and what it trusts.
+/// The certificates that a node presents and trusts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct CertificateStatus {
@@ -172,11 +163,10 @@ pub struct GroupStatus {
     pub head: Option<Head>,
     /// The view of the consensus.
     pub view: u64,
-    /// Who leads it.
+    /// The leader of the current round.
     pub leader: Option<NodeId>,
     /// The sealers of the next block, ascending.
     pub sealers: Vec<NodeId>,
-    /// What this node is in the group.
     pub role: Option<GroupRole>,
     /// Whether it holds the newest block it knows of and, as a sealer, votes.
     pub in_sync: bool,
@@ -190,7 +180,6 @@ pub struct GroupStatus {
     pub peers: u64,
 }
 
-/// What a node is in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GroupRole {
     /// It takes part in the consensus.

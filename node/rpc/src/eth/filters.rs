@@ -45,7 +45,7 @@ impl<'de> Deserialize<'de> for FilterId {
     }
 }
 
-/// What a filter watches, and how far its client has read.
+/// A filter's subject and its client's read position.
 enum Watch {
     Logs {
         range: RangeQuery,

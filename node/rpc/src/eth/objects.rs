@@ -73,7 +73,6 @@ impl<'a> HeaderObject<'a> {
     }
 }
 
-/// A block.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct BlockObject<'a> {
@@ -142,7 +141,6 @@ fn ethereum_size(view: &BlockView) -> u64 {
     u64::try_from(total).unwrap_or(u64::MAX)
 }
 
-/// A transaction.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct TransactionObject<'a> {
@@ -284,7 +282,6 @@ pub(crate) fn location(view: &BlockView, index: u64) -> TransactionLocation {
     }
 }
 
-/// A receipt.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ReceiptObject<'a> {

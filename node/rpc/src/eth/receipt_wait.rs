@@ -52,7 +52,7 @@ impl ReceiptWaits {
     /// Returns once none of these transactions is pending any more, at the latest after the bound; at once without a
     /// place for each pending one. Whether there was anything to wait for.
     pub(super) async fn settle(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
-        // What is not in the pool is answered at once: committed, or unknown to this node.
+        // A transaction outside the pool is committed or unknown, so there is nothing to wait for.
         hashes.retain(|hash| group.pending_transaction(hash).is_some());
         if hashes.is_empty() {
             return false;
@@ -143,8 +143,8 @@ async fn tell_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()
     }
 }
 
-/// Waits for the pending transactions whose receipts these parameters ask for, all within one bound. What cannot be read
-/// is left to the handler, which says so.
+/// Waits, under one deadline, for the pending transactions named in these receipt requests. Malformed parameters are left for the handler
+/// to report.
 pub(crate) async fn wait<'a>(
     session: &Arc<Session>,
     parameters: impl Iterator<Item = Option<&'a RawValue>>,
@@ -164,7 +164,7 @@ pub(crate) async fn wait<'a>(
     let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
     if settled && session.websocket {
         for hash in &asked {
-            // What is still pending may be in any block since.
+            // A transaction that is still pending may end up in any block from `next` on.
             let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
             session.missed_heads.note(first, Instant::now());
         }

@@ -55,7 +55,7 @@ pub(super) fn backend(error: BackendError) -> RpcError {
     }
 }
 
-/// What the pool refused: FISCO's name of the reason, then what was found and what is accepted; its number as data.
+/// Converts a pool refusal. The message has FISCO's status name and the found and accepted values; the data is the status number.
 pub(super) fn refused(why: &SubmitError) -> RpcError {
     match refusal_status(why) {
         None => RpcError::new(NOT_READY, why.to_string()),

@@ -1,5 +1,5 @@
-//! Groups made, started, stopped, removed and recovered: for administrators, each node by itself. What is wrong with a request is
-//! told by FISCO's code in the result, as its clients read it.
+//! Administrative methods that create, start, stop, remove and recover groups on one node. Errors are returned as FISCO's codes in the
+//! result, where its clients expect them.
 
 use althing_types::GroupId;
 use serde::Serialize;

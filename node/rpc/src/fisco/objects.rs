@@ -9,7 +9,6 @@ use crate::backend::{BlockView, GroupInfo, MinedReceipt, TransactionLocation};
 use crate::fisco::result::status_name;
 use crate::types::Quantity;
 
-/// A block.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct BlockObject<'a> {
@@ -95,7 +94,6 @@ impl<'a> BlockObject<'a> {
     }
 }
 
-/// A transaction.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct TransactionObject<'a> {
@@ -229,7 +227,6 @@ impl<'a> TransactionObject<'a> {
     }
 }
 
-/// A receipt.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ReceiptObject<'a> {

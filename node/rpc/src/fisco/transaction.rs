@@ -71,7 +71,7 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
 
 /// `sendRawTransaction`: in FISCO's format or in one of Ethereum's. The answer is the hash, which promises nothing yet.
 pub(crate) async fn send_raw(session: &Arc<Session>, params: Option<&str>, deadline: Instant) -> Answer {
-    // What was parsed borrows the request and may not be held while the pool works.
+    // The parsed call borrows the request and must not be held while waiting for the pool.
     let (group, raw) = {
         let call = Call::new(session, params, Cancel::default())?;
         let raw: Bytes = call.arguments.required(1, "rlp")?;

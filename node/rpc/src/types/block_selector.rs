@@ -11,7 +11,6 @@ use crate::backend::{BackendError, GroupBackend};
 use crate::error::RpcError;
 use crate::types::Quantity;
 
-/// Which block.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum BlockSelector {
     /// `latest`, `pending`, `safe` and `finalized`: a committed block is final, and nothing else is a block. Calls and estimates
@@ -20,7 +19,6 @@ pub(crate) enum BlockSelector {
     Head,
     /// `earliest`, or a number.
     Height(u64),
-    /// A hash.
     Hash(B256),
 }
 

@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn input_and_data_are_accepted_alone_together_and_with_keys_nobody_knows() {
+    fn call_accepts_input_data_both_and_unknown_keys() {
         let expected = CallRequest {
             input: Bytes::from_static(&[1, 2]),
             ..Default::default()
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn state_overrides_refuse_state_beside_state_diff_and_too_many_slots() {
+    fn overrides_refuse_state_with_diff_and_too_many_slots() {
         let read = |json: &str, limit| state_overrides(serde_json::from_str(json).unwrap(), limit);
         let account = Address::repeat_byte(1);
         let zero = B256::ZERO;

@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_one_or_many_and_a_topic_is_null_one_or_alternatives() {
+    fn query_accepts_single_values_lists_and_null_topics() {
         let (a, t) = (Address::repeat_byte(1), B256::repeat_byte(2));
         let (_, one) = split(&format!(r#"{{"address":"{a}","topics":["{t}"]}}"#)).unwrap();
         let (_, many) = split(&format!(r#"{{"address":["{a}"],"topics":[["{t}"]]}}"#)).unwrap();

@@ -1,4 +1,4 @@
-//! What travels in parameters and results.
+//! Wire types of parameters and results.
 
 mod arguments;
 mod block_selector;

@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quantity_is_written_without_leading_zeros_and_read_with_them() {
+    fn quantity_omits_leading_zeros_but_accepts_them() {
         assert_eq!(serde_json::to_string(&Quantity(0)).unwrap(), "\"0x0\"");
         assert_eq!(serde_json::to_string(&Quantity(436)).unwrap(), "\"0x1b4\"");
         for text in ["\"0x1b4\"", "\"0x01B4\"", "436"] {

@@ -1,4 +1,4 @@
-//! What only Ethereum's signed formats have, which accounts of the standard edition alone sign: nonces.
+//! Nonces, which exist only in Ethereum's transaction formats and so only in the standard edition.
 
 use althing_rpc::Limits;
 use serde_json::json;
@@ -7,7 +7,7 @@ use crate::standard::suite::chain::legacy;
 use crate::standard::suite::server::start;
 
 #[tokio::test]
-async fn refusals_about_nonces_and_funds_use_the_words_that_tools_match() {
+async fn nonce_and_funds_errors_use_texts_that_tools_match() {
     let server = start(Limits::default()).await;
     for (nonce, words) in [
         (0, "nonce too low: next nonce 4, tx nonce 0"),

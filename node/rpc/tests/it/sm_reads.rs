@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::sm::suite::server::start;
 
 #[tokio::test]
-async fn blocks_have_keccaks_constants_for_what_is_empty_and_hashes_by_sm3() {
+async fn blocks_use_sm3_hashes_and_keccak_empty_constants() {
     let server = start(Limits::default()).await;
     server.group.commit(vec![]);
     let block = server.result("eth_getBlockByNumber", json!(["latest", false])).await;
@@ -21,7 +21,7 @@ async fn blocks_have_keccaks_constants_for_what_is_empty_and_hashes_by_sm3() {
 }
 
 #[tokio::test]
-async fn transactions_are_of_type_0_without_a_signature_and_found_by_their_sm3() {
+async fn transactions_are_unsigned_type_0_and_found_by_sm3() {
     let server = start(Limits::default()).await;
     let block = server.result("eth_getBlockByNumber", json!(["0x1", true])).await;
     let shown = block["transactions"].as_array().unwrap();

@@ -115,7 +115,7 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
     Ok(())
 }
 
-/// What the threads add up.
+/// Totals across all threads.
 #[derive(Default)]
 struct Sum {
     runs: u64,

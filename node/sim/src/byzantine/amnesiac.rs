@@ -7,7 +7,7 @@ use althing_consensus::{Message, Phase, Slot};
 
 use super::{Liar, Said, Whom, World};
 
-/// What it has echoed, so that several of its kind do not echo one another for ever.
+/// The bound on remembered echoes, which keep several amnesiacs from echoing each other indefinitely.
 const ECHOES_MAX: usize = 64;
 
 /// Has no memory of locks.

@@ -27,7 +27,7 @@ use crate::abstention::Status;
 use crate::dice::Dice;
 use crate::disk::Stored;
 
-/// What kind of liar.
+/// A Byzantine behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Says nothing, or nothing to some.
@@ -95,18 +95,18 @@ pub enum Whom {
     One(usize),
 }
 
-/// What a liar says, to whom.
+/// A Byzantine node's messages, with their recipients.
 pub type Said = Vec<(Whom, Bytes)>;
 
 /// A node that lies.
 pub trait Liar: std::fmt::Debug + Send {
-    /// What leaves instead of this message of the true core.
+    /// Returns the messages to send in place of the honest core's message.
     fn outgoing(&mut self, world: &mut World<'_>, to: Whom, message: &Message, bytes: Bytes) -> Said {
         let _ = (world, message);
         vec![(to, bytes)]
     }
 
-    /// What it adds on hearing a message.
+    /// Returns additional messages to send on receiving `message`.
     fn incoming(&mut self, world: &mut World<'_>, message: &Message) -> Said {
         let _ = (world, message);
         Vec::new()
@@ -118,7 +118,7 @@ pub trait Liar: std::fmt::Debug + Send {
         status
     }
 
-    /// What it answers sync.
+    /// Returns the blocks to send in reply to a sync request.
     fn blocks(&mut self, world: &mut World<'_>, blocks: Vec<Stored>) -> Vec<Stored> {
         let _ = world;
         blocks

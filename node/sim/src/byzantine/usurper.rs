@@ -10,8 +10,8 @@ use super::{Liar, Said, Whom, World};
 /// Round changes kept.
 const CHANGES_MAX: usize = 32;
 
-/// Its COMMIT goes to one node only; at once it proposes another block, in the next view that it leads, with whatever it
-/// can pass off as a reason to be there. Whoever believes it votes against a block that another node may have committed.
+/// Sends its COMMIT to one node only, then immediately proposes another block with a bogus justification in the next view that it leads. A
+/// node that accepted the proposal would vote against a block that another node may have committed.
 #[derive(Debug, Default)]
 pub struct Usurper {
     /// Round changes heard, whatever they are for.
@@ -32,8 +32,7 @@ impl Usurper {
         }
     }
 
-    /// What it gives as its reason: nothing, itself, itself many times, those that claim nothing, or those of another
-    /// view.
+    /// Picks a bogus justification: no round change, its own once or repeated, those without a claim, or those of another view.
     fn excuse(&self, world: &mut World<'_>, slot: Slot) -> Vec<RoundChange> {
         let mine = world.change(slot, None);
         let of_slot = self.heard.get(&slot).cloned().unwrap_or_default();

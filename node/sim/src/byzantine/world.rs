@@ -1,4 +1,4 @@
-//! What a liar sees and can do: it holds its own key and nobody else's.
+//! The state and actions available to a Byzantine node. It holds only its own key.
 
 use std::sync::Arc;
 
@@ -20,13 +20,12 @@ use crate::plan::Plan;
 pub struct World<'a> {
     /// Its choices.
     pub dice: &'a mut Dice,
-    /// What it did is counted.
+    /// Counters of Byzantine actions.
     pub counts: &'a mut Counts,
     /// The plan, which liars know.
     pub plan: &'a Plan,
     /// Which identity it is.
     pub me: usize,
-    /// Its key.
     pub key: &'a dyn NodeKey,
     /// The hash of the edition.
     pub hash: HashFn,
@@ -81,7 +80,6 @@ impl World<'_> {
         SignedBy { sealer, signature }
     }
 
-    /// Its vote.
     pub fn vote(&self, slot: Slot, phase: Phase, block: B256) -> Bytes {
         encode_message(&Message::Vote(Vote {
             slot,
@@ -118,7 +116,6 @@ impl World<'_> {
         encode_message(&Message::RoundChange(Box::new(message)))
     }
 
-    /// Its proposal.
     pub fn proposal(
         &self,
         view: u64,

@@ -8,7 +8,7 @@ use althing_types::SealerSet;
 use crate::oracle::{Commitment, Verdict, Violation};
 use crate::suite::Crypto;
 
-/// What certificates are checked with.
+/// Checks that commit certificates are signed by a quorum.
 #[derive(Debug)]
 pub struct CertificateQuorum {
     crypto: Crypto,

@@ -1,4 +1,4 @@
-//! What must hold in every run, one file each.
+//! Invariants of every run, one per file.
 
 mod agreement;
 mod certificate_quorum;

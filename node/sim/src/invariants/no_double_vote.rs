@@ -17,12 +17,12 @@ struct Promises {
     committed: BTreeMap<u64, BTreeSet<u64>>,
 }
 
-/// What each node has signed.
+/// The messages signed by each node.
 #[derive(Debug, Default)]
 pub struct NoDoubleVote(BTreeMap<usize, Promises>);
 
 impl NoDoubleVote {
-    /// What this node signed was lost before its group began.
+    /// Records that this node lost its votes before its group began.
     pub fn begins_anew(&mut self, node: usize) {
         self.0.remove(&node);
     }

@@ -7,11 +7,11 @@ use althing_types::NodeId;
 use crate::oracle::{Verdict, Violation};
 use crate::plan::Plan;
 
-/// Who is honest.
+/// Checks that no honest node is accused.
 #[derive(Debug)]
 pub struct NoFalseAccusation {
     honest: Vec<NodeId>,
-    /// Who lost its votes before the group began, and may have signed two things at height 1.
+    /// Nodes that lost their votes before the group began, and so may have signed conflicting messages at height 1.
     anew: Vec<NodeId>,
 }
 
@@ -29,7 +29,7 @@ impl NoFalseAccusation {
         Self { honest, anew }
     }
 
-    /// What this node signed was lost before its group began.
+    /// Records that this node lost its votes before its group began.
     pub fn begins_anew(&mut self, node: NodeId) {
         self.anew.push(node);
     }

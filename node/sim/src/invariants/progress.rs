@@ -6,7 +6,7 @@ use crate::oracle::{Verdict, Violation};
 /// Blocks every honest node must add after healing.
 const BLOCKS: u64 = 3;
 
-/// What must be reached.
+/// Checks that the run reaches its goal.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
     goal: u64,

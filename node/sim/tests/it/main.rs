@@ -1,4 +1,4 @@
-//! What the simulator promises about the consensus, and about itself.
+//! Simulation tests of the consensus, and tests of the simulator itself.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
@@ -41,7 +41,7 @@ const CLOCK_OFF_MS: i64 = 300_000;
 const SEEDS_OF_CLOCKS: u64 = 300;
 
 #[test]
-fn a_sealer_whose_clock_is_five_minutes_off_costs_the_group_nothing_and_follows_it() {
+fn sealer_follows_harmlessly_when_clock_is_five_minutes_off() {
     for clock_off_ms in [CLOCK_OFF_MS, -CLOCK_OFF_MS] {
         let options = Options {
             clock_off_ms: Some(clock_off_ms),
@@ -104,7 +104,7 @@ fn every_adversity_really_happens() {
     for seed in 0..500 {
         counts.add(&run(seed, &Options::toy()).counts);
     }
-    // What needs a person is the only thing that may be too rare for so few runs.
+    // Only manual intervention may be too rare to occur in so few runs.
     let rare = "abstentions lifted by a person";
     let absent: Vec<_> = counts
         .rows()

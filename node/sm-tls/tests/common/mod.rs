@@ -1,4 +1,4 @@
-//! What the tests of both binaries share: the committed certificates, and configurations made from them.
+//! Fixtures for both test binaries: the committed certificates, and configurations built from them.
 
 #![allow(dead_code, reason = "neither binary needs all of it")]
 

@@ -47,7 +47,7 @@ fn check_conversation(peer: &mut Peer, stream: &mut Dialled) {
 }
 
 #[test]
-fn we_and_each_peer_that_we_dial_know_each_other_and_talk_over_changing_keys() {
+fn client_authenticates_and_updates_keys_with_each_peer() {
     for implementation in IMPLEMENTATIONS {
         let (mut peer, address) = implementation.server(&[]);
         let mut stream = dial(address, Some(end("client")));
@@ -98,7 +98,7 @@ fn each_peer_refuses_us_revoked() {
 }
 
 #[test]
-fn each_peer_refuses_our_client_when_it_signs_over_the_identifier_of_certificates() {
+fn peers_refuse_client_signing_with_certificate_identifier() {
     for implementation in IMPLEMENTATIONS {
         let (mut peer, address) = implementation.server(&[]);
         let who = over("client", CERTIFICATE_IDENTIFIER, |_| ());

@@ -68,7 +68,7 @@ fn check_conversation(peer: &mut Peer, stream: &mut Accepted) {
 }
 
 #[test]
-fn we_and_each_peer_that_dials_know_each_other_and_talk_over_changing_keys() {
+fn server_authenticates_and_updates_keys_with_each_peer() {
     for implementation in IMPLEMENTATIONS {
         let listener = Listener::new();
         let mut peer = listener.dialled_by(implementation, "curveSM2", Some("client"));
@@ -140,7 +140,7 @@ fn a_revoked_peer_is_refused() {
 }
 
 #[test]
-fn each_peer_refuses_our_server_when_it_signs_over_the_identifier_of_certificates() {
+fn peers_refuse_server_signing_with_certificate_identifier() {
     for implementation in IMPLEMENTATIONS {
         let listener = Listener::new();
         let mut peer = listener.dialled_by(implementation, "curveSM2", Some("client"));

@@ -148,7 +148,7 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
-    /// Waits for a line with `text` in it. What was waited for before is not looked at again.
+    /// Waits for a line containing `text`. Lines consumed by earlier calls are not searched again.
     pub(crate) fn expect(&mut self, text: &str) -> String {
         let deadline = Instant::now() + PATIENCE;
         loop {
@@ -170,7 +170,7 @@ impl Peer {
         }
     }
 
-    /// What it has said until now, as far as it was listened to.
+    /// The peer's output read so far.
     pub(crate) fn said(&self) -> &str {
         &self.said
     }

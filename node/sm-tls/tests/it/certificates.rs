@@ -104,7 +104,7 @@ impl ClientCertVerifier for EitherName {
 }
 
 #[test]
-fn an_end_whose_key_is_named_by_the_curve_twice_is_accepted_by_a_verifier_of_ones_own() {
+fn custom_verifier_accepts_key_named_by_the_curve_twice() {
     let twice = || certified("client.twice", "agency", signing_key(&key("client.twice")).unwrap());
     let config = server(sm(), end("server"), Vec::new());
     let failure = Pair::refused(client(sm(), Some(twice())), config);
@@ -241,7 +241,7 @@ fn every_flipped_bit_of_a_signature_is_refused() {
 }
 
 #[test]
-fn keys_that_are_no_uncompressed_points_of_the_curve_verify_nothing() {
+fn verify_fails_unless_key_is_an_uncompressed_curve_point() {
     let key = signer().verifying_key().to_sec1_bytes().to_vec();
     let check = |key: &[u8]| algorithm().verify_signature(key, b"to be signed", &signature()).is_ok();
     assert!(check(&key));

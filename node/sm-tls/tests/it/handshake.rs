@@ -1,4 +1,4 @@
-//! What two ends agree on, and what passes between them.
+//! Parameter negotiation and data transfer between two endpoints.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ fn pair() -> Pair {
 }
 
 #[test]
-fn two_ends_agree_on_the_suite_and_group_of_rfc_8998_and_know_each_other() {
+fn handshake_negotiates_rfc_8998_and_authenticates_both_ends() {
     let Pair { client, server } = pair();
     assert_eq!(client.protocol_version(), Some(ProtocolVersion::TLSv1_3));
     assert_eq!(

@@ -25,7 +25,7 @@ fn a_key_in_sec_1_belongs_to_its_certificate() {
 }
 
 #[test]
-fn a_key_named_by_the_curve_twice_belongs_to_a_certificate_that_names_it_so() {
+fn key_named_by_curve_twice_matches_certificate_of_same_form() {
     assert_eq!(matches_certificate("client.twice", "client.twice"), Ok(()));
     assert!(matches_certificate("client", "client.twice").is_err());
 }

@@ -54,18 +54,18 @@ impl Pair {
         Ok(())
     }
 
-    /// What the server reads of what the client sends.
+    /// Sends `data` from the client and returns the bytes that the server reads.
     pub(crate) fn at_server(&mut self, data: &[u8]) -> Vec<u8> {
         transmit(&mut self.client, &mut self.server, data)
     }
 
-    /// What the client reads of what the server sends.
+    /// Sends `data` from the server and returns the bytes that the client reads.
     pub(crate) fn at_client(&mut self, data: &[u8]) -> Vec<u8> {
         transmit(&mut self.server, &mut self.client, data)
     }
 }
 
-/// What one end has to say goes to the other, which remembers the first thing that it does not accept.
+/// Moves pending TLS data from one end to the other, recording the receiver's first error.
 fn carry<F: SideData, T: SideData>(
     from: &mut ConnectionCommon<F>,
     to: &mut ConnectionCommon<T>,

@@ -31,7 +31,7 @@ fn check_server(who: Arc<CertifiedKey>, error: CertificateError, alert: AlertDes
 }
 
 #[test]
-fn the_ends_that_are_changed_here_are_let_in_when_nothing_is_changed() {
+fn handshake_succeeds_when_fixtures_are_unmodified() {
     let who = |name| over(name, HANDSHAKE_IDENTIFIER, |_| ());
     Pair::connected(
         client(sm(), Some(who("client"))),
@@ -59,7 +59,7 @@ fn a_revoked_client_is_refused() {
 }
 
 #[test]
-fn a_handshake_signed_over_the_identifier_of_certificates_is_refused() {
+fn handshake_fails_when_signed_with_certificate_identifier() {
     let who = |name| over(name, CERTIFICATE_IDENTIFIER, |_| ());
     check_client(
         who("client"),
@@ -74,7 +74,7 @@ fn a_handshake_signed_over_the_identifier_of_certificates_is_refused() {
 }
 
 #[test]
-fn a_handshake_signed_with_a_changed_or_cut_signature_is_refused() {
+fn handshake_fails_when_signature_is_altered_or_truncated() {
     let changes: [fn(&mut Vec<u8>); 4] = [
         |signature| *signature.last_mut().unwrap() ^= 1,
         |signature| signature.truncate(20),
@@ -135,7 +135,7 @@ fn a_p256_key_under_an_sm2_agency_cannot_sign_a_handshake() {
 }
 
 #[test]
-fn a_p256_key_under_an_sm2_agency_that_claims_to_sign_with_sm2_is_refused() {
+fn p256_key_under_sm2_agency_is_refused_when_claiming_sm2() {
     let wrong_key = |error: Option<Error>| {
         matches!(
             error,

@@ -105,7 +105,6 @@ impl<'a> Account<'a> {
         }
     }
 
-    /// Its address.
     pub(crate) fn address(&self) -> Address {
         self.key.address()
     }

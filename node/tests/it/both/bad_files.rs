@@ -12,7 +12,7 @@ fn a_sound_folder_starts() {
 }
 
 #[test]
-fn a_value_of_config_ini_that_is_not_accepted_is_named_with_its_line() {
+fn invalid_config_value_is_reported_with_its_line() {
     let sm_crypto = format!("sm_crypto={}", edition().cryptography().sm_crypto());
     for (from, to, words) in [
         (
@@ -121,7 +121,7 @@ fn a_peer_list_that_is_not_accepted_is_named() {
 }
 
 #[test]
-fn a_group_file_that_is_not_accepted_halts_its_group_and_not_the_node() {
+fn invalid_group_file_halts_only_its_group() {
     let genesis = "conf/group.1.genesis";
     let [own, other] = [edition(), edition().other()].map(|edition| {
         let sm_crypto = edition.cryptography().sm_crypto();

@@ -72,7 +72,7 @@ fn a_certificate_of_another_chain_is_named() {
 }
 
 #[test]
-fn an_expired_certificate_one_of_tomorrow_and_a_clients_are_told_apart() {
+fn expired_future_and_client_certificates_fail_distinctly() {
     let now = OffsetDateTime::now_utc();
     for (change, words) in [
         (

@@ -110,7 +110,7 @@ fn a_contract_is_deployed_and_called_as_by_fiscos_sdk() {
 }
 
 #[test]
-fn what_is_not_for_this_group_or_this_time_is_refused_by_fiscos_names() {
+fn wrong_group_or_block_limit_is_refused_with_fisco_names() {
     let folder = Folder::new();
     let running = start(&folder);
     let head = number(&running.ask("getBlockNumber", json!([1]))["result"]);
@@ -197,14 +197,14 @@ fn a_node_that_joins_later_knows_what_was_used_before() {
     assert_eq!(block(&late), block(&running));
     let why = send(&late, call(1)).unwrap_err();
     assert!(why.starts_with("NonceCheckFail: "), "{why}");
-    // What an observer is handed reaches the sealer.
+    // A transaction submitted to an observer reaches the sealer.
     let hash = send(&late, call(3)).unwrap();
     assert_eq!(fisco_receipt(&running, &hash)["status"], "0x0");
     assert_eq!(fisco_receipt(&late, &hash)["status"], "0x0");
 }
 
 #[test]
-fn two_sealers_gossip_and_agree_on_blocks_of_every_format_that_accounts_sign() {
+fn two_sealers_gossip_and_commit_every_transaction_format() {
     let (_folders, nodes) = two_sealers();
     let mut ethereum = Account::new(&nodes[0], 1);
     let mut hashes = Vec::new();

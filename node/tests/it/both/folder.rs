@@ -26,10 +26,9 @@ pub(crate) struct Folder {
     pub(crate) key: Key,
 }
 
-/// What issues certificates.
 pub(crate) struct Authority(pki::Authority);
 
-/// What the program said, in one line.
+/// The program's one-line message and exit code.
 #[derive(Debug)]
 pub(crate) struct Said {
     pub(crate) line: String,

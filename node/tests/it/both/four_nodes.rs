@@ -85,7 +85,7 @@ fn four_sealers_make_blocks_one_restarts_and_a_fifth_node_syncs() {
 }
 
 #[test]
-fn a_sealer_that_lost_its_votes_brings_an_idle_group_to_the_block_that_it_sits_out() {
+fn sealer_advances_idle_group_when_its_votes_are_lost() {
     let folders = folders(4);
     let mut nodes: Vec<Running> = folders.iter().map(start).collect();
     nodes.iter().for_each(is_ready);
@@ -107,7 +107,7 @@ fn a_sealer_that_lost_its_votes_brings_an_idle_group_to_the_block_that_it_sits_o
 }
 
 #[test]
-fn a_node_of_the_other_edition_is_refused_and_told_why_and_the_group_goes_on() {
+fn other_edition_is_refused_with_reason_and_group_continues() {
     let folders = folders(4);
     let nodes: Vec<Running> = folders.iter().map(start).collect();
     nodes.iter().for_each(is_ready);

@@ -79,7 +79,7 @@ fn files_of_a_new_group_start_it_without_a_restart() {
 }
 
 #[test]
-fn a_group_that_failed_because_of_its_files_starts_once_they_are_repaired() {
+fn failed_group_starts_when_its_files_are_repaired() {
     let (folder, mut mount, mut running) = start();
     let good = genesis(&[&folder.node_id], 2);
     let bad = good.replace("consensus_type=pbft", "consensus_type=paxos");
@@ -126,7 +126,7 @@ fn a_group_starts_once_nobody_else_holds_its_ledger() {
 }
 
 #[test]
-fn a_group_that_does_not_start_is_told_before_the_node_has_started_and_keeps_no_other_from_it() {
+fn failed_group_is_reported_at_startup_and_blocks_no_other() {
     let folder = Folder::new();
     let bad = genesis(&[&folder.node_id], 2).replace("consensus_type=pbft", "consensus_type=paxos");
     folder.write("conf/group.2.genesis", &bad);
@@ -138,7 +138,7 @@ fn a_group_that_does_not_start_is_told_before_the_node_has_started_and_keeps_no_
 }
 
 #[test]
-fn files_that_change_or_go_under_a_running_group_are_told_and_change_nothing() {
+fn running_group_reports_and_ignores_changed_files() {
     let (folder, mut mount, mut running) = start();
     let digest =
         |running: &Running| running.ask("althing_status", json!([]))["result"]["groups"]["1"]["settingsDigest"].clone();
@@ -183,7 +183,7 @@ fn a_group_that_never_came_up_is_forgotten_with_its_files() {
 }
 
 #[test]
-fn two_nodes_that_are_given_a_group_while_they_run_seal_it_and_see_each_other_live() {
+fn running_nodes_seal_added_group_and_report_peers_live() {
     let one = Folder::new();
     let other = one.beside();
     let mut sealers = [one.node_id.as_str(), other.node_id.as_str()];
@@ -209,7 +209,7 @@ fn two_nodes_that_are_given_a_group_while_they_run_seal_it_and_see_each_other_li
         node.until("both are live", |node| live(node) == json!(sealers));
         node.until("ready", |node| node.page("/readyz?group=2") == "ready\n");
     }
-    // Whoever is gone is no longer live, and a group without its quorum says so.
+    // A stopped node is no longer live, and the group reports the lost quorum.
     drop(running.pop());
     let left = &running[0];
     left.until("one is live", |left| live(left) == json!([one.node_id]));

@@ -13,7 +13,7 @@ use super::running::Running;
 use super::voted::{number, receipt};
 
 const TIMESTAMP: &str = "1767225600000";
-/// What changes groups, or tells of them.
+/// The methods of the group life cycle.
 pub(crate) const METHODS: [&str; 6] = [
     "generateGroup",
     "startGroup",
@@ -29,7 +29,7 @@ fn start(folder: &Folder) -> Running {
     running
 }
 
-/// What a method answers: FISCO's code and words.
+/// Calls a method and returns FISCO's code and message.
 fn does(running: &Running, method: &str, params: Value) -> (String, String) {
     let answer = running.ask(method, params);
     let text = |field: &str| {
@@ -66,7 +66,7 @@ fn seal(running: &Running, account: u8) {
 }
 
 #[test]
-fn a_group_goes_through_fisco_s_states_and_each_wrong_step_has_its_code() {
+fn group_follows_fisco_states_and_error_codes() {
     let folder = Folder::new();
     let running = start(&folder);
     let steps = |expected: [(&str, &str); 5]| {
@@ -122,7 +122,7 @@ fn a_group_goes_through_fisco_s_states_and_each_wrong_step_has_its_code() {
 }
 
 #[test]
-fn a_request_that_makes_no_group_says_what_is_accepted_and_leaves_nothing() {
+fn invalid_request_is_explained_and_leaves_nothing() {
     let folder = Folder::new();
     let running = start(&folder);
     let node = &folder.node_id;
@@ -183,7 +183,7 @@ fn a_request_that_makes_no_group_says_what_is_accepted_and_leaves_nothing() {
 }
 
 #[test]
-fn a_made_group_has_the_genesis_of_these_rules_and_another_one_is_told_by_field() {
+fn generated_genesis_is_canonical_and_conflict_names_field() {
     let folder = Folder::new();
     let running = start(&folder);
     assert_eq!(code(&running, "generateGroup", json!([2, asked(&folder)])), "0x0");
@@ -207,7 +207,7 @@ fn a_made_group_has_the_genesis_of_these_rules_and_another_one_is_told_by_field(
 }
 
 #[test]
-fn what_was_decided_about_a_group_holds_after_a_restart_and_its_blocks_are_kept() {
+fn group_status_and_blocks_survive_restart() {
     let folder = Folder::new();
     let mut running = start(&folder);
     seal(&running, 1);
@@ -241,7 +241,7 @@ fn what_was_decided_about_a_group_holds_after_a_restart_and_its_blocks_are_kept(
 }
 
 #[test]
-fn a_group_is_stopped_and_started_again_and_again_and_seals_in_between() {
+fn group_seals_between_repeated_stops_and_starts() {
     let folder = Folder::new();
     let running = start(&folder);
     for round in 1..=5 {
@@ -302,7 +302,7 @@ fn a_node_may_let_nobody_change_groups() {
 }
 
 #[test]
-fn nodes_that_are_asked_for_the_same_group_seal_it_together_and_find_each_other_again_after_a_stop() {
+fn nodes_seal_generated_group_and_reconnect_after_stop() {
     let one = Folder::new();
     let other = one.beside();
     for (folder, peer) in [(&one, &other), (&other, &one)] {
@@ -342,7 +342,7 @@ fn nodes_that_are_asked_for_the_same_group_seal_it_together_and_find_each_other_
 }
 
 #[test]
-fn what_a_kill_left_of_making_a_group_is_no_group_and_stands_in_nobody_s_way() {
+fn remains_of_killed_group_creation_are_ignored() {
     let folder = Folder::new();
     fs::create_dir_all(folder.file("data/group2")).unwrap();
     folder.write("data/group2/.group_status", "STOPPED\n");
@@ -356,7 +356,7 @@ fn what_a_kill_left_of_making_a_group_is_no_group_and_stands_in_nobody_s_way() {
 }
 
 #[test]
-fn people_who_start_and_stop_a_group_all_at_once_get_one_answer_each_and_leave_it_whole() {
+fn concurrent_starts_and_stops_leave_group_intact() {
     let folder = Folder::new();
     let running = start(&folder);
     seal(&running, 1);
@@ -384,7 +384,7 @@ fn people_who_start_and_stop_a_group_all_at_once_get_one_answer_each_and_leave_i
 }
 
 #[test]
-fn a_group_that_could_not_be_made_leaves_nothing_that_holds_up_one_of_its_number() {
+fn failed_creation_leaves_group_id_usable() {
     let folder = Folder::new();
     let running = start(&folder);
     for obstacle in ["conf/.group.2.genesis.new", "conf/.group.2.ini.new"] {

@@ -1,4 +1,4 @@
-//! What holds in every edition.
+//! Tests that run in both editions.
 
 #[path = "../../../network/tests/it/both/pki.rs"]
 pub(crate) mod pki;

@@ -25,7 +25,7 @@ const CHAIN_GOVERNANCE: Address = address!("000000000000000000000000000000000000
 const STORE: [u8; 17] = hex!("6007600a5f3960075ff36020355f355500");
 const GAS: u64 = 5_000_000;
 
-/// What FISCO's clients read of a receipt, once there is one: status, its name, the output.
+/// Waits for a receipt in FISCO's format and returns its status, status name and output.
 fn fisco_receipt(running: &Running, hash: &Value) -> (String, String, String) {
     let mut found = Value::Null;
     running.until("the transaction is in a block", |running| {
@@ -58,7 +58,7 @@ fn deploy(running: &Running, account: &mut Account<'_>) -> Address {
 }
 
 #[test]
-fn a_frozen_contract_is_refused_to_both_kinds_of_clients_until_its_manager_undoes_it() {
+fn frozen_contract_is_refused_by_both_apis_until_unfrozen() {
     let folder = Folder::new();
     let running = start(&folder);
     let (mut manager, mut other) = (Account::new(&running, 1), Account::new(&running, 2));

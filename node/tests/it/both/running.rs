@@ -129,7 +129,7 @@ impl Running {
             .unwrap()
     }
 
-    /// What the plain RPC port answers to all of these at once.
+    /// Posts a batch to the plain RPC port.
     pub(crate) fn ask_together(&self, batch: &Value) -> Value {
         Client::with_token(self.ports.rpc, &self.token()).post(batch).unwrap()
     }

@@ -1,4 +1,4 @@
-//! What a node says of itself.
+//! The status that a node reports.
 
 use std::fs;
 
@@ -11,7 +11,7 @@ use super::folder::Folder;
 use super::running::Running;
 
 #[test]
-fn the_status_on_loopback_says_what_the_node_runs_and_who_is_live() {
+fn loopback_status_reports_groups_and_live_members() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);
     running.until("ready", |running| running.page("/readyz") == "ready\n");

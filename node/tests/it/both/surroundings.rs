@@ -1,4 +1,4 @@
-//! What the machine refuses: ports, folders, disks.
+//! Failures of the environment: ports, folders and disks.
 
 use std::fs;
 use std::io::{self, BufRead, BufReader};

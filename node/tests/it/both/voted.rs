@@ -84,7 +84,7 @@ pub(crate) fn start(folder: &Folder) -> Running {
 }
 
 #[test]
-fn a_voted_tx_count_limit_holds_for_every_block_after_it_and_after_a_restart() {
+fn voted_tx_count_limit_applies_and_survives_restart() {
     let folder = Folder::new();
     let running = start(&folder);
     assert_eq!(system_config(&running, "tx_count_limit"), "1000");
@@ -147,7 +147,7 @@ fn a_value_that_a_key_does_not_take_gets_fisco_s_code() {
 }
 
 #[test]
-fn a_node_that_joins_later_holds_each_block_to_what_was_in_force_then() {
+fn late_node_checks_each_block_by_limits_of_its_height() {
     let one = Folder::new();
     let other = one.beside();
     other.write("conf/group.1.genesis", genesis(&[&one.node_id], 1));

@@ -48,7 +48,6 @@ impl PeerAddress {
         &self.host
     }
 
-    /// The port.
     pub const fn port(&self) -> u16 {
         self.port
     }

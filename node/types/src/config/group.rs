@@ -1,4 +1,4 @@
-//! What `group.N.ini` says: one node's own settings for one group.
+//! `group.N.ini`: a node's local settings for one group.
 
 /// The settings of one group on one node. They never touch what blocks say.
 #[derive(Clone, Debug, PartialEq, Eq)]

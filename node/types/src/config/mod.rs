@@ -38,7 +38,6 @@ pub enum ConfigError {
     /// Every value is readable, but two of them do not go together.
     #[error("{file}: {what}")]
     Rule {
-        /// The file.
         file: String,
         /// The rule, with the keys it is about and what is accepted.
         what: String,

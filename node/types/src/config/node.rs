@@ -1,4 +1,4 @@
-//! What `config.ini` says.
+//! The node settings in `config.ini`.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
@@ -221,7 +221,7 @@ impl Default for NetworkSecurity {
     }
 }
 
-/// What FISCO calls the files of a node's identity: in the SM edition each name begins with `gm`.
+/// FISCO's names for a node's identity files. In the SM edition each begins with `gm`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IdentityFiles {
     /// The chain certificates that are trusted.
@@ -308,11 +308,11 @@ impl Default for LogConfig {
 /// The log levels, from the quietest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
-    /// What went wrong.
+    /// Failures.
     Error,
-    /// What may go wrong.
+    /// Potential problems.
     Warning,
-    /// What happens.
+    /// Informational messages.
     Info,
     /// How it happens.
     Debug,

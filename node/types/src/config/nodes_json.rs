@@ -14,7 +14,6 @@ pub enum NodesJsonError {
     /// Too long to be a list of peers.
     #[error("{file} has {found} {unit}; at most {accepted} are accepted")]
     TooLong {
-        /// The file.
         file: String,
         /// How many there are.
         found: usize,
@@ -26,19 +25,16 @@ pub enum NodesJsonError {
     /// Not the JSON it should be.
     #[error("{file}: {why}; accepted is {{\"nodes\":[\"host:port\", …]}}")]
     Malformed {
-        /// The file.
         file: String,
-        /// What the reader met, with line and column.
+        /// The parser's error message, with line and column.
         why: String,
     },
     /// An entry that is no peer address.
     #[error("{file}: nodes[{index}]: {source}")]
     Peer {
-        /// The file.
         file: String,
         /// The position in the list, from 0.
         index: usize,
-        /// What is wrong with it.
         source: PeerAddressError,
     },
 }

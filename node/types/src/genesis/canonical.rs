@@ -61,7 +61,6 @@ struct ConsensusDocument {
     r#type: ConsensusKind,
 }
 
-/// The canonical document.
 pub fn canonical_document(genesis: &Genesis) -> Vec<u8> {
     // Writing plain structs into memory has no failure: no map with odd keys, no writer that ends.
     serde_json::to_vec(&Document::from(genesis)).unwrap_or_default()

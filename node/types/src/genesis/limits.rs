@@ -1,4 +1,4 @@
-//! What a genesis may say: the range of every number and the rules between fields, for whichever text it came from.
+//! Genesis validation, independent of the source format: numeric ranges and rules between fields.
 
 use std::ops::RangeInclusive;
 

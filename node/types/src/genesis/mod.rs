@@ -41,7 +41,6 @@ pub struct Genesis {
     pub protocol_version: u32,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The group.
     pub group_id: GroupId,
     /// The edition.
     pub cryptography: Cryptography,
@@ -51,7 +50,7 @@ pub struct Genesis {
     pub consensus: ConsensusConfig,
     /// The sealers of block 1.
     pub sealers: SealerSet,
-    /// What the state root commits to.
+    /// The commitment scheme of the state root.
     pub state: StateKind,
     /// The chain id the EVM and Ethereum clients see.
     pub evm_chain_id: u64,
@@ -61,15 +60,15 @@ pub struct Genesis {
     pub gas_limit: u64,
     /// Bytes a block may have.
     pub block_bytes: u64,
-    /// Who votes on changes.
+    /// The accounts that vote on changes.
     pub committee: Committee,
     /// Contracts that exist from block 0 on.
     pub predeploys: BTreeSet<Predeploy>,
 }
 
 impl Genesis {
-    /// What a group is that decides nothing but these three: every default, PBFT, and nobody with a seat. None where the chain id leaves
-    /// no room for the one that Ethereum clients see.
+    /// A genesis with default settings, PBFT and an empty committee. Returns `None` if the chain id is too large to derive an EVM chain id
+    /// from.
     pub fn with_defaults(chain_id: u64, group_id: GroupId, sealers: SealerSet) -> Option<Self> {
         Some(Self {
             protocol_version: PROTOCOL_VERSION,
@@ -106,7 +105,7 @@ pub enum Cryptography {
 }
 
 impl Cryptography {
-    /// What the key `sm_crypto` says of it, in `config.ini` and in a genesis.
+    /// The value of the `sm_crypto` key in `config.ini` and in a genesis.
     pub const fn sm_crypto(self) -> bool {
         matches!(self, Self::Sm)
     }
@@ -155,7 +154,7 @@ pub enum ConsensusKind {
     Aura,
 }
 
-/// What the state root commits to.
+/// The commitment scheme of the state root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum StateKind {

@@ -28,9 +28,8 @@ pub enum GenesisError {
         source_name: String,
         /// The field, in the words of the canonical document.
         field: &'static str,
-        /// What was found.
         found: String,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: String,
     },
     /// Not a canonical document.

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! A line is a `[section]`, a `key=value`, a comment (`;` or `#` first) or blank. Values are data: no quoting, no escapes,
-//! no comment behind a value. What could be read in two ways is refused, by the reader and by the writer alike.
+//! no comment behind a value. Both the reader and the writer refuse ambiguous input.
 //!
 //! The reader is our own because an error must name the line, and `rust-ini` keeps none.
 
@@ -29,7 +29,6 @@ pub enum IniError {
     /// The file is longer than [`FILE_BYTES_MAX`].
     #[error("{file} has {found} bytes; at most {FILE_BYTES_MAX} are accepted")]
     TooLong {
-        /// The file.
         file: String,
         /// Its length.
         found: usize,
@@ -39,7 +38,6 @@ pub enum IniError {
         "{file} line {line}: found {found:?}; accepted are [section], key=value, and comments that begin with ; or #"
     )]
     Line {
-        /// The file.
         file: String,
         /// The line, counted from 1.
         line: usize,
@@ -49,17 +47,14 @@ pub enum IniError {
     /// A key above the first section.
     #[error("{file} line {line}: the key {key:?} stands before any [section]")]
     NoSection {
-        /// The file.
         file: String,
         /// The line, counted from 1.
         line: usize,
-        /// The key.
         key: String,
     },
     /// A section or key given twice, or under its old and its new name.
     #[error("{file} line {line}: {what} is given twice, first in line {first}; remove one of them")]
     Twice {
-        /// The file.
         file: String,
         /// The second line.
         line: usize,
@@ -71,11 +66,8 @@ pub enum IniError {
     /// A section nobody reads.
     #[error("{file} line {line}: unknown section [{section}]; accepted are {accepted}")]
     UnknownSection {
-        /// The file.
         file: String,
-        /// The line.
         line: usize,
-        /// The section.
         section: String,
         /// The sections that are known.
         accepted: String,
@@ -83,13 +75,9 @@ pub enum IniError {
     /// A key nobody reads.
     #[error("{file} line {line}: [{section}] has the unknown key {key:?}; accepted are {accepted}")]
     UnknownKey {
-        /// The file.
         file: String,
-        /// The line.
         line: usize,
-        /// The section.
         section: String,
-        /// The key.
         key: String,
         /// The keys that are known.
         accepted: String,
@@ -97,29 +85,22 @@ pub enum IniError {
     /// A value of a wrong type or out of its range.
     #[error("{file} line {line}: [{section}] {key}={found:?}; accepted is {accepted}")]
     Value {
-        /// The file.
         file: String,
-        /// The line.
         line: usize,
-        /// The section.
         section: String,
-        /// The key.
         key: String,
         /// The value's beginning.
         found: String,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: String,
     },
     /// A key without which the file says too little.
     #[error("{file}: [{section}] {key} is missing; accepted is {accepted}")]
     Missing {
-        /// The file.
         file: String,
-        /// The section.
         section: String,
-        /// The key.
         key: String,
-        /// What would be accepted.
+        /// A description of the valid values.
         accepted: String,
     },
     /// A value that cannot be written so that it reads back as itself.
@@ -127,9 +108,7 @@ pub enum IniError {
         "[{section}] {key}: a value may not hold line breaks or other control characters, begin or end with white space, or hold ; or # at its beginning or after white space; found {found:?}"
     )]
     Unwritable {
-        /// The section.
         section: String,
-        /// The key.
         key: String,
         /// The value's beginning.
         found: String,
@@ -184,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_key_names_file_line_section_key_and_what_is_accepted() {
+    fn unknown_key_error_names_location_and_accepted_keys() {
         assert_eq!(
             refusal("[p2p]\nlistenport=1\n"),
             "config.ini line 2: [p2p] has the unknown key \"listenport\"; accepted are listen_port, port, node.N"

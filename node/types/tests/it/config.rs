@@ -236,7 +236,7 @@ fn refusal(text: &str) -> String {
 }
 
 #[test]
-fn a_wrong_value_is_named_with_file_section_key_found_and_accepted() {
+fn bad_value_error_names_location_found_and_accepted() {
     assert!(
         refusal("[p2p]\nlisten_port=0")
             .contains("line 2: [p2p] listen_port=\"0\"; accepted is a whole number from 1 to 65535")
@@ -273,7 +273,7 @@ fn a_wrong_nodes_json_names_the_entry() {
 }
 
 #[test]
-fn client_certificates_are_required_unless_the_config_says_optional() {
+fn client_certificates_are_required_unless_set_optional() {
     let auth = |line: &str| {
         let text = format!("[rpc]\ntls_cert=a.crt\ntls_key=a.key\ntls_client_ca=ca.crt\n{line}");
         parse_node_config("config.ini", &text)
@@ -289,7 +289,7 @@ fn client_certificates_are_required_unless_the_config_says_optional() {
 }
 
 #[test]
-fn an_sm_node_s_identity_is_looked_for_under_fisco_s_sm_names_unless_the_file_says_otherwise() {
+fn sm_identity_files_default_to_fisco_sm_names() {
     let names = |text: &str| {
         let security = parse_node_config("config.ini", text).unwrap().security;
         (security.chain_certificates, security.certificate, security.key)

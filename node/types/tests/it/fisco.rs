@@ -11,7 +11,7 @@ const SIGNED: [u8; 116] = hex!(
     "a0bf86bfcf89d3c45ca121e08c1e0b23e13a647616dd199344e020f5e8d94fa0f7"
     "a013f50f2c9426b912c42ead2c75958632f8c20793f65460755773e35d9ec735a9"
 );
-/// What was signed.
+/// The encoded request without its signature.
 const UNSIGNED: [u8; 48] =
     hex!("ef83bc614e8411e1a3008411e1a3008201f494000000000000000000000000000000000000100380844ed3885e010180");
 /// The public key of the same private key in the SM edition.
@@ -143,7 +143,7 @@ fn a_creation_has_no_address() {
 }
 
 #[test]
-fn what_is_not_exactly_a_transaction_is_refused_with_the_item_that_is_wrong() {
+fn decode_error_names_the_malformed_item() {
     assert_eq!(list(&items()), SIGNED);
     let padded = |bytes: &[u8]| alloy_rlp::encode(bytes);
     for (index, item, words) in [
@@ -225,7 +225,7 @@ fn requests() -> impl Strategy<Value = FiscoRequest> {
     })
 }
 
-/// What is decoded encodes to the same bytes, whatever the bytes are.
+/// Asserts that any input that decodes also re-encodes to the same bytes.
 fn is_canonical(raw: &[u8]) {
     if let Ok(read) = FiscoTransaction::decode(raw) {
         assert_eq!(read.encode()[..], *raw);
@@ -252,7 +252,7 @@ proptest! {
     }
 
     #[test]
-    fn no_bytes_make_the_decoder_panic_or_read_what_is_not_canonical(raw in proptest::collection::vec(any::<u8>(), 0..200)) {
+    fn decoder_never_panics_or_accepts_non_canonical_bytes(raw in proptest::collection::vec(any::<u8>(), 0..200)) {
         is_canonical(&raw);
     }
 

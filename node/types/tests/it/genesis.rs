@@ -182,7 +182,7 @@ fn refusal(from: &str, to: &str) -> String {
 }
 
 #[test]
-fn what_is_refused_is_named_with_file_section_key_found_and_accepted() {
+fn genesis_error_names_location_found_and_accepted() {
     let nodes = SEED
         .lines()
         .filter(|line| line.starts_with("node."))

@@ -89,7 +89,7 @@ fn signatures_are_added_in_any_order_and_none_twice() {
 }
 
 #[test]
-fn what_is_no_recovery_is_refused_with_file_key_found_and_accepted() {
+fn recovery_error_names_file_key_found_and_accepted() {
     let text = render_recovery(&recovery());
     let node = "04".repeat(64);
     let cases = [
@@ -128,7 +128,7 @@ fn what_is_no_recovery_is_refused_with_file_key_found_and_accepted() {
 }
 
 #[test]
-fn a_signature_of_another_length_than_an_edition_has_is_refused_by_its_length() {
+fn signature_is_refused_when_length_fits_no_edition() {
     for length in [0, 1, 64, 66, 127, 129] {
         let found = AccountSignatureBytes::try_from(&vec![8; length][..]);
         assert_eq!(found, Err(AccountSignatureLength(length)));
@@ -140,7 +140,7 @@ fn a_signature_of_another_length_than_an_edition_has_is_refused_by_its_length() 
 }
 
 #[test]
-fn a_document_with_as_many_sealers_and_signatures_as_there_may_be_fits_its_bound() {
+fn largest_document_fits_the_size_bound() {
     let node = |number: u8| NodeId::new([number; 64]);
     let whole = Recovery {
         sealers: SealerSet::new((0..=255).map(node).collect()),

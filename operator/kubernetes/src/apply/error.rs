@@ -8,39 +8,39 @@ pub enum WriteError {
     /// The API server refuses it as it is: another try will fail in the same way until something is changed.
     #[error("{what}: the API server refuses it: {why}")]
     Refused {
-        /// What was written.
+        /// The target of the write.
         what: String,
-        /// What the API server said.
+        /// The API server's message.
         why: String,
     },
     /// The operator may not do it.
     #[error("{what}: the operator may not: {why}; give its Role the verb the message names")]
     Forbidden {
-        /// What was written.
+        /// The target of the write.
         what: String,
-        /// What the API server said.
+        /// The API server's message.
         why: String,
     },
     /// Somebody else wrote at the same time, or what was written about is another object by now.
     #[error("{what}: it changed meanwhile: {why}")]
     Conflict {
-        /// What was written.
+        /// The target of the write.
         what: String,
-        /// What the API server said.
+        /// The API server's message.
         why: String,
     },
     /// The API server is overloaded, broken or away.
     #[error("{what}: the API server gives no answer: {why}; it is tried again")]
     Unavailable {
-        /// What was written.
+        /// The target of the write.
         what: String,
-        /// What was seen.
+        /// The underlying error.
         why: String,
     },
     /// No answer in time.
     #[error("{what}: no answer within {} s; it is tried again", .after.as_secs())]
     TimedOut {
-        /// What was written.
+        /// The target of the write.
         what: String,
         /// After how long.
         after: Duration,
@@ -48,19 +48,19 @@ pub enum WriteError {
     /// An object of that name is there, and is not the operator's to write.
     #[error("{what} is there already, {by}; it is not touched: {remedy}")]
     NameTaken {
-        /// What was to be written.
+        /// The target of the write.
         what: String,
-        /// Whose it is.
+        /// A description of the current owner.
         by: String,
         /// The next step for a person.
         remedy: String,
     },
-    /// What a step needs is not there.
+    /// A prerequisite of a step is missing.
     #[error("{what}: {why}")]
     Missing {
-        /// What was to be done.
+        /// The attempted step.
         what: String,
-        /// What it needs.
+        /// The missing prerequisite.
         why: String,
     },
 }

@@ -37,24 +37,21 @@ pub struct StepFailure {
     pub object: ObjectRef,
     /// The step, in words.
     pub step: String,
-    /// Why.
     pub error: WriteError,
 }
 
 /// Carries steps out in one namespace.
 #[derive(Debug)]
 pub struct Steps<'a> {
-    /// The writer.
     pub writer: &'a Writer,
-    /// The namespace.
     pub namespace: &'a str,
     /// The children that are there.
     pub live: &'a LiveChildren,
-    /// What the plan was made from.
+    /// The observations on which the plan is based.
     pub observed: &'a Observed,
     /// Where keys are.
     pub places: &'a BTreeMap<Identity, KeyPlace>,
-    /// What the objects made here have in common with lowered ones.
+    /// Gives the objects created here the same metadata as lowered ones.
     pub lowering: &'a Lowering<'a>,
 }
 
@@ -78,7 +75,7 @@ impl Steps<'_> {
                     }),
                 }
             }
-            // What comes later in the order depends on this.
+            // Later steps depend on the failed ones.
             if !failures.is_empty() {
                 break;
             }

@@ -61,7 +61,7 @@ impl Target {
     }
 }
 
-/// What came of a POST.
+/// The outcome of a POST.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Made {
     /// It was made.
@@ -70,7 +70,7 @@ pub enum Made {
     Existed,
 }
 
-/// The one writer.
+/// All writes to the API server go through this type.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
@@ -245,7 +245,7 @@ impl Writer {
         let api = self.api(namespace, target);
         match within(&what, api.delete(name, &parameters)).await? {
             Ok(answer) => {
-                // What leaves slowly is known to be leaving from now on, whenever the watch says so.
+                // Record at once that the object is terminating: the watch may report it late.
                 if let Some(leaving) = answer.left() {
                     self.learn(namespace, target, &leaving);
                 }
@@ -301,7 +301,7 @@ impl Writer {
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
-    /// Reads a Secret; none when there is none. What is read goes into the world as metadata when it is the operator's.
+    /// Reads a Secret; `None` if it does not exist. The metadata of a Secret that the operator manages is stored in the world.
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
         self.read(namespace, &(), name).await
     }

@@ -41,12 +41,7 @@ const PATIENCE: Duration = Duration::from_secs(3);
 pub enum AskError {
     /// The agency has no usable admin certificate yet.
     #[error("agency {agency} has no usable admin certificate: {why}")]
-    NoCertificate {
-        /// The agency.
-        agency: AgencyName,
-        /// Why.
-        why: String,
-    },
+    NoCertificate { agency: AgencyName, why: String },
     /// The Secret with its key cannot be read.
     #[error(transparent)]
     Key(#[from] WriteError),
@@ -169,7 +164,6 @@ async fn exchange<T: DeserializeOwned>(
 pub struct Admin {
     /// Their certificate and what is above it, in PEM.
     pub chain: String,
-    /// Its key.
     pub key: PrivateKey,
 }
 
@@ -301,7 +295,7 @@ fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
         .map_err(|error| error.to_string())
 }
 
-/// Whoever shows a certificate under one of these is a node that may be asked.
+/// Accepts as a node any server with a certificate under one of these roots.
 fn trusting(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
     let mut roots = RootCertStore::empty();
     for root in certificates(trust)? {

@@ -1,4 +1,4 @@
-//! What nodes said last.
+//! The latest reports of the nodes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,7 +14,7 @@ use althing_operator::plan::report::{GroupReport, NodeReport};
 pub struct Heard {
     /// Where each of them stands.
     pub reports: BTreeMap<NodeName, NodeReport>,
-    /// What holds on each chain.
+    /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
@@ -65,7 +65,7 @@ impl Reports {
         let mut newest = locked(&self.newest);
         heard.silent = match newest.get(namespace) {
             Some(before) => heard.unanswered.intersection(&before.unanswered).cloned().collect(),
-            // Nobody has heard them since the operator began.
+            // These nodes have not answered since the operator started.
             None => heard.unanswered.clone(),
         };
         let earlier = newest.get(namespace).map(|before| before.pods.clone());
@@ -100,7 +100,7 @@ impl Reports {
     }
 }
 
-/// What was heard without what changes with every block.
+/// The reports without the fields that change with every block.
 fn gist(heard: &Heard) -> Heard {
     let still = |group: &GroupReport| GroupReport {
         height: 0,

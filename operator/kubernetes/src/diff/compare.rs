@@ -27,7 +27,7 @@ pub(super) fn differences(child: &Child, live: &Value) -> Vec<String> {
     found.differs
 }
 
-/// What server-side apply would leave although it is not wanted, as a JSON merge patch; none when there is nothing.
+/// A JSON merge patch that removes the unwanted fields that server-side apply would leave; `None` if there are none.
 pub(super) fn removal(child: &Child, live: &LiveChild) -> Option<Value> {
     let mut patch = removed(child.kind, "", &child.body, live.body());
     if is_wrongly_owned(child, live.body()) {
@@ -212,7 +212,7 @@ fn removed(kind: ChildKind, path: &str, desired: &Value, live: &Value) -> Option
             }
             let extras = extra_keys(kind, path, wanted, found);
             if !extras.is_empty() {
-                // What is removed may be demanded, or made again by default, as long as a field beside it has another value:
+                // Patch sibling fields too: their live values may make the API server require or default the removed field, such as
                 // `rollingUpdate` of a StatefulSet whose type is not `OnDelete`.
                 let beside = wanted
                     .iter()

@@ -75,7 +75,7 @@ fn frozen(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let is_frozen = |object: &Value| object.get("immutable").and_then(Value::as_bool) == Some(true);
     match (is_frozen(desired), is_frozen(live)) {
         (_, false) => vec![],
-        // Nobody of ours froze it: what changes could not reach it.
+        // A third party made the object immutable, so later changes could not be applied.
         (false, true) => vec![("immutable".to_owned(), REMAKE)],
         (true, true) => match desired.get("data") == live.get("data") {
             true => vec![],

@@ -14,9 +14,7 @@ pub type LiveChildren = BTreeMap<(ChildKind, String), LiveChild>;
 /// One object of the API server.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LiveChild {
-    /// Its kind.
     pub kind: ChildKind,
-    /// Its name.
     pub name: String,
     body: Value,
 }
@@ -49,12 +47,10 @@ impl LiveChild {
         &self.body
     }
 
-    /// Its uid.
     pub fn uid(&self) -> &str {
         self.metadata("uid").and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Its version.
     pub fn resource_version(&self) -> &str {
         self.metadata("resourceVersion")
             .and_then(Value::as_str)
@@ -77,7 +73,6 @@ impl LiveChild {
         self.metadata("deletionTimestamp").is_some_and(|time| !time.is_null())
     }
 
-    /// A label.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.metadata("labels")?.get(key)?.as_str()
     }

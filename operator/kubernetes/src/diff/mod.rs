@@ -1,4 +1,4 @@
-//! Children as they should be against children as they are: what must be written, what may not, what goes. Pure.
+//! Compares desired and live children to derive writes, conflicts and deletions. Pure.
 //!
 //! ```text
 //! children (crate::lower) ─┐        ┌─ apply      missing, or a field we want differs
@@ -9,10 +9,9 @@
 //! ```
 //!
 //! Invariants:
-//! - What is equal is not written, so that a converged cluster sees no write.
-//! - Nothing of somebody else's is written over.
-//! - No Secret, genesis or StatefulSet is ever deleted here, and no claim that has a volume: keys and data outlive manifests, and
-//!   only the plan stops a node.
+//! - Unchanged objects are not written, so a converged cluster receives no writes.
+//! - Objects of other owners are never overwritten.
+//! - No Secret, genesis, StatefulSet or bound claim is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
 
 mod compare;
 mod fixed;
@@ -38,14 +37,13 @@ use crate::names::{annotation, label};
 pub use ownership::{Standing, remedy, standing};
 pub use withheld::Withheld;
 
-/// What is to be done to children.
+/// The writes that bring children to their desired state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Writes {
     /// In the order they are applied.
     pub apply: Vec<Apply>,
-    /// What goes.
     pub delete: Vec<Delete>,
-    /// What cannot be made good by writing.
+    /// Differences that no write can repair.
     pub conflicts: Vec<Conflict>,
     /// Names that are somebody else's.
     pub taken: Vec<NameTaken>,
@@ -67,7 +65,6 @@ impl Writes {
 /// A child to apply.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Apply {
-    /// The child.
     pub child: Child,
     /// Sent first, as a JSON merge patch: takes away what server-side apply would leave, because others added it. Holds the
     /// uid and the version it was made for.
@@ -79,9 +76,7 @@ pub struct Apply {
 /// A child to delete, exactly as it was seen.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Delete {
-    /// Its kind.
     pub kind: ChildKind,
-    /// Its name.
     pub name: String,
     /// The precondition on its uid.
     pub uid: String,
@@ -111,11 +106,8 @@ fn is_of_the_volume(field: &str) -> bool {
 pub struct Conflict {
     /// The kind of child.
     pub kind: ChildKind,
-    /// Its name.
     pub name: String,
-    /// Whose it is.
     pub owner: Owner,
-    /// The field.
     pub field: String,
     /// The next step for a person.
     pub remedy: &'static str,
@@ -127,17 +119,16 @@ pub struct Conflict {
 pub struct NameTaken {
     /// The kind of child.
     pub kind: ChildKind,
-    /// Its name.
     pub name: String,
-    /// Who wants it.
+    /// The owner that requires the name.
     pub owner: Owner,
-    /// Who has it, in words.
+    /// A description of the current owner.
     pub by: String,
     /// The next step for a person.
     pub remedy: String,
 }
 
-/// What must be written so that what is wanted is there.
+/// Computes the writes that turn the live children into the desired ones.
 pub fn writes(children: &[Child], live: &LiveChildren) -> Writes {
     let mut writes = Writes::default();
     let mut claimed: BTreeMap<(ChildKind, &str), Vec<&Child>> = BTreeMap::new();
@@ -241,7 +232,7 @@ impl Writes {
     }
 }
 
-/// What can be made again from manifests at any time, and stops nobody by going.
+/// True for kinds that can be recreated from manifests at any time and deleted without stopping a node.
 const fn may_be_pruned(kind: ChildKind) -> bool {
     match kind {
         ChildKind::ServiceAccount

@@ -1,4 +1,4 @@
-//! Whose a live object is.
+//! Ownership of live objects.
 
 use super::LiveChild;
 use crate::child::{Child, ChildKind};
@@ -15,8 +15,8 @@ pub enum Standing {
     Taken(String),
 }
 
-/// Whose the object is. The controller decides; where there is none, because the child outlives its owner or somebody took
-/// the reference away, the labels do. An object with neither is somebody else's, even if it looks alike.
+/// Determines ownership by the controller reference. Without one (the child outlives its owner, or the reference was removed), the labels
+/// decide. An object with neither is foreign, even if its content matches.
 pub fn standing(child: &Child, live: &LiveChild) -> Standing {
     if live.is_leaving() {
         return Standing::Leaving;

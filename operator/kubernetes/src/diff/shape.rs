@@ -1,6 +1,5 @@
-//! What is known of the fields of Kubernetes objects: which lists are maps by key, which maps are closed, which texts are
-//! quantities. Source: the OpenAPI definitions (`x-kubernetes-list-map-keys`, `x-kubernetes-map-type`) and the defaults the
-//! API server fills in.
+//! Field semantics of Kubernetes objects: keyed lists, closed maps, and strings that are quantities. Source: the OpenAPI definitions
+//! (`x-kubernetes-list-map-keys`, `x-kubernetes-map-type`) and the API server's defaults.
 
 use crate::child::ChildKind;
 
@@ -20,7 +19,7 @@ pub(super) fn list_keys(kind: ChildKind, path: &str) -> Option<&'static [&'stati
     }
 }
 
-/// What becomes of keys or elements that are there and not wanted.
+/// The policy for live keys or elements that the desired object lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Extras {
     /// Others may have their say here.
@@ -61,7 +60,7 @@ const CONTAINER: &[&str] = &["terminationMessagePath"];
 const PROBE: &[&str] = &["initialDelaySeconds", "successThreshold"];
 const TEMPLATE: &str = "spec.template.spec";
 
-/// What becomes of extras of the map or list at this path.
+/// The policy for extra entries of the map or list at `path`.
 pub(super) fn extras(kind: ChildKind, path: &str) -> Extras {
     match kind {
         ChildKind::Secret | ChildKind::ConfigMap if path == "data" => Extras::Drift(&[]),

@@ -48,7 +48,7 @@ impl Backoff {
         self.0.insert(object.to_owned(), failures);
     }
 
-    /// What people are told of everything that failed, by object.
+    /// The user-facing status of each failure, by object.
     pub fn told(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
         self.0.values().filter_map(|failures| failures.told.as_ref())
     }

@@ -1,4 +1,4 @@
-//! What every look at a namespace holds.
+//! State shared by all reconciliations.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,30 +21,28 @@ use crate::placement::Settings;
 use crate::secrets::Secrets;
 use crate::world::{Kind, Shelf, World};
 
-/// What every look at a namespace holds.
+/// State shared by all reconciliations.
 #[derive(Debug)]
 pub struct Context {
-    /// What the watches have seen.
+    /// The cache that the watches fill.
     pub world: Arc<World>,
     /// Namespaces that wait.
     pub queue: Arc<Queue>,
-    /// The one writer.
     pub writer: Writer,
-    /// What Secrets hold.
+    /// The cached public contents of Secrets.
     pub secrets: Secrets,
-    /// What nodes said.
+    /// The latest reports of the nodes.
     pub reports: Reports,
     /// For asking them.
     pub clients: Clients,
     /// For telling people.
     pub events: Events,
-    /// What is counted.
     pub metrics: Metrics,
-    /// What the operator was started with.
+    /// The operator's startup settings.
     pub settings: Settings,
     /// Whether it may act.
     pub leadership: Leadership,
-    /// What failed lately, by namespace.
+    /// Recent failures, by namespace.
     pub backoffs: Backoffs,
     /// The namespaces that other operators have claimed.
     pub ceded: Ceded,

@@ -1,4 +1,4 @@
-//! What failed on the way, as people see it: on the object whose child or step it was.
+//! Failures of a reconciliation, reported on the object that owns the failed child or step.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +16,12 @@ use crate::child::ChildKind;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Failures {
     failed: BTreeMap<ObjectRef, Progress>,
-    /// What holds otherwise than its manifest says, and harms nothing.
+    /// Harmless deviations from the manifests.
     notes: BTreeMap<ObjectRef, Vec<String>>,
 }
 
 impl Failures {
-    /// What failed and has not succeeded since. While it is left alone, its reason stays to be seen.
+    /// Adds earlier failures that are unresolved, so that their reasons stay visible during the back-off.
     pub(super) fn remember(&mut self, backoff: &Backoff) {
         for (object, progress) in backoff.told() {
             self.failed.entry(object.clone()).or_insert_with(|| progress.clone());
@@ -92,7 +92,7 @@ impl Failures {
     }
 }
 
-/// What people are told of a write that failed; nothing of one that is over with the next look.
+/// The user-facing status of a failed write; `None` if the next reconciliation resolves the error.
 pub(super) fn told(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef, Progress)> {
     let progress = match error {
         _ if !error.is_for_people() => return None,

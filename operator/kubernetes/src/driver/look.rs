@@ -58,7 +58,7 @@ pub(super) struct Picture {
     pub(super) now: Timestamp,
 }
 
-/// What is seen of the objects that manifests name.
+/// The observed state of the objects that manifests refer to.
 pub(super) struct Sight {
     pub(super) contents: Contents,
     pub(super) places: BTreeMap<Identity, KeyPlace>,
@@ -220,7 +220,7 @@ impl Look<'_> {
         }))
     }
 
-    /// What is seen of the objects of these manifests.
+    /// Observes the objects that these manifests refer to.
     async fn sight(&self, shelf: &Shelf, manifests: &NamespaceManifests, now: Timestamp) -> Result<Sight, WriteError> {
         let context = self.context;
         let namespace = self.namespace.as_str();

@@ -107,7 +107,7 @@ impl Queue {
         self.changed.notify_one();
     }
 
-    /// The next namespace that is due and not being worked on. Whoever takes it calls [`Queue::done`].
+    /// The next namespace that is due and not in progress. The caller must call [`Queue::done`] afterwards.
     pub async fn next(&self) -> String {
         loop {
             let next = self.inner().next(Instant::now());

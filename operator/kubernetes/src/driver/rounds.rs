@@ -226,7 +226,7 @@ pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
     own.collect()
 }
 
-/// What is needed to ask the nodes of a namespace.
+/// The context for querying the nodes of a namespace.
 #[derive(Clone, Copy)]
 pub(super) struct Asking<'a> {
     pub(super) context: &'a Context,
@@ -252,7 +252,7 @@ impl<'a> Asking<'a> {
         (reports.collect(), silent)
     }
 
-    /// What holds on each chain, as one node of it says.
+    /// Reads the state of each chain from one of its nodes.
     async fn chains(
         self,
         manifests: &NamespaceManifests,
@@ -335,7 +335,7 @@ impl<'a> Asking<'a> {
     }
 }
 
-/// What came of all questions that were answered.
+/// Runs the queries concurrently and collects the answers of those that succeed.
 async fn side_by_side<K: Ord, V>(asked: impl Iterator<Item = impl Future<Output = Option<(K, V)>>>) -> BTreeMap<K, V> {
     stream::iter(asked.collect::<Vec<_>>())
         .buffer_unordered(NODES)

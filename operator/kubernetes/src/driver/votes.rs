@@ -1,4 +1,4 @@
-//! What own agencies do on chains: signed with their governance keys, brought to an own node of the group.
+//! Signs the acts of local agencies with their governance keys and submits them to a local node of the group.
 
 use althing_operator::governance::{Act, by_account, signed, teller};
 use althing_operator::name::AgencyName;

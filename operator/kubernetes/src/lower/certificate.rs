@@ -62,9 +62,9 @@ impl Lowering<'_> {
             .collect()
     }
 
-    /// The Secret that keeps the certificate of an identity, its request, or both. What issues or keeps a certificate writes
-    /// it in this form, so that lowering it again changes nothing. None for what has no such Secret: a governance account, a
-    /// chain key that was bought elsewhere, and identities whose owner is gone.
+    /// The Secret that holds an identity's certificate, its request, or both. Steps that issue or store a certificate write this same form,
+    /// so lowering it again changes nothing. `None` for identities without such a Secret: a governance account, a chain key bought
+    /// elsewhere, and identities whose owner is gone.
     pub fn certificate(&self, identity: &Identity, certificate: Option<&str>, request: Option<&str>) -> Option<Child> {
         let name = names::certificate_secret(identity)?;
         let family = self.family(&names::owner_of(identity))?;
@@ -95,7 +95,7 @@ impl Lowering<'_> {
         Some(secret(&family, name, fate, data))
     }
 
-    /// What whoever uses a certificate trusts: its client authority where it has one, else the chain's.
+    /// The trust anchors for users of a certificate: its client authority if it has one, else the chain certificates.
     fn trusted(&self, identity: &Identity, certificate: Option<&str>, family: &Family<'_>) -> Option<String> {
         let authority = match identity {
             Identity::ClientAuthority(_) => return certificate.map(|own| bundle(iter::once(leaf(own)))),

@@ -1,4 +1,4 @@
-//! What children that exist already have decided, and a new rendering keeps.
+//! Values of existing children that a new rendering preserves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ pub struct LiveFacts {
     pub images: BTreeMap<NodeName, String>,
     /// The volume of each node, once it is there.
     pub volumes: BTreeMap<NodeName, Volume>,
-    /// What the process of each node listens on: other ports are its manifest's after the next restart.
+    /// The ports that each node's process listens on. Ports changed in the manifest take effect at the next restart.
     pub ports: BTreeMap<NodeName, Ports>,
     /// The port of the machines that Kubernetes has chosen for each node's external Service.
     pub node_ports: BTreeMap<NodeName, u64>,
@@ -41,7 +41,7 @@ pub struct Volume {
 }
 
 impl LiveFacts {
-    /// Reads the facts out of live children. What cannot be read is left out.
+    /// Extracts the facts from live children, skipping unreadable values.
     pub fn of(live: &LiveChildren) -> Self {
         let mut facts = Self::default();
         for child in live.values() {

@@ -60,11 +60,11 @@ pub struct Lowering<'a> {
     pub manifests: &'a NamespaceManifests,
     /// The plan.
     pub desired: &'a Desired,
-    /// What was observed of identities: their certificates and requests are lowered as they are.
+    /// The observed identities; their certificates and requests are lowered unchanged.
     pub identities: &'a BTreeMap<Identity, ObservedIdentity>,
-    /// What the operator was started with.
+    /// The operator's startup settings.
     pub settings: &'a Settings,
-    /// What children that exist already have decided.
+    /// Values of existing children that a new rendering preserves.
     pub live: &'a LiveFacts,
     /// The nodes that may be evicted now.
     pub open_budgets: &'a BTreeSet<NodeName>,
@@ -103,7 +103,7 @@ pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
 }
 
 impl<'a> Lowering<'a> {
-    /// What the children of an object have in common; none when the object is not there.
+    /// The metadata shared by an object's children; `None` if the object does not exist.
     pub fn family(&self, object: &ObjectRef) -> Option<Family<'a>> {
         Family::of(self.manifests, object)
     }

@@ -17,8 +17,8 @@ use super::node::{NodeParts, spec};
 use crate::child::{Child, ChildKind, Fate};
 use crate::names::{self, label};
 
-/// Who may reach the node. Ports are numbers, which every network plugin understands: those that its process listens on, and those that it
-/// will after its restart.
+/// The node's NetworkPolicy. It covers both the current ports and those after the next restart, by number, which every network plugin
+/// supports.
 pub(super) fn policy(node: &NodeParts<'_>) -> Child {
     let wanted = node.process.ports;
     let running = node.lowering.live.ports.get(&node.process.node).copied();

@@ -18,11 +18,9 @@ use crate::names::Mounted;
 pub(super) struct NodeParts<'a> {
     /// Everything else.
     pub lowering: &'a Lowering<'a>,
-    /// What its children have in common.
+    /// The metadata shared by the node's children.
     pub family: Family<'a>,
-    /// What its manifest says.
     pub spec: &'a NodeSpec,
-    /// What it runs with.
     pub process: &'a Process,
     /// Its public files by path.
     pub texts: Texts<'a>,
@@ -74,7 +72,7 @@ impl<'a> NodeParts<'a> {
         children
     }
 
-    /// What happens to its data when its manifest is deleted.
+    /// Whether the node's data is deleted with its manifest.
     pub(super) fn fate_of_data(&self) -> Fate {
         match self.spec.deletion_policy.unwrap_or_default() {
             DeletionPolicy::Retain => Fate::Kept,

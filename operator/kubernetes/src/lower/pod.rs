@@ -36,7 +36,7 @@ const USER: i64 = 65532;
 const CONFIG_FOLDER: &str = "/etc/althing";
 /// The volume.
 const DATA_FOLDER: &str = "/var/lib/althing";
-/// What the group may read and nobody else: 0440. The files are root's; the pod reads them through `fsGroup`.
+/// Readable by owner and group only. The files belong to root; the pod reads them through `fsGroup`.
 const GROUP_READS: i32 = 0o440;
 /// Time for the last block to be committed and the databases to be closed.
 const GRACE_SECONDS: i64 = 60;
@@ -52,7 +52,6 @@ pub const CONTAINER: &str = "node";
 const CONFIG_VOLUME: &str = "config";
 const DATA_VOLUME: &str = "data";
 
-/// The pod.
 pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
     let template = &node.family.template;
     PodSpec {
@@ -192,8 +191,8 @@ fn container(node: &NodeParts<'_>, image: &str) -> Container {
         startup_probe: Some(probe("/livez", 1, 300)),
         // A node that is slow is not dead, and a restart costs its group a vote: a minute of silence.
         liveness_probe: Some(probe("/livez", 10, 6)),
-        // What the group waits for while its lease is held: seen soon. Ten seconds of silence, as others see it, are an end of it.
-        // One group that serves is enough: clients of it do not go without because a partner of another group is away.
+        // Probe often, because the group's lease is held until the node is ready. Ten seconds of failures make it unready. One serving
+        // group is enough, so that an outage in another group does not cut off this group's clients.
         readiness_probe: Some(probe("/readyz?group=any", 2, 5)),
         security_context: Some(SecurityContext {
             allow_privilege_escalation: Some(false),
@@ -228,7 +227,7 @@ fn probe(path: &str, period: i32, failures: i32) -> Probe {
     }
 }
 
-/// What a node is given whose manifest says nothing: enough for a small ledger, and a bound.
+/// Resources for a node whose manifest sets none: enough for a small ledger, with a limit.
 pub fn default_resources() -> ResourceRequirements {
     let quantities = |cpu: &str, memory: &str| {
         Some(BTreeMap::from([

@@ -1,4 +1,4 @@
-//! What a pod runs with, written on the pod, so that it can be read back from there.
+//! A pod's process settings, stored on the pod so that they can be read back.
 
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use althing_operator::plan::{Container, Ports, Process, ProcessGroup};
@@ -10,11 +10,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodProcess {
-    /// Its namespace.
     pub namespace: Namespace,
     /// Its name.
     pub node: NodeName,
-    /// Its agency.
     pub agency: AgencyName,
     /// Its identity.
     pub node_id: NodeId,
@@ -28,7 +26,7 @@ pub struct PodProcess {
 }
 
 impl PodProcess {
-    /// What a pod of this process runs with.
+    /// The settings to record on a pod of this process.
     pub fn of(process: &Process) -> Self {
         Self {
             namespace: process.namespace.clone(),

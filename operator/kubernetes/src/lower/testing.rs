@@ -62,7 +62,7 @@ impl Town {
         Self::of(&files)
     }
 
-    /// What these files say.
+    /// Builds the fixture from these manifest files.
     pub(crate) fn of(files: &[SourceFile]) -> Self {
         let namespace = Namespace::new("trade").unwrap();
         let mut all = read(files, &namespace).unwrap_or_else(|errors| panic!("{errors:#?}"));
@@ -140,7 +140,6 @@ impl Town {
         lower(&self.lowering())
     }
 
-    /// What the plan is lowered with.
     pub(crate) fn lowering(&self) -> Lowering<'_> {
         Lowering {
             manifests: &self.manifests,
@@ -152,7 +151,6 @@ impl Town {
         }
     }
 
-    /// One child.
     pub(crate) fn child(&self, kind: ChildKind, name: &str) -> Child {
         self.children()
             .into_iter()

@@ -23,11 +23,8 @@ pub struct Gathered {
 /// A manifest that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unreadable {
-    /// Its kind.
     pub kind: Kind,
-    /// Its name.
     pub name: String,
-    /// Why.
     pub why: String,
 }
 

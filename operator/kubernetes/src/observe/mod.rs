@@ -1,4 +1,4 @@
-//! What was seen → what a plan is made from. Pure: the watches, Secrets and nodes have been asked before.
+//! Converts observations into the planner's input. Pure: the caller has already read the watches, Secrets and nodes.
 
 mod files;
 mod live;
@@ -37,9 +37,9 @@ pub struct Seen<'a> {
     pub shelf: &'a Shelf,
     /// The manifests among them.
     pub manifests: &'a NamespaceManifests,
-    /// What its Secrets hold.
+    /// The public contents of the namespace's Secrets.
     pub contents: &'a Contents,
-    /// What its nodes said.
+    /// The reports of the namespace's nodes.
     pub heard: &'a Heard,
     /// The machines, where they are watched.
     pub machines: &'a BTreeMap<String, MachineFacts>,
@@ -110,7 +110,7 @@ fn identities(seen: &Seen<'_>) -> BTreeMap<Identity, ObservedIdentity> {
         found.entry(identity.clone()).or_default().key = key.clone();
     }
     let own = crate::secrets::key_places(seen.manifests).into_keys();
-    // What a registrar answered to other agencies' requests is kept here too, beside no key.
+    // Certificates that the registrar issued for other agencies' requests are stored here too, without a key.
     let agencies = seen.manifests.agencies.iter();
     let answered = agencies.filter(|(_, object)| object.spec.external.is_some());
     let answered = answered.map(|(name, _)| Identity::AgencyCa(name.clone()));
@@ -136,7 +136,7 @@ fn identities(seen: &Seen<'_>) -> BTreeMap<Identity, ObservedIdentity> {
     found
 }
 
-/// What the key of an identity signed for others.
+/// The stored record of the attestations that `signer` has signed.
 fn attestations(shelf: &Shelf, signer: &Identity) -> Option<String> {
     let object = child(shelf, ChildKind::ConfigMap, &names::attestations(signer)?)?;
     let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
@@ -185,7 +185,7 @@ fn accepted(seen: &Seen<'_>) -> BTreeMap<ObjectRef, String> {
     records.chain(nodes).collect()
 }
 
-/// What the groups are called, also those no manifest names any more.
+/// Includes recorded groups that no longer have a manifest.
 fn group_names(manifests: &NamespaceManifests, genesis: &BTreeMap<GroupName, String>) -> BTreeMap<GroupId, GroupName> {
     let recorded = genesis.iter().filter_map(|(name, document)| {
         let genesis = parse_canonical(document.as_bytes()).ok()?;

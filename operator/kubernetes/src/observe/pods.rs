@@ -63,8 +63,8 @@ impl Pods<'_> {
         processes.collect()
     }
 
-    /// What a pod runs with whose annotation somebody took away or spoilt: something else than is wanted, so that it is replaced,
-    /// and replaced as a node that runs.
+    /// A placeholder for a pod with a missing or corrupt annotation. It differs from the desired process, so the pod is replaced, under the
+    /// rules for a running node.
     fn unknown(&self, node: &NodeName) -> Option<PodProcess> {
         let manifest = self.seen.manifests.nodes.get(node)?;
         let key = self.seen.contents.keys.get(&Identity::Node(node.clone()))?;

@@ -1,4 +1,4 @@
-//! What stands in the way of a node, from objects as the API server words them.
+//! Derives a node's troubles from objects in the API server's format.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -204,7 +204,7 @@ fn the_claim_s_own_warning_is_told_until_it_is_bound() {
 }
 
 #[test]
-fn a_pod_that_waits_for_its_volume_without_a_warning_is_in_no_trouble() {
+fn pod_has_no_trouble_when_volume_is_pending_without_warning() {
     let mut scene = Scene::new();
     scene.pod(BEFORE, None);
     assert_eq!(scene.trouble(), None);
@@ -512,7 +512,7 @@ fn what_a_registrar_answered_to_another_agency_is_found_again() {
 }
 
 #[test]
-fn what_was_written_is_observed_as_it_was_planned_in_both_editions() {
+fn written_objects_are_observed_as_planned_in_both_editions() {
     for edition in [Cryptography::Standard, Cryptography::Sm] {
         let town = Town::in_edition(edition);
         let (world, mut contents) = (World::default(), Contents::default());

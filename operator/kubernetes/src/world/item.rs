@@ -23,16 +23,12 @@ const REVISION: &str = "controller-revision-hash";
 /// The annotation by which `kubectl rollout restart` changes a template.
 const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 
-/// What kind of object it is.
+/// The kind of a watched object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    /// Consortium.
     Consortium,
-    /// Agency.
     Agency,
-    /// Group.
     Group,
-    /// Node.
     Node,
     /// A child that is compared as a whole.
     Child(ChildKind),
@@ -40,7 +36,7 @@ pub enum Kind {
     Secret,
     /// A pod of a node.
     Pod,
-    /// What could not be done for an object.
+    /// A warning event about an operation that failed for an object.
     Warning(WarningKind),
 }
 
@@ -77,23 +73,18 @@ impl From<&ObjectRef> for Kind {
 /// A manifest as the API server holds it, or why it cannot be read.
 pub type Manifest<K> = Result<Box<K>, String>;
 
-/// What is kept of an object.
+/// The cached part of an object.
 #[derive(Clone, Debug)]
 pub enum Item {
-    /// A Consortium.
     Consortium(Manifest<Consortium>),
-    /// An Agency.
     Agency(Manifest<Agency>),
-    /// A Group.
     Group(Manifest<Group>),
-    /// A Node.
     Node(Manifest<Node>),
     /// A child: the JSON text of the object, because that is a fraction of its parsed size; of a StatefulSet also what its
     /// controller says.
     Child(ChildKind, Box<str>, Option<StatefulSetFacts>),
     /// A Secret's metadata.
     Secret(SecretFacts),
-    /// A pod.
     Pod(Box<PodFacts>),
     /// The newest warning of this kind about an object; its entry has the object's name and the event's uid and version.
     Warning(WarningKind, WarningFacts),
@@ -124,9 +115,7 @@ pub struct Moment(pub(super) u64);
 /// One object.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Its name.
     pub name: String,
-    /// Its uid.
     pub uid: String,
     /// Its version. Comparable as a number since Kubernetes 1.35; where it is none, the newest to arrive wins.
     pub resource_version: String,
@@ -151,7 +140,6 @@ impl Entry {
         }
     }
 
-    /// What kind of object it is.
     pub const fn kind(&self) -> Kind {
         match &self.item {
             Item::Consortium(_) => Kind::Consortium,
@@ -209,11 +197,8 @@ pub(super) fn is_older(version: &str, known: &str) -> bool {
 /// A Secret without its content.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SecretFacts {
-    /// Its labels.
     pub labels: BTreeMap<String, String>,
-    /// Its annotations.
     pub annotations: BTreeMap<String, String>,
-    /// Its owners.
     pub owners: Vec<OwnerReference>,
     /// Whether it is being deleted.
     pub is_leaving: bool,
@@ -292,7 +277,6 @@ pub struct PodFacts {
     pub tolerations: Vec<Toleration>,
     /// The annotation that says what it runs with.
     pub process: Option<String>,
-    /// Its address.
     pub address: Option<IpAddr>,
     /// The machine it runs on.
     pub machine: Option<String>,

@@ -1,8 +1,7 @@
-//! What the watches have seen: one shelf a namespace, so that a reconciliation reads one consistent picture.
+//! The cache of watched objects: one shelf per namespace, so that a reconciliation reads a consistent snapshot.
 //!
-//! Invariants: private keys are never in it (Secrets are watched as metadata); an older version of an object never replaces
-//! a newer one, so that what the operator has just written is not forgotten when the watch lags behind; no warning about a pod
-//! outlives the pod's coming.
+//! Invariants: it holds no private keys (Secrets are watched as metadata); an older version of an object never replaces a newer one, so a
+//! lagging watch does not hide the operator's writes; warnings about a pod are dropped once the pod appears.
 
 mod budget;
 mod item;

@@ -1,5 +1,5 @@
-//! What controllers and kubelets could not do, as they say it in events: a pod that is refused never exists, of a volume that is not made only
-//! the claim is there, and a pod that its machine cannot start only waits.
+//! Failures that controllers and kubelets report only in events: a refused pod never exists, an unprovisioned volume leaves only its claim,
+//! and a pod that its machine cannot start stays pending.
 
 use althing_operator::name::NodeName;
 use jiff::Timestamp;
@@ -12,7 +12,7 @@ use crate::names;
 
 const NAME_BYTES_MAX: usize = 63;
 
-/// What is listened for.
+/// The warning events that the operator watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WarningKind {
     /// The pod of a StatefulSet was refused.
@@ -45,7 +45,7 @@ impl WarningKind {
     }
 }
 
-/// What could not be done for an object.
+/// A warning event about an operation that failed for an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WarningFacts {
     /// The uid of the object.

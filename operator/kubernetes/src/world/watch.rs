@@ -64,7 +64,7 @@ impl Watching {
     }
 }
 
-/// What is watched beside the namespaces, and for how long at a time.
+/// The cluster-wide scope and the timeout of the watches.
 #[derive(Clone, Copy, Debug)]
 pub struct Extent {
     /// Whether the cluster's machines are watched.

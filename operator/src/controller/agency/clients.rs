@@ -1,4 +1,4 @@
-//! What an agency's clients and its nodes' listeners show each other ([`crate::clients`]): by its own key, or by its client authority's.
+//! Certificates of an agency's clients and its nodes' listeners ([`crate::clients`]), issued by the agency or by its client authority.
 
 use althing_types::NodeId;
 
@@ -30,7 +30,7 @@ pub(super) fn issuer<'a>(
     }
 }
 
-/// What says that the key of a client authority has existed: its certificate in the status, and what was certified under it.
+/// Evidence that a client authority's key has existed: its certificate in the status, and certificates issued under it.
 pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Evidence<NodeId> {
     let recorded = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = recorded.and_then(|facts| Certificate::read(facts.client_authority.as_deref()?).ok());

@@ -16,7 +16,7 @@ use crate::pki::{Request, Role};
 use crate::plan::Identity;
 use crate::status::{Facts, ObjectRef, Reason};
 
-/// What a manifest says of somebody else's agency.
+/// An external agency as its manifest declares it.
 #[derive(Clone, Copy)]
 pub(super) struct ExternalForm<'a> {
     pub(super) certificate: Option<&'a Certificate>,
@@ -138,8 +138,8 @@ fn known_certificate(known: &Facts) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
 }
 
-/// What was accepted last stays in force beside a manifest that is refused: a Git revert, or a swapped account, takes nobody's
-/// voice or nodes away.
+/// The last accepted facts stay in force when a manifest is refused, so a Git revert or a swapped account removes no agency's vote or
+/// nodes.
 pub(super) fn in_force(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,

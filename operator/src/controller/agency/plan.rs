@@ -17,29 +17,22 @@ use crate::pki::{Profile, Request, Role, inspect, request};
 use crate::plan::{AttestationOrder, CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
 use crate::status::{ObjectRef, Reason};
 
-/// What has to be made before files can be written.
+/// The material to create before files can be written.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Orders {
-    /// Keys.
     pub keys: Vec<KeyOrder>,
-    /// Requests.
     pub requests: Vec<RequestOrder>,
-    /// Certificates.
     pub certificates: Vec<CertificateOrder>,
     /// Certificates that came from outside.
     pub kept: Vec<Step>,
-    /// What agencies sign for others.
     pub attestations: Vec<AttestationOrder>,
 }
 
 /// An agency whose certificate is there.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AgencyFacts {
-    /// Its name.
     pub name: AgencyName,
-    /// Its consortium.
     pub consortium: ConsortiumName,
-    /// Its certificate.
     pub certificate: Certificate,
     /// Its account on the chain.
     pub governance_account: Address,
@@ -53,8 +46,8 @@ pub struct AgencyFacts {
     pub genesis: Vec<SignedGenesis>,
     /// Somebody else's: what it asks for, all checked.
     pub wishes: Vec<SignedWishes>,
-    /// What its sdk and admin certificates wait for, or why its manifest is refused and what was known before holds; its nodes
-    /// do not wait with them.
+    /// Why the sdk and admin certificates are pending, or why the manifest is refused and the earlier facts apply. Does not block the
+    /// agency's nodes.
     pub held: Option<Hold>,
 }
 
@@ -137,7 +130,7 @@ struct OwnKeys {
     agency: NodeId,
     /// Of its client authority, where it has one.
     clients: Option<NodeId>,
-    /// What applications and administrators show: nodes do not wait for it.
+    /// The client identity of applications and administrators. Nodes do not wait for it.
     sdk: Outcome<NodeId>,
     admin: Outcome<NodeId>,
     governance_account: Address,

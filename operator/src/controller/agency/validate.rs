@@ -11,15 +11,12 @@ use crate::pki::{Request, request};
 /// An Agency that is known to be right in itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedAgency {
-    /// Its name.
     pub name: AgencyName,
-    /// Its consortium.
     pub consortium: ConsortiumName,
-    /// Whose it is.
     pub form: AgencyForm,
 }
 
-/// Whose an agency is.
+/// Whether an agency is local or external.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AgencyForm {
     /// This namespace's: it holds the keys.
@@ -29,7 +26,6 @@ pub enum AgencyForm {
     },
     /// Somebody else's: public facts.
     External {
-        /// Its certificate.
         certificate: Option<Certificate>,
         /// Its request, verified, and as it was given.
         request: Option<(Request, String)>,

@@ -16,16 +16,15 @@ use crate::status::{ObjectRef, Reason};
 /// A consortium whose chain certificate is there.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ChainFacts {
-    /// The consortium.
     pub consortium: ValidatedConsortium,
     /// The chain certificate that signs now.
     pub issuing: Certificate,
     /// Every chain certificate that is trusted, each once, the issuing one first.
     pub trusted: Vec<Certificate>,
-    /// Whose key signs agency certificates, when it is this namespace's. None in the registrar's namespace too, while the certificate
-    /// that signs is one whose key a person has already replaced.
+    /// The local key that signs agency certificates, if any. Also `None` in the registrar's namespace while the signing certificate belongs
+    /// to a key that a user has already replaced.
     pub issuer: Option<Identity>,
-    /// What a rollover of the chain certificate waits for, in words.
+    /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub waiting: Vec<String>,
     /// With several trusted certificates whose keys are elsewhere: the nodes that do not trust them all yet, in words.
     pub unaware: Option<String>,
@@ -43,7 +42,7 @@ pub fn plan(
     for (identity, certificate) in own_certificates(ctx, &consortium, keys, certificates) {
         match certificate {
             Ok(certificate) => own.push((identity, certificate)),
-            // What is there goes on without it.
+            // The available certificates stay usable without this one.
             Err(hold) => waiting.push(hold),
         }
     }

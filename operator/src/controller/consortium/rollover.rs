@@ -7,9 +7,9 @@
 //! keys [2]        key 1 goes as soon as no node shows a certificate under it any more
 //! ```
 //!
-//! What nodes trust and show they say themselves, and their peers' word is heard from own nodes; for a node that no own node hears its
-//! agency speaks, in its bundle. Who is silent blocks a step, unless `spec.trust.waivers` says until when it is not waited for. Nothing here is read from a status but which certificate signed last:
-//! who may write a status can hold a step up, and add nothing to what is trusted.
+//! Local nodes report the certificates that they and their peers trust and present. For a node without a local peer, its agency's bundle is
+//! used. A missing report blocks a step unless `spec.trust.waivers` has an unexpired waiver for the agency. Only the last signing
+//! certificate is read from a status, so write access to a status can delay a step but cannot add trust.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ use crate::status::{ObjectRef, Reason};
 pub(super) struct Rollover {
     /// Every certificate that is trusted, each once, the issuing one first.
     pub(super) trusted: Vec<Certificate>,
-    /// What is waited for, in words.
+    /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub(super) waiting: Vec<String>,
     pub(super) unaware: Option<String>,
 }
@@ -123,16 +123,16 @@ fn listed(all: &[String]) -> String {
 /// The agencies that a step waits for, with their nodes.
 struct Members<'a> {
     agencies: BTreeMap<AgencyName, Member<'a>>,
-    /// What own running nodes say of themselves; none of one that does not answer.
+    /// The reports of running local nodes; `None` for a node that does not answer.
     own: BTreeMap<NodeName, Option<CertificateReport>>,
-    /// What own nodes hear from others.
+    /// The reports that local nodes received from their peers.
     heard: BTreeMap<NodeId, CertificateReport>,
 }
 
 struct Member<'a> {
     /// The certificate that is known of it.
     certificate: Option<Certificate>,
-    /// What it says itself, in its bundle, that its nodes trust and show: heard where a node is not connected to an own one.
+    /// The report in the agency's bundle, used for nodes that are not connected to a local node.
     told: Option<CertificateReport>,
     /// Its own running nodes.
     running: Vec<&'a NodeName>,
@@ -208,12 +208,12 @@ impl<'a> Members<'a> {
         }
     }
 
-    /// What a node elsewhere trusts and shows: as an own node hears it, else as its agency says.
+    /// The report of an external node: as a local node received it, else from its agency's bundle.
     fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateReport> {
         self.heard.get(id).copied().or(member.told)
     }
 
-    /// What is trusted: what is wanted, and of the former certificates those that somebody is under still; then who that is.
+    /// Returns the certificates to trust (`wanted`, plus those of `former` still in use) and a description of the remaining users.
     fn keep(&self, wanted: &[Certificate], former: &[Certificate]) -> Outcome<(Vec<Certificate>, Option<String>)> {
         if self.all_trust_only(wanted) {
             return Ok((wanted.to_vec(), None));
@@ -356,7 +356,7 @@ impl Member<'_> {
     }
 }
 
-/// What an agency says of all its nodes, when its key stands behind it. Whoever may write a manifest here could say anything.
+/// An agency's report on all its nodes, if signed by its key. Without that check, anyone who may write a manifest could forge it.
 fn told_trust(
     ctx: &Context<'_>,
     name: &AgencyName,

@@ -25,13 +25,11 @@ const REVOCATIONS_TAG: &[u8] = b"althing/revocations/v1";
 /// A Consortium that is known to be right.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedConsortium {
-    /// Its name.
     pub name: ConsortiumName,
-    /// The chain id.
     pub chain_id: u64,
     /// The edition of its keys, certificates and hashes.
     pub cryptography: Cryptography,
-    /// Who keeps the chain key, when it is kept here.
+    /// Set if the chain key is in this namespace.
     pub registrar: Option<RegistrarMode>,
     /// The external agencies whose requests are signed: the fingerprint of each one's request.
     pub admitted: BTreeMap<AgencyName, String>,
@@ -41,13 +39,12 @@ pub struct ValidatedConsortium {
     pub issuing: Option<String>,
     /// The agencies that a rollover does not wait for, and until when.
     pub waivers: BTreeMap<AgencyName, Timestamp>,
-    /// What is no longer trusted.
     pub revocations: RevocationList,
     /// Whether sealers on the list are cut off before a vote has removed them.
     pub revokes_by_force: bool,
 }
 
-/// Who keeps the chain key.
+/// How the chain key is managed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistrarMode {
     /// The operator makes it, once.
@@ -64,7 +61,7 @@ pub enum RegistrarMode {
     },
 }
 
-/// What is no longer trusted.
+/// The identities and certificates that are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RevocationList {
     /// NodeIDs.

@@ -24,17 +24,15 @@ const AHEAD: SignedDuration = SignedDuration::from_mins(1);
 /// A group whose genesis is known.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupFacts {
-    /// The group.
     pub group: ValidatedGroup,
-    /// Its genesis.
     pub genesis: GenesisDocument,
     /// Whether it is still to be recorded.
     pub is_new: bool,
     /// In what the manifest differs from the record.
     pub difference: Option<Obstacle>,
-    /// What this namespace wants to hold on the chain.
+    /// The on-chain state that this namespace declares.
     pub entries: Vec<Entry>,
-    /// What is declared and cannot be understood yet, in words.
+    /// Descriptions of declared entries that cannot be resolved yet.
     pub lacking: Vec<String>,
     /// Declared to be free, and not here any more, in words.
     pub gone: Vec<String>,
@@ -42,12 +40,11 @@ pub struct GroupFacts {
     pub unconfirmed: Option<Obstacle>,
 }
 
-/// What is known of the objects a group names.
+/// The facts of the objects that a group refers to.
 #[derive(Clone, Copy, Debug)]
 pub struct Known<'a> {
     /// The consortiums.
     pub chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
-    /// The agencies.
     pub agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
     /// The identities of the nodes.
     pub nodes: &'a BTreeMap<NodeName, NodeId>,

@@ -17,16 +17,14 @@ use crate::status::Reason;
 /// A Group that is known to be right in itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedGroup {
-    /// Its name.
     pub name: GroupName,
     /// Its number.
     pub id: GroupId,
-    /// Its consortium.
     pub consortium: ConsortiumName,
     /// The first sealers, in the manifest's order.
     pub sealers: Vec<NodeName>,
-    /// Everybody whose node holds the group's files: the sealers, and who is to become a sealer or an observer. Who is to
-    /// leave keeps them: leaving happens on the chain.
+    /// The nodes that hold the group's files: sealers, and future sealers and observers. A node declared to leave keeps the files, because
+    /// leaving happens on the chain.
     pub members: BTreeSet<NodeName>,
     /// The genesis as the manifest says.
     pub genesis: GroupGenesis,
@@ -133,7 +131,7 @@ fn check_consortium(
     ))
 }
 
-/// What a committee signed. Whether it counts is for the nodes, which have the block it names.
+/// Parses a committee's recovery document. The nodes decide its validity, because they have the block that it names.
 fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
     let found = parse_recovery("spec.recovery", text);

@@ -31,8 +31,8 @@ pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
     stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)
 }
 
-/// Own nodes count as they are. What was accepted last of somebody else's stays in force beside a manifest that is refused, or
-/// cannot be judged for now: a Git revert takes no peer away.
+/// Local nodes are accepted as they are. An external node keeps its last accepted facts while its manifest is refused or cannot be
+/// verified, so a Git revert removes no peer.
 pub fn accept(
     ctx: &Context<'_>,
     node: ValidatedNode,

@@ -18,9 +18,7 @@ use crate::status::{ObjectRef, Reason};
 /// A node that is known: its identity, and what is needed to run it when it is this namespace's.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeFacts {
-    /// Its name.
     pub name: NodeName,
-    /// Its agency.
     pub agency: AgencyName,
     /// Its identity.
     pub node_id: NodeId,
@@ -28,25 +26,22 @@ pub struct NodeFacts {
     pub own: Option<OwnNode>,
 }
 
-/// What an own node runs with.
+/// The certificates and settings of a local node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct OwnNode {
-    /// Its certificate.
     pub certificate: Certificate,
     /// Its agency's certificate.
     pub agency_certificate: Certificate,
-    /// What its listener shows clients, where that is not the node's certificate ([`crate::clients`]).
+    /// The identity presented to clients, if it differs from the node's certificate ([`crate::clients`]).
     pub listener: Option<Listener>,
     /// Where it stands.
     pub endpoint: Endpoint,
-    /// What its manifest says.
     pub settings: OwnSettings,
 }
 
 /// The listener of a node whose clients know it by other certificates than its peers do.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
-    /// Its certificate.
     pub certificate: Certificate,
     /// The certificate of the agency's client authority, which issued it and those of clients.
     pub authority: Certificate,
@@ -77,7 +72,7 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
     }
 }
 
-/// What speaks of a node's key without holding it.
+/// Describes any evidence that the node's key has existed.
 fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
     if ctx.observed.data.contains(&node.name) {
         return Some("its data is there".to_owned());

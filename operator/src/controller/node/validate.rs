@@ -17,15 +17,12 @@ use crate::quantity;
 /// A Node that is known to be right in itself.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ValidatedNode {
-    /// Its name.
     pub name: NodeName,
-    /// Its agency.
     pub agency: AgencyName,
-    /// Whose it is.
     pub form: NodeForm,
 }
 
-/// Whose a node is.
+/// Whether a node is local or external.
 #[derive(Clone, Debug, PartialEq)]
 pub enum NodeForm {
     /// This namespace's.
@@ -36,14 +33,13 @@ pub enum NodeForm {
         node_id: Option<NodeId>,
         /// Where it is dialled.
         address: Option<PeerAddress>,
-        /// Its certificate.
         certificate: Option<Box<Certificate>>,
     },
     /// Somebody else's, with facts that cannot be read: what was accepted last counts.
     Unreadable(Hold),
 }
 
-/// What an own node's manifest says beside its ports, which the edge's placement has taken up.
+/// A local node's manifest settings, except the ports, which are part of the edge's placement.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OwnSettings {
     /// Where others dial it, instead of where it stands.

@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::LocalError;
 
-/// How temporary files begin. Whoever holds the lock of the state directory knows that those it finds are leftovers.
+/// The prefix of temporary files. Any that the holder of the state directory's lock finds are leftovers.
 const TEMPORARY: &str = ".new-";
 /// Bytes of a file of ours that are read.
 pub(super) const READ_MAX: u64 = 4 * 1024 * 1024;
 
-/// Who may read a file.
+/// The read permissions of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mode {
     /// The owner only: 0600.

@@ -1,4 +1,4 @@
-//! What can go wrong on this machine, in sentences: what was done, where, what was met, what to do.
+//! Errors of the local edge. Messages give the operation, the place, the cause and the remedy.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,13 +13,12 @@ pub enum LocalError {
     /// The file system refused.
     #[error("{verb} {}: {source}; {advice}", path.display())]
     File {
-        /// What was tried.
+        /// The attempted operation.
         verb: &'static str,
         /// On what.
         path: PathBuf,
         /// The system's answer.
         source: io::Error,
-        /// What to do.
         advice: &'static str,
     },
     /// A file of ours holds something we did not write.
@@ -27,7 +26,7 @@ pub enum LocalError {
     Malformed {
         /// The file.
         path: PathBuf,
-        /// What was met; never content of a key.
+        /// The cause; never contains key material.
         why: String,
     },
     /// Another run works on the same state.
@@ -43,17 +42,13 @@ pub enum LocalError {
     Format {
         /// The state directory.
         path: PathBuf,
-        /// What was found.
         found: String,
-        /// What is accepted.
         accepted: u32,
     },
     /// A key that a step needs is not there. It is never made anew (DESIGN.md 5.1).
     #[error("the key of {identity} in {namespace} is missing at {}; restore it from a copy", path.display())]
     KeyMissing {
-        /// Whose key.
         identity: Identity,
-        /// Its namespace.
         namespace: Namespace,
         /// Where it should be.
         path: PathBuf,
@@ -67,7 +62,7 @@ pub enum LocalError {
     /// A certificate or request could not be made.
     #[error("{what}: {why}")]
     Certificate {
-        /// What was being made.
+        /// The item being created.
         what: String,
         /// Why not.
         why: String,
@@ -79,11 +74,10 @@ pub enum LocalError {
     PortTaken {
         /// The node that wants it.
         node: NodeName,
-        /// What for: `p2p`, `rpc` or `metrics`.
+        /// `p2p`, `rpc` or `metrics`.
         purpose: &'static str,
-        /// The port.
         port: u16,
-        /// Who has it.
+        /// A description of the port's current user.
         holder: String,
     },
     /// No ports are left.
@@ -91,9 +85,7 @@ pub enum LocalError {
         "{namespace}/{node}: no ports are left: a node takes one above each of {first}; remove nodes or choose a lower --port-offset"
     )]
     NoPortsLeft {
-        /// The namespace.
         namespace: Namespace,
-        /// The node.
         node: NodeName,
         /// The first ports of this machine.
         first: String,
@@ -111,7 +103,6 @@ pub enum LocalError {
         first: String,
         /// Another node.
         second: String,
-        /// The port.
         port: u16,
     },
     /// The node's binary cannot be started.
@@ -125,7 +116,6 @@ pub enum LocalError {
     /// The process ended right after its start.
     #[error("{node} ended right after its start ({status}); the end of {}:\n{last_lines}", log.display())]
     EndedAtOnce {
-        /// The node.
         node: NodeName,
         /// Its exit status.
         status: String,
@@ -136,12 +126,7 @@ pub enum LocalError {
     },
     /// A process does not end.
     #[error("{node} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
-    WillNotEnd {
-        /// The node.
-        node: NodeName,
-        /// Its pid.
-        pid: u32,
-    },
+    WillNotEnd { node: NodeName, pid: u32 },
 }
 
 impl LocalError {
@@ -156,7 +141,7 @@ impl LocalError {
     }
 }
 
-/// What to do about an answer of the file system.
+/// Suggests a remedy for a file system error.
 fn advice(source: &io::Error) -> &'static str {
     match source.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "the disk is full: free space and run it again",

@@ -124,7 +124,7 @@ impl Layout {
         self.node(namespace, node).join("data")
     }
 
-    /// What a node wrote to its standard output and error.
+    /// The file that captures a node's standard output and error.
     pub fn output(&self, namespace: &Namespace, node: &NodeName) -> PathBuf {
         self.node(namespace, node).join("log").join("output.log")
     }

@@ -58,7 +58,7 @@ const REAP_GLANCE: Duration = Duration::from_millis(20);
 /// Nodes of one machine meet on its loopback.
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
-/// Who listens on a port of this machine's loopback, in words; none when it is free.
+/// Describes the process listening on a loopback port; `None` if the port is free.
 pub fn listener_on(port: u16) -> Option<String> {
     (!process::port::is_free(LOOPBACK, port)).then(|| process::port::holder(port))
 }
@@ -94,22 +94,21 @@ impl LocalSettings {
     }
 }
 
-/// What [`LocalEdge::stop_all`] did.
+/// The result of [`LocalEdge::stop_all`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stopped {
-    /// Who was stopped.
     pub nodes: Vec<(Namespace, NodeName)>,
     /// Ended processes that process 1 still had not removed from the list of processes after a while: zombies, which hold
     /// neither memory nor ports.
     pub unreaped: Vec<u32>,
 }
 
-/// What running nodes of a namespace said.
+/// The reports of a namespace's running nodes.
 #[derive(Clone, Debug, Default)]
 pub struct Heard {
-    /// What holds on the chains.
+    /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
-    /// What they show their peers and what these show them.
+    /// The certificates that running nodes and their peers present to each other.
     pub shown: BTreeMap<NodeName, Shown>,
 }
 
@@ -197,9 +196,8 @@ impl LocalEdge {
         Ok(Stopped { nodes, unreaped })
     }
 
-    /// Waits until the system lists none of these ended processes. The run that started a node is gone by the time another
-    /// stops it; the node's parent is then process 1, which takes note of the dead when it gets to it. What is listed even
-    /// after a while is returned.
+    /// Waits until these exited processes are reaped, and returns those still listed at the timeout. A node outlives the run that started
+    /// it, so its parent is process 1, which may reap it late.
     fn wait_until_unlisted(&mut self, mut ended: Vec<ProcessId>) -> Vec<u32> {
         let started = Instant::now();
         loop {

@@ -172,7 +172,7 @@ impl OwnKeys {
         Ok(Self(keys))
     }
 
-    /// What a file is, in the plan's terms. One that cannot be read is to be written again, which then says why it cannot be.
+    /// Classifies a file for the plan. An unreadable file is planned for rewriting, and that write reports the error.
     fn observe(&self, path: &Path) -> ObservedFile {
         let Ok(Some(bytes)) = durable::read(path).map(|bytes| bytes.map(Zeroizing::new)) else {
             return ObservedFile::Other;

@@ -22,7 +22,7 @@ pub(super) struct Placed {
     pub steps: BTreeMap<Namespace, BTreeMap<NodeName, u16>>,
 }
 
-/// What a manifest says about a node's ports: p2p, channel, rpc, metrics.
+/// The ports that a node's manifest requests: p2p, channel, rpc, metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct PortWishes(pub [Option<u16>; 4]);
 

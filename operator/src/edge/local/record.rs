@@ -9,11 +9,11 @@ use super::process::ProcessId;
 use crate::name::{Namespace, NodeName};
 use crate::plan::Process;
 
-/// What was started.
+/// The persistent record of a started process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct ProcessRecord {
-    /// What the plan asked for.
+    /// The process as planned.
     pub process: Process,
     /// Which process it became; none between the decision to start it and its start.
     pub id: Option<ProcessId>,

@@ -41,7 +41,7 @@ impl Supervisor {
         recorded.or_else(|| pid::find_in(&folder, &self.binary))
     }
 
-    /// What is known of a recorded process.
+    /// Determines the current state of a recorded process.
     pub(super) fn observe(&self, record: &ProcessRecord) -> ObservedProcess {
         let state = match self.live(record) {
             None => ProcessState::Stopped,
@@ -61,8 +61,8 @@ impl Supervisor {
         self.live(record).map(|id| id.pid)
     }
 
-    /// Starts a node, unless it runs already. What was started is recorded before and after, so that no run that dies in
-    /// between leaves a process nobody knows.
+    /// Starts a node unless it is running. The record is written before and after the start, so a crash in between leaves no untracked
+    /// process.
     pub(super) fn start(&self, process: &Process, children: &mut Children) -> Result<(), LocalError> {
         let (namespace, node) = (&process.namespace, &process.node);
         let before = record::read(&self.layout, namespace, node)?;

@@ -56,7 +56,7 @@ impl House {
 
     fn settings(&self) -> LocalSettings {
         LocalSettings {
-            // What an earlier edge of a test started is a child of the test, which never takes note of its end.
+            // Processes started by an earlier edge are children of the test, which never reaps them.
             reap_patience: Duration::ZERO,
             ..LocalSettings::new(self.state(), self.folder.path().join(NODE_BINARY))
         }
@@ -158,7 +158,7 @@ fn mode(path: &Path) -> u32 {
 }
 
 #[test]
-fn rule_1_keys_are_made_once_and_known_by_their_public_half_only() {
+fn rule_1_keys_are_made_once_and_observed_as_public_keys() {
     let house = House::new();
     let mut edge = house.edge();
     house.apply(&mut edge, &key_step()).unwrap();
@@ -378,7 +378,7 @@ fn stop_all_leaves_no_process_and_every_file() {
 }
 
 #[test]
-fn stop_all_returns_when_the_parent_has_taken_note_of_the_dead_or_names_them() {
+fn stop_all_waits_for_reaping_or_names_unreaped_processes() {
     let house = House::new();
     let start = || {
         // Dropping the edge that started a node leaves the node a child of this test, which plays process 1.
@@ -414,7 +414,7 @@ fn leftovers_of_an_interrupted_run_are_cleared_and_not_observed() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_says_so_and_nothing_is_half_done() {
+fn write_fails_cleanly_when_folder_is_unwritable() {
     let house = House::new();
     let mut edge = house.edge();
     // A file stands where a folder should be: as good as a read-only folder, also for a superuser.

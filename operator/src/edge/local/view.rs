@@ -1,4 +1,4 @@
-//! What is on this machine, for who only looks: no lock, no write.
+//! A read-only view of this machine's state. Takes no lock.
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +21,7 @@ pub struct LocalView {
 /// A node that was started here.
 #[derive(Clone, Debug)]
 pub struct LocalNode {
-    /// What was started.
+    /// The settings with which the process was started.
     pub process: Process,
     /// Its pid while it is alive.
     pub pid: Option<u32>,
@@ -29,7 +29,7 @@ pub struct LocalNode {
     pub state: ProcessState,
     /// The folder it runs in.
     pub folder: PathBuf,
-    /// What it wrote to its standard output and error.
+    /// The file that captures standard output and error.
     pub output: PathBuf,
 }
 
@@ -60,7 +60,7 @@ impl LocalView {
         let folders = durable::entries(root)?
             .into_iter()
             .filter(|name| root.join(name).is_dir());
-        // Whatever is no namespace was put there by somebody else.
+        // Folders that are not valid namespace names were not created by this edge.
         Ok(folders.filter_map(|name| Namespace::new(name).ok()).collect())
     }
 

@@ -1,4 +1,4 @@
-//! Statuses both ways: what the plan says ↔ what the API server holds. Pure.
+//! Converts between planned statuses and those stored by the API server. Pure.
 //!
 //! ```text
 //! ObjectStatus ──body──▶ status subresource (server-side apply)
@@ -7,9 +7,8 @@
 //! ```
 //!
 //! Invariants:
-//! - A status that says the same is not written: times are compared to the second, conditions by type.
-//! - What somebody else wrote into a status can be wrong, and never breaks a plan: an unknown condition, a nodeID that is
-//!   none, a name that is none are passed over.
+//! - An unchanged status is not written: times are compared to the second, conditions by type.
+//! - Invalid data that others wrote into a status never breaks a plan: unknown conditions and malformed nodeIDs or names are ignored.
 
 mod read;
 mod write;
@@ -27,13 +26,12 @@ use crate::status::{ObjectRef, ObjectStatus};
 /// A status to write.
 #[derive(Clone, Debug, PartialEq)]
 pub struct StatusWrite {
-    /// Of which object.
     pub object: ObjectRef,
     /// The body for server-side apply of the status subresource.
     pub body: Value,
 }
 
-/// Puts statuses into the manifests they are of, for who reads both together. What a kind's schema would not take is left out.
+/// Copies statuses into their manifests for callers that read both. Values that the kind's schema would refuse are omitted.
 pub fn attach(manifests: &mut NamespaceManifests, statuses: &[ObjectStatus]) {
     for status in statuses {
         let written = write::status(status, None);
@@ -82,7 +80,7 @@ pub fn status_body(status: &ObjectStatus, generation: Option<i64>) -> Value {
     })
 }
 
-/// What an object's status says now, conditions settled, and the generation of its spec.
+/// An object's current status with normalised conditions, and the generation of its spec.
 struct Live {
     generation: Option<i64>,
     status: Value,

@@ -25,7 +25,7 @@ const CHANGES_MAX: usize = 256;
 /// Groups of a node that its schema accepts.
 const GROUPS_MAX: usize = 1024;
 
-/// The status of the kind the object is of. What its schema would refuse is left out, so that the rest is accepted.
+/// Renders the status for the object's kind. Values that the schema would refuse are omitted, so that the rest is accepted.
 pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
     let conditions = || status.conditions.iter().map(condition).collect();
     let facts = &status.facts;

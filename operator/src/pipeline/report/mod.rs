@@ -33,7 +33,7 @@ pub(crate) struct Report<'a> {
     pub(crate) findings: &'a Findings,
     pub(crate) signed: &'a Signed,
     pub(crate) cut_offs: &'a CutOffs,
-    /// What does not hold although its manifest says so, and why.
+    /// The manifests that are not in force, with the reasons.
     pub(crate) refused: &'a Refused,
     pub(crate) runs: &'a Runs,
     pub(crate) scene: &'a Scene,
@@ -221,7 +221,7 @@ impl Report<'_> {
                     true => self.signed.agencies.get(name).cloned(),
                     false => agency.attestation.clone().map(|it| (it, None)),
                 };
-                // What is not signed yet leaves the one before, and with it the sequence, in sight.
+                // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
                 if let Some((attestation, trust)) = signed {
                     (facts.attestation, facts.trust) = (Some(attestation), trust);
                 }

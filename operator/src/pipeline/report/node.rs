@@ -57,7 +57,7 @@ impl Report<'_> {
         groups.map(|group| group.name.clone())
     }
 
-    /// What others may know of it: of an own node as it is, of somebody else's as it was accepted.
+    /// Fills in the current facts of a local node, or the accepted facts of an external one.
     fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut Facts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
@@ -67,7 +67,7 @@ impl Report<'_> {
                 facts.certificate = Some(own.certificate.pem.clone());
                 facts.address = signed.addresses.get(name).cloned();
                 let attestation = signed.nodes.get(name).cloned();
-                // What is not signed yet leaves the one before, and with it the sequence, in sight.
+                // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
                 facts.attestation = attestation.or_else(|| facts.attestation.take());
             }
             (Ok(NodeFacts { own: None, .. }), Some(external)) => {
@@ -208,7 +208,7 @@ impl Report<'_> {
     }
 }
 
-/// What waits, for which rule, and what would unblock it.
+/// Describes a waiting disruption, the rule that blocks it, and the remedy.
 fn waiting(disruption: &Disruption) -> Option<String> {
     match &disruption.verdict {
         Verdict::Allowed => None,

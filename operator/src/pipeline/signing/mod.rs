@@ -1,5 +1,5 @@
-//! What is signed here for others: by own agencies themselves, their nodes, the genesis of the groups they take part in and what they
-//! ask for there; by the chain key the list of what is no longer trusted.
+//! Attestations for other namespaces. Local agencies sign their own facts, their nodes, the genesis of their groups and their requests to
+//! those groups. The chain key signs the revocation list.
 
 mod trust;
 mod wishes;
@@ -22,14 +22,14 @@ use crate::pipeline::findings::Findings;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
-/// What is signed, as it is now; what is still to be signed is missing.
+/// The attestations that are up to date; pending ones are absent.
 #[derive(Debug, Default)]
 pub(crate) struct Signed {
     /// With what their nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, Attestation>>,
-    /// What own agencies without a seat ask for.
+    /// The requests of local agencies without a seat.
     pub(crate) wishes: BTreeMap<GroupName, BTreeMap<AgencyName, SignedWishes>>,
     /// Where others dial own nodes.
     pub(crate) addresses: BTreeMap<NodeName, String>,

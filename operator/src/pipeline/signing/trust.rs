@@ -1,4 +1,4 @@
-//! What an agency says in its bundle of the chain certificates that its nodes trust, so that a rollover need not hear each of them.
+//! An agency's bundle reports the chain certificates that its nodes trust, so that a rollover needs no report from each node.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,8 @@ use crate::controller::attestation::{self, Before, Signing, Statement};
 use crate::plan::ProcessState;
 use crate::plan::report::CertificateReport;
 
-/// What all of its running nodes say alike. While they differ, nothing; while one of them is silent, what was said last: a node that
-/// restarts reads what its neighbours have.
+/// The report common to all running nodes of the agency; `None` while they differ. While a node does not answer, the previous report is
+/// kept, because a restarting node loads the same certificates as the others.
 pub(super) fn trust(
     ctx: &Context<'_>,
     agency: &AgencyFacts,
@@ -42,8 +42,8 @@ fn told(report: CertificateReport) -> Option<AgencyTrust> {
     })
 }
 
-/// What the record of signatures holds, when the agency's key signed it beside the facts as they are: who may write a record puts no words
-/// into an agency's mouth.
+/// The trust report in the attestation record, if the agency's key signed it together with the current facts. Write access to the record is
+/// thus not enough to forge a report.
 fn said_last(agency: &AgencyFacts, stated: &ExternalAgency, signing: &Signing) -> Option<AgencyTrust> {
     let of = |external| Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
     let signed = signing.last(&of(stated).object())?;

@@ -101,7 +101,7 @@ fn below(chain_key: &PrivateKey, chain: &str) -> (String, String) {
 }
 
 #[test]
-fn agencies_and_nodes_stand_under_a_chain_certificate_that_openssl_issued() {
+fn certificates_verify_when_openssl_issued_chain_certificate() {
     inspect::verify_issued_by(INTERMEDIATE, ROOT).unwrap();
     inspect::verify_issued_by(CHAIN, INTERMEDIATE).unwrap();
     let facts = inspect::first(CHAIN).unwrap();
@@ -115,7 +115,7 @@ fn agencies_and_nodes_stand_under_a_chain_certificate_that_openssl_issued() {
 }
 
 #[test]
-fn a_file_with_the_intermediates_behind_the_chain_certificate_is_read_by_its_first() {
+fn first_certificate_is_read_when_intermediates_follow() {
     let bundle = [CHAIN, INTERMEDIATE, ROOT].concat();
     assert_eq!(inspect::first(&bundle), inspect::first(CHAIN));
     assert_eq!(inspect::all(&bundle).unwrap().len(), 3);
@@ -126,7 +126,7 @@ fn a_file_with_the_intermediates_behind_the_chain_certificate_is_read_by_its_fir
 }
 
 #[test]
-fn null_parameters_and_the_other_form_of_the_key_are_no_hindrance() {
+fn null_parameters_and_alternative_key_form_are_accepted() {
     let (above, chain_key) = (key(Cryptography::Sm, 510), key(Cryptography::Sm, 511));
     let intermediate = sold(&above, &above);
     let chain = sold(&chain_key, &above);

@@ -40,7 +40,7 @@ fn a_certificate_says_of_which_edition_its_key_is() {
 }
 
 #[test]
-fn a_key_of_the_other_edition_is_not_certified_and_the_refusal_says_what_would_be() {
+fn issuing_is_refused_when_key_is_of_other_edition() {
     let chain = chain_of(Cryptography::Sm, 310);
     let issuer = IssuerMaterial {
         key: &chain.agency_key,
@@ -121,7 +121,7 @@ fn forged(chain: &Chain, subject: &PrivateKey) -> String {
 }
 
 #[test]
-fn a_leaf_of_the_other_edition_is_refused_though_its_agency_signed_it() {
+fn leaf_of_other_edition_is_refused_despite_valid_signature() {
     for edition in EDITIONS {
         let chain = chain_of(edition, 330);
         inspect::verify_issued_by(&forged(&chain, &key(edition, 331)), &chain.agency).unwrap();

@@ -55,7 +55,7 @@ fn subject_key(pem: &str) -> Vec<u8> {
 }
 
 #[test]
-fn a_list_names_its_issuer_number_moments_and_serials_and_holds_under_its_issuer_only() {
+fn crl_carries_its_fields_and_verifies_only_under_issuer() {
     for edition in EDITIONS {
         let chain = chain_of(edition, 400);
         let serial = inspect::first(&leaf(&chain, Role::Node, 401).1).unwrap().serial;

@@ -131,7 +131,7 @@ fn a_chain_is_issued_and_read_back() {
 }
 
 #[test]
-fn an_authority_says_so_and_a_leaf_does_not_and_usages_follow_the_role() {
+fn ca_flag_and_key_usages_follow_role() {
     for edition in EDITIONS {
         let chain = chain_of(edition, 30);
         let usages = |pem: &str| {
@@ -191,7 +191,7 @@ fn serials_come_from_entropy_and_never_repeat() {
 }
 
 #[test]
-fn a_certificate_of_another_chain_is_told_by_name_or_by_signature() {
+fn foreign_certificate_is_detected_by_name_or_signature() {
     for edition in EDITIONS {
         let (ours, theirs) = (chain_of(edition, 50), chain_of(edition, 60));
         let error = inspect::verify_issued_by(&theirs.agency, &ours.chain).unwrap_err();
@@ -247,7 +247,7 @@ fn rule_1_renewal_keeps_the_key_so_the_node_id_stays() {
 }
 
 #[test]
-fn leaves_renew_at_two_thirds_of_their_life_and_authorities_earlier() {
+fn leaves_renew_at_two_thirds_of_life_and_authorities_earlier() {
     for edition in EDITIONS {
         let facts = |is_ca| CertificateFacts {
             is_ca,
@@ -270,7 +270,7 @@ fn leaves_renew_at_two_thirds_of_their_life_and_authorities_earlier() {
 }
 
 #[test]
-fn a_request_carries_the_governance_account_and_its_own_signature() {
+fn request_carries_governance_account_and_self_signature() {
     for edition in EDITIONS {
         let key = key(edition, 110);
         let account = "0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F".parse().unwrap();
@@ -319,7 +319,7 @@ fn an_over_long_request_is_refused_before_it_is_read() {
 }
 
 #[test]
-fn an_answered_request_becomes_an_agency_certificate_with_the_account_in_it() {
+fn answered_request_yields_agency_certificate_with_account() {
     for edition in EDITIONS {
         let chain = chain_of(edition, 120);
         let account = "0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F".parse().unwrap();
@@ -351,7 +351,7 @@ fn bytes_that_are_no_certificate_end_in_an_error() {
 }
 
 #[test]
-fn a_node_certificate_serves_and_dials_under_rustls_and_an_sdk_certificate_only_dials() {
+fn rustls_accepts_node_in_both_roles_and_sdk_only_as_client() {
     use std::sync::Arc;
 
     use rustls::client::WebPkiServerVerifier;

@@ -58,8 +58,8 @@ impl<'a> Budget<'a> {
         Some((Rule::AnnouncedPauseOnly, why))
     }
 
-    /// Who was disturbed or has just started is in sync, and ready, before the next of its groups follows. Those that stand still and
-    /// run as something else than they should do not wait for each other.
+    /// A disrupted or newly started node must be in sync and ready before the next node of its groups is disrupted. Nodes that are both
+    /// stuck and outdated do not wait for each other.
     fn in_sync_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
         let Request { node, now, .. } = request;
         self.groups_touched(request).find_map(|(name, group)| {
@@ -128,8 +128,8 @@ impl<'a> Budget<'a> {
         Some((Rule::NewImageProvenFirst, why))
     }
 
-    /// The live, in-sync sealers that remain reach quorum in every group of the node. Whoever is not known to be live counts
-    /// as down; the candidate itself is never counted.
+    /// The remaining live, in-sync sealers must reach quorum in every group of the node. A sealer of unknown liveness counts as down; the
+    /// candidate itself is never counted.
     fn quorum_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
         let Request { node, now, .. } = request;
         let mut groups = self
@@ -170,7 +170,7 @@ impl Leases for Budget<'_> {
 }
 
 impl<'a> Budget<'a> {
-    /// What needs a person is said before what passes by itself.
+    /// Refusals that need a user's action take precedence over those that resolve by themselves.
     fn answer(self, request: Request<'a>) -> Answer {
         let refusal = self
             .announced_pause_only(request)

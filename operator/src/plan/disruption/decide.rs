@@ -1,4 +1,4 @@
-//! Who goes next.
+//! Selects the next node to disrupt.
 
 use jiff::Timestamp;
 
@@ -9,9 +9,7 @@ use crate::plan::{Obstruction, ObstructionKind, ProcessState};
 /// A node that has to be disturbed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Candidate {
-    /// The node.
     pub node: NodeName,
-    /// Why.
     pub reason: DisruptionReason,
 }
 
@@ -35,9 +33,9 @@ pub fn decide(
     decided.collect()
 }
 
-/// Whose turn it is in one plan.
+/// The state of the disruption turn within one plan.
 enum Turn {
-    /// Nobody's yet.
+    /// No node has taken the turn yet.
     Free,
     /// A change of this node waits for something that comes by itself: no drain goes before it.
     Kept(NodeName),

@@ -30,7 +30,6 @@ use crate::name::NodeName;
 /// A node that has to be disturbed, and whether it may be now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Disruption {
-    /// The node.
     pub node: NodeName,
     /// Why it must be disturbed.
     pub reason: DisruptionReason,
@@ -109,7 +108,7 @@ impl DisruptionReason {
     }
 }
 
-/// What the rules say to one disruption.
+/// The rules' decision on one disruption.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Verdict {
@@ -117,9 +116,8 @@ pub enum Verdict {
     Allowed,
     /// A rule blocks it.
     Blocked {
-        /// Which rule.
         rule: Rule,
-        /// What it found, and what would unblock it.
+        /// The finding and its remedy.
         why: String,
     },
 }

@@ -16,7 +16,7 @@ pub enum Rule {
     SuccessorFirst,
     /// At most one node that runs is disturbed at a time.
     OneAtATime,
-    /// Who was disturbed, or has just started, is in sync before the next of its groups follows.
+    /// A disrupted or newly started node must be in sync before the next node of its groups is disrupted.
     InSyncFirst,
     /// One node runs a new image well before a second gets it.
     NewImageProvenFirst,
@@ -26,7 +26,7 @@ pub enum Rule {
     AnnouncedPauseOnly,
     /// A sealer that shares a group with other agencies is disturbed under a lease on that group's chain.
     LeaseFirst,
-    /// Nobody leaves a group because its manifest is not there.
+    /// A missing manifest takes no node out of a group.
     GroupUndeclared,
 }
 
@@ -87,14 +87,14 @@ pub enum Answer {
     Refused {
         /// Which rule stands against it.
         rule: Rule,
-        /// What was found, and what would unblock it.
+        /// The finding and its remedy.
         why: String,
         /// Whether the grant is on its way: then drains, which may be forgotten, do not take the turn meanwhile.
         is_coming: bool,
     },
 }
 
-/// Who grants disruption leases (GOVERNANCE.md 2): within one operator its own budget; between agencies, the chain.
+/// Grants disruption leases (GOVERNANCE.md 2): from the budget within one operator, and from the chain between agencies.
 ///
 /// A node proven stopped needs no lease and is not asked for.
 pub trait Leases {

@@ -28,24 +28,22 @@ pub struct Scene {
 pub struct NodeScene {
     /// Whether it runs.
     pub state: ProcessState,
-    /// What it runs in.
+    /// The node's current container.
     pub container: Option<Container>,
-    /// What is wanted of it; none while it cannot be said, or when nothing is wanted any more.
+    /// The desired state; `None` while it cannot be determined, or when the node is no longer desired.
     pub wanted: Option<WantedScene>,
     /// Why it could not come back if it were taken away now.
     pub obstruction: Option<Obstruction>,
 }
 
-/// What is wanted of a node.
+/// The desired state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WantedScene {
-    /// What it should run in.
     pub container: Option<Container>,
     /// Whether it runs as wanted already.
     pub is_met: bool,
 }
 
-/// One group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupScene {
     /// Its number.
@@ -56,7 +54,7 @@ pub struct GroupScene {
     pub observers: Vec<NodeId>,
     /// Whether a node that is in sync told the sealers.
     pub is_reported: bool,
-    /// Who leads at present, when it is a node of this namespace.
+    /// The current leader, if it is a node of this namespace.
     pub leader: Option<NodeName>,
     /// The own nodes that take part, sealers or not.
     pub members: BTreeSet<NodeName>,
@@ -64,7 +62,7 @@ pub struct GroupScene {
     pub in_sync: BTreeSet<NodeName>,
     /// Own nodes that run another chain under this number, and its genesis.
     pub strangers: BTreeMap<NodeName, B256>,
-    /// What own nodes say that run it and do not take part, as long as none takes part.
+    /// The reports of local nodes that run the group without participating. Set only while no local node participates.
     pub apart: Option<Apart>,
     /// Until when its owner announced that it may stand still.
     pub pause_until: Option<Timestamp>,

@@ -17,7 +17,6 @@ use crate::status::ObjectRef;
 /// A group as the manifests have it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeclaredGroup {
-    /// Its name.
     pub name: GroupName,
     /// Its number.
     pub id: GroupId,
@@ -141,7 +140,7 @@ impl<'a> Eye<'a> {
         let state = self.observed.processes.get(node).map(|found| found.state);
         match (state, self.report(node)) {
             (None | Some(ProcessState::Stopped), _) => false,
-            // Whoever asks a node and hears nothing knows nothing of it.
+            // The state of a node that does not answer queries is unknown.
             (Some(state), None) => state == ProcessState::Ready && !self.observed.silent.contains(node),
             (Some(_), Some(report)) => {
                 let word = report.groups.get(&group.id);

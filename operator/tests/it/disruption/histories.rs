@@ -10,7 +10,7 @@ use proptest::prelude::*;
 use super::world::{Ledger, Member, World, index};
 use crate::support::cases;
 
-/// What happens between two rounds.
+/// An event between two rounds.
 #[derive(Clone, Debug)]
 enum Event {
     Returns(usize),
@@ -105,7 +105,7 @@ impl World {
         }
     }
 
-    /// What holds of every plan in every situation.
+    /// Checks the invariants of every plan.
     fn check(&self, decided: &[Disruption]) {
         let Some(chosen) = self.chosen(decided) else {
             return;
@@ -173,7 +173,7 @@ proptest! {
     }
 
     #[test]
-    fn no_history_of_faults_changes_and_drains_leads_to_a_plan_that_takes_a_quorum(
+    fn plan_preserves_quorum_in_every_history(
         world in world(1),
         history in prop::collection::vec(prop::collection::vec(event(NODES, 1), 0..4), 1..40),
     ) {

@@ -21,7 +21,7 @@ fn blocked_by(decided: &[Disruption], i: usize) -> Option<(Rule, &str)> {
 }
 
 #[test]
-fn a_rolling_change_replaces_one_node_at_a_time_and_the_leader_last() {
+fn rollout_replaces_one_node_at_a_time_and_leader_last() {
     let mut world = World::rolling(4);
     let mut order = vec![];
     while let Some(i) = world.chosen(&world.decide()) {
@@ -57,7 +57,7 @@ fn who_votes_again_and_is_not_ready_yet_makes_the_next_wait() {
 }
 
 #[test]
-fn a_node_that_lacks_something_in_one_group_holds_up_no_other_group() {
+fn node_trouble_in_one_group_blocks_no_other_group() {
     let mut world = World::rolling(4);
     world.members[1].wanted = 1;
     let other = world.groups[0].clone();
@@ -92,7 +92,7 @@ fn who_seals_nowhere_goes_first() {
 }
 
 #[test]
-fn a_broken_image_stops_after_one_pod_however_many_faults_are_tolerable() {
+fn broken_image_stops_after_one_pod_at_any_fault_tolerance() {
     for sealers in [4, 7] {
         for stays_stopped in [false, true] {
             let mut world = World::rolling(sealers);
@@ -148,7 +148,7 @@ fn a_broken_change_within_a_group_stops_after_one_node() {
 }
 
 #[test]
-fn a_node_that_hangs_as_it_should_not_be_is_the_first_to_be_replaced() {
+fn hung_outdated_node_is_replaced_first() {
     let mut world = World::rolling(4);
     world.members[3].in_sync = false;
     assert_eq!(world.chosen(&world.decide()), Some(3), "{:#?}", world.decide());
@@ -160,7 +160,7 @@ fn a_node_that_hangs_as_it_should_not_be_is_the_first_to_be_replaced() {
 }
 
 #[test]
-fn nodes_that_hang_do_not_wait_for_each_other_in_an_announced_pause() {
+fn hung_nodes_do_not_wait_for_each_other_when_paused() {
     let mut world = World::rolling(4);
     world.groups[0].paused = true;
     for member in &mut world.members {
@@ -174,7 +174,7 @@ fn nodes_that_hang_do_not_wait_for_each_other_in_an_announced_pause() {
 }
 
 #[test]
-fn a_group_that_tolerates_no_fault_rolls_within_its_announced_pause_only() {
+fn group_rolls_only_in_pause_when_it_tolerates_no_fault() {
     for sealers in [1, 2, 3] {
         let mut world = World::rolling(sealers);
         let decided = world.decide();
@@ -201,7 +201,7 @@ fn a_group_that_tolerates_no_fault_rolls_within_its_announced_pause_only() {
 }
 
 #[test]
-fn other_agencies_sealers_are_down_unless_an_own_node_that_is_in_sync_heard_of_them() {
+fn external_sealer_is_down_unless_synced_node_reports_it() {
     let mut world = World::rolling(4);
     world.members[2].own = false;
     world.members[3].own = false;
@@ -217,7 +217,7 @@ fn other_agencies_sealers_are_down_unless_an_own_node_that_is_in_sync_heard_of_t
 }
 
 #[test]
-fn a_node_proven_stopped_is_replaced_beside_another_and_needs_no_quorum() {
+fn stopped_node_is_replaced_concurrently_without_quorum() {
     let mut world = World::rolling(4);
     for i in [0, 1, 2] {
         world.members[i].up = false;
@@ -249,7 +249,7 @@ fn a_drain_that_was_let_go_keeps_its_turn_until_it_is_over() {
 }
 
 #[test]
-fn a_restart_for_a_group_that_has_halted_asks_nothing_of_that_group() {
+fn restart_for_halted_group_skips_checks_of_that_group() {
     let mut world = World::rolling(4);
     for member in &mut world.members {
         member.in_sync = false;
@@ -306,7 +306,7 @@ fn a_machine_that_stays_cordoned_holds_up_no_change_of_others() {
 }
 
 #[test]
-fn who_could_not_come_back_is_not_taken_away_and_takes_nobody_s_turn() {
+fn obstructed_node_is_not_disrupted_and_takes_no_turn() {
     let world = World::rolling(4);
     for (kind, drain_is_allowed) in [
         (ObstructionKind::NotAccepted, true),

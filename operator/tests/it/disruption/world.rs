@@ -24,7 +24,7 @@ pub(super) struct Member {
     pub(super) in_sync: bool,
     /// Whether it answers the operator.
     pub(super) answers: bool,
-    /// What it runs in, and what is wanted.
+    /// The running image; `wanted` is the desired one.
     pub(super) image: u8,
     pub(super) wanted: u8,
     /// Why it is disturbed, besides what it runs in.
@@ -252,7 +252,7 @@ impl World {
         running.first().copied()
     }
 
-    /// What an operator does with a plan: replaced nodes come up, at first not in sync; a drain is let go and done.
+    /// Applies a plan as an operator would: replaced nodes start out of sync, and allowed drains complete.
     pub(super) fn carry_out(&mut self, decided: &[Disruption]) {
         self.opened.clear();
         for i in decided
@@ -276,7 +276,7 @@ impl World {
                 }
             }
         }
-        // Who is proven stopped and runs as something else is replaced without a turn.
+        // An outdated node that is proven stopped is replaced without a turn.
         for member in self.members.iter_mut().filter(|member| member.own && !member.up) {
             (member.up, member.in_sync, member.image) = (true, false, member.wanted);
         }

@@ -12,14 +12,14 @@ use proptest::test_runner::TestCaseError;
 
 use super::{Checked, Seated, Sight};
 
-/// What somebody wants of a subject: with which number, what, and whether by force.
+/// A desired change of a subject: its number, its value, and whether it is forced.
 pub(super) type Word = (u64, Value, bool);
 
-/// What passed: of which subject, under which number, and whether by force.
+/// The changes that passed, by subject and number: the value, and whether it was forced.
 pub(super) type Passed = BTreeMap<(Subject, u64), (Value, bool)>;
 
-/// What an entry wants where this holds. What passed as often as it was declared and is not so lapsed each time: it is wanted as the
-/// next change.
+/// The change that an entry requests in the state `holds`. If it passed under every number since its own but is not in effect, it lapsed
+/// each time and is requested as the next change.
 pub(super) fn word(entry: &Entry, passed: &Passed, holds: &Governance) -> Word {
     let (subject, wanted) = (entry.wish.subject(), (entry.wish.to(), entry.force));
     let next = holds.next_number(&subject);
@@ -36,11 +36,11 @@ pub(super) struct Agency {
     /// The manifests before.
     pub(super) commits: Vec<Vec<Entry>>,
     pub(super) sight: Sight,
-    /// What it saw last.
+    /// The agency's latest view of the chain.
     pub(super) seen: ChainView,
     /// The votes that the chain took from it.
     pub(super) voted: BTreeMap<Subject, Word>,
-    /// What its manifest asked of the next changes when it acted last and saw the newest block.
+    /// The next changes that the manifest declared when the agency last acted on the newest block.
     pub(super) means: BTreeMap<Subject, Word>,
 }
 
@@ -77,7 +77,7 @@ impl Agency {
         agree(&opinion, &self.seen)
     }
 
-    /// What it does; each act has its reason in the manifest, and none is refused by the chain that was seen.
+    /// The agency's acts. Checks that the manifest justifies each and that the observed chain refuses none.
     pub(super) fn acts(&self, passed: &Passed) -> Checked<Vec<Act>> {
         let acts = self.agreement().acts;
         let (holds, now) = (&self.seen.governance, self.seen.now);
@@ -127,7 +127,7 @@ impl Agency {
         let is_said = |entry: &&Entry| {
             let subject = entry.wish.subject();
             let is_next = word(entry, passed, holds).0 == holds.next_number(&subject);
-            // What a person voted for by hand, a manifest only takes back when it wants what is so.
+            // A manifest withdraws a manual vote only if it declares the current value.
             let is_its_own = !self.seat.is_manual || holds.decided(&subject) == entry.wish.to();
             is_next && is_its_own && !refused.contains(&subject)
         };

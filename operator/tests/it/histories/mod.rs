@@ -25,7 +25,7 @@ const DAYS_8_MS: u64 = 8 * 24 * 3_600_000;
 
 type Checked<T = ()> = Result<T, TestCaseError>;
 
-/// What an entry may want. Nobody may want 0 transactions.
+/// The values that an entry may declare. A limit of 0 transactions is invalid.
 #[derive(Clone, Copy, Debug)]
 enum Want {
     Role(u8, Role),
@@ -41,12 +41,12 @@ impl Want {
     }
 }
 
-/// What an operator sees of the chain.
+/// How current an operator's view of the chain is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sight {
     /// Its newest block.
     Newest,
-    /// What it saw when its node fell behind.
+    /// The view from when the operator's node fell behind.
     Stale,
     /// Nothing: it is away.
     Away,
@@ -178,7 +178,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(CASES), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn no_change_without_a_current_majority_no_oscillation_and_none_lost_that_a_majority_declares(history in history()) {
+    fn changes_pass_and_settle_exactly_when_majority_declares_them(history in history()) {
         let mut world = World::new(&history);
         for step in &history.steps {
             world.step(step)?;
@@ -187,8 +187,7 @@ proptest! {
     }
 }
 
-/// What an agency's own earlier act takes, its later one does not get: the second of two sealers is not voted away by who has the
-/// first one removed in the same block.
+/// An agency's acts account for its earlier ones: after removing one of two sealers, it does not vote out the second in the same block.
 #[test]
 fn acts_that_are_planned_together_are_played_together() {
     let seated = |weight, is_manual| Seated {

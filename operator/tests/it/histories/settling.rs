@@ -23,7 +23,7 @@ struct Expected {
 }
 
 impl World {
-    /// What agencies above the threshold declare as the next change of a subject.
+    /// The next changes that are declared by agencies with a combined weight above the threshold.
     fn expected(&self) -> Vec<Expected> {
         let mut by_wish = BTreeMap::<_, Expected>::new();
         for (who, agency) in self.agencies.iter().enumerate() {
@@ -165,7 +165,7 @@ impl World {
         Ok(())
     }
 
-    /// What is approved, declared and not carried out lacks something that no agency can give.
+    /// Checks that every approved and declared change still pending is blocked by something that no agency can provide.
     fn nothing_waits_for_an_act(&self) -> Checked {
         let next = Moment {
             height: self.now.height + 1,

@@ -146,7 +146,7 @@ impl World {
         }
     }
 
-    /// Who does not see an old chain sees the newest block.
+    /// Gives the newest block to every agency with an up-to-date view.
     pub(super) fn look(&mut self) {
         let newest = self.newest();
         for agency in self.agencies.iter_mut().filter(|agency| agency.sight == Sight::Newest) {
@@ -220,13 +220,13 @@ impl World {
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms,
             };
-            // Who is in no list of the group is refused.
+            // The chain refuses proofs from nodes outside the group.
             drop(self.chain.alive(self.now, &proof));
         }
         self.check(&before, None)
     }
 
-    /// What is decided changes with its number, by one, with a vote, and with those who mean it above the threshold.
+    /// Checks that a decided value changes only through a vote, with its number raised by one and its supporters above the threshold.
     pub(super) fn check(&mut self, before: &Governance, vote: Option<(Address, &Ballot)>) -> Checked {
         let after = self.newest().governance;
         for subject in subjects() {

@@ -36,7 +36,7 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// Whose each node is, and who seals: groups of four and of seven, which share nodes.
+/// Generates node owners and sealer sets: groups of four and of seven that share nodes.
 fn world() -> impl Strategy<Value = World> {
     let owners = prop::collection::vec(0..3_usize, NODES);
     let all: Vec<usize> = (0..NODES).collect();
@@ -72,7 +72,7 @@ impl World {
         }
     }
 
-    /// Nobody wants anything new, and everybody who crashed is back: rounds until nothing waits and no lease is left.
+    /// Restarts crashed nodes, then runs rounds without new requests until nothing waits and no lease remains.
     fn settle(&mut self) -> usize {
         for i in 0..NODES {
             if self.members[i].is == Is::Crashed {
@@ -99,7 +99,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: cases(2_048), ..ProptestConfig::default() })]
 
     #[test]
-    fn no_history_takes_a_quorum_every_wish_is_served_and_no_lease_stays(
+    fn every_history_keeps_quorum_serves_requests_and_frees_leases(
         world in world(),
         history in prop::collection::vec(event(), 1..160),
     ) {

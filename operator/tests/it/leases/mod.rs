@@ -60,7 +60,7 @@ impl World {
 }
 
 #[test]
-fn a_sealer_among_other_agencies_is_disturbed_under_a_lease_and_the_lease_is_given_back() {
+fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let mut world = two_agencies();
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 3);
@@ -103,7 +103,7 @@ fn a_sealer_among_other_agencies_is_disturbed_under_a_lease_and_the_lease_is_giv
 }
 
 #[test]
-fn of_two_agencies_that_want_it_at_once_one_waits_and_says_for_whom() {
+fn second_agency_waits_and_names_holder_when_lease_is_contended() {
     let mut world = two_agencies();
     (world.members[0].outdated, world.members[3].outdated) = (true, true);
     world.turn(0, 0, 9);
@@ -129,7 +129,7 @@ fn within_one_operator_no_chain_is_asked() {
 }
 
 #[test]
-fn who_does_not_vote_needs_no_lease_so_that_healing_is_never_refused() {
+fn non_voting_node_needs_no_lease() {
     let mut world = two_agencies();
     (world.members[1].outdated, world.members[1].is) = (true, Is::Crashed);
     world.operators[0].deaf = true;
@@ -138,17 +138,17 @@ fn who_does_not_vote_needs_no_lease_so_that_healing_is_never_refused() {
 }
 
 #[test]
-fn who_does_not_answer_and_is_heard_by_others_counts_as_one_that_votes() {
+fn unresponsive_node_counts_as_voter_when_peers_report_it() {
     let mut world = two_agencies();
     (world.members[1].outdated, world.members[1].is, world.members[1].answers) = (true, Is::Crashed, false);
     waits(&world.turn(0, 0, 3).0, 1);
-    // Nobody hears it any more.
+    // The node is no longer seen as live.
     world.block(5_000, |_| true);
     assert_eq!(verdict(&world.turn(0, 0, 3).0, 1), Ok(()));
 }
 
 #[test]
-fn a_chain_that_nobody_tells_of_blocks_a_node_that_is_believed_to_live() {
+fn live_node_is_blocked_when_chain_is_unreported() {
     let mut world = two_agencies();
     world.members[0].outdated = true;
     world.operators[0].deaf = true;
@@ -159,7 +159,7 @@ fn a_chain_that_nobody_tells_of_blocks_a_node_that_is_believed_to_live() {
 }
 
 #[test]
-fn an_agency_without_a_seat_cannot_take_a_lease_and_is_told_what_would_help() {
+fn agency_cannot_take_lease_when_it_has_no_seat() {
     let mut world = World::with_seats(&[0, 0, 1, 1], &[&[0, 1, 2, 3]], &[0]);
     world.members[3].outdated = true;
     let (decided, taken) = world.turn(1, 0, 3);
@@ -179,7 +179,7 @@ fn without_a_committee_anybody_takes_a_lease() {
 }
 
 #[test]
-fn leases_are_taken_in_the_order_of_the_groups_and_the_next_only_under_the_one_before() {
+fn leases_are_taken_one_by_one_in_group_order() {
     let mut world = World::new(&[0, 0, 1, 1], &[&[0, 1, 2, 3], &[0, 1, 2, 3]]);
     world.members[0].outdated = true;
     let (_, taken) = world.turn(0, 0, 9);
@@ -223,7 +223,7 @@ fn who_lacks_a_lower_group_keeps_no_lease_in_a_higher_one() {
 }
 
 #[test]
-fn a_wish_that_is_gone_gives_the_lease_back_and_one_that_returns_takes_it_up_again() {
+fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     let mut world = two_agencies();
     world.lease(0, 0);
     world.members[0].outdated = false;
@@ -242,7 +242,7 @@ fn a_wish_that_is_gone_gives_the_lease_back_and_one_that_returns_takes_it_up_aga
 }
 
 #[test]
-fn a_lease_that_is_about_to_end_is_asked_for_again_before_its_node_goes() {
+fn expiring_lease_is_renewed_before_disruption() {
     let mut world = two_agencies();
     world.lease(0, 0);
     let until = world.groups[0].chain().lease().unwrap().until_ms;
@@ -287,7 +287,7 @@ fn world_id() -> althing_types::NodeId {
 }
 
 #[test]
-fn a_group_that_tolerates_no_fault_is_asked_for_an_announced_pause_no_longer_than_that() {
+fn lease_is_limited_to_pause_when_group_tolerates_no_fault() {
     let mut world = World::new(&[0, 1], &[&[0, 1]]);
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
@@ -307,7 +307,7 @@ fn a_group_that_tolerates_no_fault_is_asked_for_an_announced_pause_no_longer_tha
 }
 
 #[test]
-fn a_lease_is_not_given_back_while_its_node_may_still_be_evicted() {
+fn lease_is_kept_while_node_may_be_evicted() {
     let mut world = two_agencies();
     world.members[0].drained = true;
     world.turn(0, 0, 9);

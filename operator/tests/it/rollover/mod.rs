@@ -41,7 +41,7 @@ fn a_chain_key_rolls_over_in_two_changes() {
 }
 
 #[test]
-fn the_certificate_that_a_person_names_signs_until_the_name_is_taken_out() {
+fn pinned_certificate_signs_until_unpinned() {
     let mut scene = Scene::new();
     let old = fingerprint(&scene.chain(1));
     scene.spec(|spec| spec.trust = Some(serde_json::from_value(json!({"issuing": old})).unwrap()));
@@ -112,7 +112,7 @@ fn who_is_silent_blocks_each_step_until_it_follows() {
 }
 
 #[test]
-fn a_registrar_without_nodes_hears_an_agency_s_nodes_through_its_bundle() {
+fn registrar_uses_bundle_reports_when_it_has_no_nodes() {
     let mut scene = Scene::without_own_nodes();
     scene.agency_e(1);
     scene.keys(&[1, 2]);
@@ -155,7 +155,7 @@ fn a_registrar_without_nodes_hears_an_agency_s_nodes_through_its_bundle() {
 }
 
 #[test]
-fn a_word_about_trust_that_the_agency_did_not_sign_moves_nothing() {
+fn trust_report_is_ignored_when_agency_did_not_sign_it() {
     let mut scene = Scene::without_own_nodes();
     scene.keys(&[1, 2]);
     scene.agency_e(1);
@@ -231,7 +231,7 @@ fn a_second_chain_key_is_made_once() {
 }
 
 #[test]
-fn a_renewal_of_the_chain_certificate_keeps_its_key_and_waits_for_nobody() {
+fn chain_certificate_renewal_keeps_key_and_does_not_wait() {
     let mut scene = Scene::new();
     let before = scene.chain(1);
     let later = now() + SignedDuration::from_hours(6 * 365 * 24);
@@ -260,7 +260,7 @@ fn renewal_is_needed_when_a_bought_certificate_nears_its_end() {
 }
 
 #[test]
-fn a_bought_chain_key_is_replaced_once_everybody_trusts_the_new_certificate() {
+fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     let mut scene = Scene::new();
     // The registrar of this test bought its keys: what the operator made stands in for a pair from a certificate authority.
     let bought = |scene: &mut Scene, secret: &str, trust: Option<&str>| {

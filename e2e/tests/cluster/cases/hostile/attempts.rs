@@ -1,4 +1,4 @@
-//! What the attacker tries.
+//! The catalogue of attacks.
 
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub(super) struct Known {
     pub(super) trust: String,
 }
 
-/// What must come of it in the attacker's own namespace.
+/// The required outcome in the attacker's own namespace.
 pub(super) enum Expected {
     /// The API server refuses the last of the manifests, or one before it.
     Refused,

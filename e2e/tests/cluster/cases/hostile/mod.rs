@@ -223,7 +223,7 @@ async fn client_of(kubeconfig: &Path, token: &str) -> anyhow::Result<Client> {
     Ok(Client::try_from(config)?)
 }
 
-/// What is private in a namespace: every value of a Secret that holds a key.
+/// Every Secret value in the namespace that holds a private key.
 async fn private(case: &Case) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let secrets = case.api::<Secret>().list(&ListParams::default()).await?;
     let mut found = BTreeMap::new();
@@ -238,7 +238,7 @@ async fn private(case: &Case) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     Ok(found)
 }
 
-/// What the attacker knows of the other namespace: what anybody who once saw its manifests and its public facts knows.
+/// The information available to the attacker: the other namespace's manifests and public facts.
 async fn known(bank: &Case) -> anyhow::Result<attempts::Known> {
     let of = |object: &'static str| async move { bank.get(object).await?.context(object) };
     let node = of("ledgernode/node-0").await?;

@@ -55,7 +55,7 @@ struct Tester {
     world: World,
     /// How many consortia there were.
     worlds: u32,
-    /// What was changed on this one.
+    /// The changes applied so far.
     past: Vec<Change>,
     /// How many changes were compared with a consortium that was made so.
     compared: u32,
@@ -177,7 +177,7 @@ impl Tester {
         Ok(broken)
     }
 
-    /// What is left of a change that was taken back. Agencies sign what changed at their next look.
+    /// The differences that remain after a change is reverted. Retries, because agencies sign again only at their next reconciliation.
     async fn is_as_before(&mut self, before: &laws::Look, under: &laws::Look) -> anyhow::Result<Vec<String>> {
         let begun = Instant::now();
         loop {

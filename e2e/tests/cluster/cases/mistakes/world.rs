@@ -309,7 +309,7 @@ fn is_under_way(look: &Look) -> bool {
     })
 }
 
-/// What keeps a namespace from being well, in its own words.
+/// The conditions that mark a namespace as unhealthy.
 fn unwell(look: &Look) -> Vec<String> {
     let usual = |it: &Value| match it["type"].as_str().unwrap_or_default() {
         "Ready" | "InSync" | "CertificatesValid" => it["status"] == "True",

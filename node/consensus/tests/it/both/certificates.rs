@@ -11,7 +11,7 @@ const SLOT: Slot = Slot { height: 1, view: 0 };
 const BLOCK: B256 = B256::repeat_byte(1);
 
 #[test]
-fn a_quorum_of_one_heights_sealers_certifies_and_nothing_less_does() {
+fn certificate_requires_a_quorum_of_its_heights_sealers() {
     let house = House::new(4, 0);
     let check =
         |c: &althing_types::CommitCertificate, sealers: &SealerSet| verify_certificate(c, suite(), GENESIS, sealers);
@@ -68,7 +68,7 @@ fn a_quorum_of_one_heights_sealers_certifies_and_nothing_less_does() {
 }
 
 #[test]
-fn validity_of_a_certificate_reads_only_the_sealer_set_of_its_height() {
+fn certificate_validity_uses_only_sealers_of_its_height() {
     let house = House::new(4, 0);
     let certificate = house.certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK);
     let stored = certificate.to_commit_certificate(&house.sealers());

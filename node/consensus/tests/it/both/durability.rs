@@ -26,7 +26,7 @@ fn before_prepare_leaves_the_vote_is_durable() {
 }
 
 #[test]
-fn before_commit_leaves_the_full_block_and_its_prepared_certificate_are_durable() {
+fn block_and_prepared_certificate_are_durable_before_commit() {
     let mut house = House::follower(4, 0);
     let candidate = house.child(1);
     let out = house.up_to_commit(&candidate);
@@ -161,7 +161,7 @@ fn a_restarted_leader_repeats_its_proposal_and_makes_no_other() {
 }
 
 #[test]
-fn a_node_that_was_locked_before_a_restart_still_claims_its_lock() {
+fn node_still_claims_its_lock_after_restart() {
     let mut house = House::follower(4, 1);
     let candidate = house.child(1);
     let before = house.up_to_commit(&candidate);
@@ -186,7 +186,7 @@ fn a_node_that_was_locked_before_a_restart_still_claims_its_lock() {
 }
 
 #[test]
-fn a_node_without_its_vote_log_abstains_through_the_height_it_is_told() {
+fn node_abstains_through_given_height_without_vote_log() {
     let mut house = House::follower(4, 0);
     let started = house.start(vec![], Some(1));
     assert_eq!(records(&started)[0].1, Record::Abstain { through: 1 });
@@ -301,7 +301,7 @@ fn prepare(house: &House, height: u64, block: B256) -> Record {
 }
 
 #[test]
-fn what_a_log_says_of_a_height_before_a_recovery_binds_no_more_and_what_it_says_since_does() {
+fn recovery_voids_only_earlier_votes_of_its_height() {
     let house = House::unstarted(4, 0);
     let (before, since) = (
         prepare(&house, 1, B256::repeat_byte(1)),
@@ -318,7 +318,7 @@ fn what_a_log_says_of_a_height_before_a_recovery_binds_no_more_and_what_it_says_
 }
 
 #[test]
-fn who_voted_in_the_old_set_votes_once_more_under_a_recovery_in_other_words() {
+fn old_sealer_votes_again_under_the_recovery_domain() {
     let slot = Slot { height: 1, view: 0 };
     let leader = House::unstarted(4, 0).leader(slot);
     let mut house = House::unstarted(4, (leader + 1) % 4);

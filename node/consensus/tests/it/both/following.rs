@@ -65,7 +65,7 @@ fn an_observer_follows_by_the_same_messages_and_never_votes() {
 }
 
 #[test]
-fn messages_from_up_to_two_heights_ahead_are_kept_and_never_penalised() {
+fn messages_up_to_two_heights_ahead_are_kept_unpenalised() {
     let mut house = House::follower(4, 0);
     let [a, ..] = house.others()[..] else { unreachable!() };
     for (height, refused) in [(2, false), (3, false), (4, true)] {
@@ -78,7 +78,7 @@ fn messages_from_up_to_two_heights_ahead_are_kept_and_never_penalised() {
         );
     }
     assert!(!Refusal::TooFarAhead.is_malice());
-    // What was kept counts when the height is reached.
+    // Buffered messages count once their height is reached.
     let (first, _) = {
         let others = house.others();
         let parent = house.child(1);

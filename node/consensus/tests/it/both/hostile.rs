@@ -35,7 +35,7 @@ fn samples() -> Vec<Message> {
 }
 
 #[test]
-fn every_message_is_read_back_as_it_was_sent_and_its_encoding_is_canonical() {
+fn every_message_round_trips_with_canonical_encoding() {
     for message in samples() {
         let bytes = encode_message(&message);
         assert_eq!(decoded(&bytes), message);

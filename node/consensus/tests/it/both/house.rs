@@ -156,7 +156,7 @@ impl House {
         self.step(Input::Executed { hash, outcome })
     }
 
-    // What the others say.
+    // Messages from the other sealers.
 
     pub(crate) fn by(&self, who: usize, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;

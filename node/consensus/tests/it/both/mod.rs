@@ -1,4 +1,4 @@
-//! What holds in every edition.
+//! Tests run in every edition.
 
 use std::sync::Arc;
 

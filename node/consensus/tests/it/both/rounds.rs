@@ -10,7 +10,7 @@ fn at(view: u64) -> Slot {
 }
 
 #[test]
-fn a_proposal_that_executes_to_something_else_is_not_voted_for_and_the_round_changes() {
+fn round_changes_without_vote_when_execution_differs() {
     let mut house = House::follower(4, 1);
     let candidate = house.child(1);
     let proposal = house.proposal(0, &candidate, vec![], None);
@@ -26,7 +26,7 @@ fn a_proposal_that_executes_to_something_else_is_not_voted_for_and_the_round_cha
 }
 
 #[test]
-fn a_certified_block_that_executes_to_something_else_halts_the_group() {
+fn group_halts_when_certified_block_executes_differently() {
     let mut house = House::follower(4, 0);
     let candidate = house.child(1);
     let proposal = house.proposal(0, &candidate, vec![], None);
@@ -56,7 +56,7 @@ fn a_certified_block_that_executes_to_something_else_halts_the_group() {
 }
 
 #[test]
-fn a_voter_refuses_a_time_more_than_15_s_ahead_and_applies_no_lower_bound() {
+fn voter_refuses_time_only_when_over_15_s_ahead() {
     let now = UNIX_MS + 1_000;
     for (unix_ms, taken) in [(now + 15_001, false), (now + 15_000, true), (1, true)] {
         let mut house = House::follower(4, 1);
@@ -148,7 +148,7 @@ fn lead(view: u64, claimant: bool) -> (House, Candidate, Vec<Output>) {
 }
 
 #[test]
-fn a_later_view_proposes_the_highest_justified_prepared_block_again() {
+fn later_view_reproposes_highest_justified_prepared_block() {
     let (house, candidate, out) = lead(2, true);
     let proposal = &proposals(&out)[0];
     assert_eq!(
@@ -161,7 +161,7 @@ fn a_later_view_proposes_the_highest_justified_prepared_block_again() {
 }
 
 #[test]
-fn a_later_view_without_a_prepared_block_asks_for_a_fresh_one_even_if_empty() {
+fn later_view_builds_even_empty_block_when_none_is_prepared() {
     let (mut house, candidate, out) = lead(2, false);
     assert!(
         out.iter()
@@ -180,7 +180,7 @@ fn a_later_view_without_a_prepared_block_asks_for_a_fresh_one_even_if_empty() {
     assert!(proposals(&built)[0].certificate.is_none());
 }
 
-/// What a proposal of a later view gives as its reason.
+/// The justification of a proposal in a later view.
 type Reasons = (Vec<RoundChange>, Option<VoteCertificate>);
 
 #[test]

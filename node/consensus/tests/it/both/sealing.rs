@@ -122,7 +122,7 @@ fn a_block_built_for_a_round_that_is_over_is_discarded() {
 }
 
 #[test]
-fn the_proposal_and_the_leaders_own_prepare_need_one_disk_synchronisation() {
+fn proposal_and_leader_prepare_share_one_disk_sync() {
     let mut house = House::led_in(4, 0);
     house.step(POOL);
     let fresh = Some(Fresh {

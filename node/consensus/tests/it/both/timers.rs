@@ -108,7 +108,7 @@ fn a_disconnected_leader_is_given_300_ms() {
 }
 
 #[test]
-fn a_leader_that_missed_its_last_turn_is_given_300_ms_until_it_proposes() {
+fn leader_gets_300_ms_to_propose_after_a_missed_turn() {
     let mut house = House::follower(4, 1);
     let reason = Reason::Waiting(B256::repeat_byte(1));
     house.step(Input::Work { reason, on: true });
@@ -208,7 +208,7 @@ fn rounds_that_decide_nothing_retire_no_transaction() {
 }
 
 #[test]
-fn a_sealer_that_followed_a_proposal_counts_as_being_in_its_view() {
+fn sealer_counts_as_in_view_after_following_its_proposal() {
     let mut house = House::follower(4, 1);
     house.step(waiting(1));
     house.wake(Timer::Round, 60_000);
@@ -246,7 +246,7 @@ fn votes_of_a_later_view_are_repeated_until_it_ends() {
 }
 
 #[test]
-fn a_timer_that_fires_early_is_set_again_and_one_that_fires_late_does_no_harm() {
+fn timer_is_reset_when_early_and_harmless_when_late() {
     let mut house = House::follower(4, 0);
     house.step(Input::Work {
         reason: Reason::Waiting(B256::repeat_byte(1)),

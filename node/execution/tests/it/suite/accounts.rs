@@ -147,7 +147,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
 }
 
 #[test]
-fn operators_are_voted_on_and_have_rows_of_both_of_fisco_s_tables() {
+fn operator_vote_updates_both_fisco_tables() {
     let mut chain = Chain::new();
     chain.agree(CHAIN_GOVERNANCE, &grant(sender(7)));
     let since = chain.height + 1;
@@ -225,7 +225,7 @@ fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
 }
 
 #[test]
-fn whatever_was_voted_transactions_meet_what_the_governance_value_says() {
+fn permissions_match_governance_after_any_votes() {
     let mut chain = Chain::new();
     let accounts: Vec<Address> = (10..15).map(|number| chain.known(number)).collect();
     // Somebody is always an operator, so that not everybody deploys.

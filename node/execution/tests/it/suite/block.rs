@@ -1,4 +1,4 @@
-//! What transactions do to the state, and which may not be in a block.
+//! State changes made by transactions, and transactions that invalidate a block.
 
 use alloy_primitives::hex;
 use althing_execution::{ExecutionError, InvalidReason, check_stateless, status};
@@ -17,7 +17,7 @@ fn invalid(
 }
 
 #[test]
-fn a_nonce_gap_a_used_nonce_and_a_duplicate_make_the_block_invalid() {
+fn block_is_invalid_with_nonce_gap_used_nonce_or_duplicate() {
     let state = state_with(&[(place(1), STORE)]);
     let tx = |nonce| Tx::call(sender(1), nonce, place(1), words(&[1, 2])).make();
     let gap = InvalidReason::NonceTooHigh {
@@ -34,7 +34,7 @@ fn a_nonce_gap_a_used_nonce_and_a_duplicate_make_the_block_invalid() {
 }
 
 #[test]
-fn a_transaction_of_another_chain_or_over_the_limits_makes_the_block_invalid() {
+fn block_is_invalid_with_wrong_chain_or_exceeded_limits() {
     let state = state_with(&[(place(1), STORE)]);
     let base = Tx::call(sender(1), 0, place(1), words(&[1, 2]));
     let cases = [
@@ -81,7 +81,7 @@ fn a_transaction_of_another_chain_or_over_the_limits_makes_the_block_invalid() {
 }
 
 #[test]
-fn what_a_pool_refuses_without_state_no_block_takes_and_the_reasons_are_equal() {
+fn stateless_check_and_block_refuse_for_the_same_reason() {
     let state = state_with(&[(place(1), STORE)]);
     let base = Tx::call(sender(1), 0, place(1), words(&[1, 2]));
     let refused = [

@@ -53,7 +53,7 @@ fn a_raised_flag_stops_a_block_before_its_first_transaction() {
 }
 
 #[test]
-fn a_raised_flag_stops_loops_and_call_trees_inside_a_transaction() {
+fn cancel_stops_loops_and_call_trees_mid_transaction() {
     for code in [LOOP_AFTER_READ, TREE_AFTER_READ] {
         let nested = proxy(place(1));
         let state = state_with(&[(place(1), code), (place(2), &nested)]);

@@ -47,7 +47,7 @@ fn pushed_and_read(creation: &str, hash: HashFn) -> U256 {
 /// The compiler writes the place of an array's elements into the code where it can, and has the EVM hash where it cannot: what the one
 /// wrote, the other does not find. That is why Keccak-256 is the default, also of the SM edition.
 #[test]
-fn an_array_holds_what_was_put_into_it_where_the_evm_hashes_as_the_compiler_did_and_silently_0_where_not() {
+fn array_reads_zero_unless_evm_and_compiler_hashes_match() {
     let (seven, nothing) = (U256::from(7), U256::ZERO);
     let (stock, of_sm) = match KIND.evm_hash {
         EvmHash::Keccak256 => (seven, nothing),

@@ -47,7 +47,7 @@ fn the_calls_of_a_majority_set_a_value_from_the_next_block_on() {
 }
 
 #[test]
-fn what_no_key_takes_and_who_has_no_seat_get_fisco_s_codes_and_change_nothing() {
+fn bad_value_or_no_seat_returns_fisco_code_without_change() {
     let mut chain = Chain::new();
     let before = chain.group();
     for (key, value) in [
@@ -72,7 +72,7 @@ fn what_no_key_takes_and_who_has_no_seat_get_fisco_s_codes_and_change_nothing() 
 }
 
 #[test]
-fn the_contract_of_our_own_takes_numbered_votes_and_takes_them_back() {
+fn own_contract_accepts_and_withdraws_numbered_votes() {
     let mut chain = Chain::new();
     let vote = |value: &str, number, seen| {
         let (key, value) = ("consensus_timeout".to_owned(), value.to_owned());

@@ -83,7 +83,7 @@ fn signatures_of_fisco_s_java_sdk_hold_and_name_its_accounts() {
 }
 
 #[test]
-fn a_signature_over_something_else_or_by_another_key_or_of_another_length_is_nobodys() {
+fn sm2_verify_fails_with_wrong_message_key_or_length() {
     let nobody = (false, Address::ZERO);
     let message = B256::repeat_byte(5);
     let [key, other] = [[7; 32], [8; 32]].map(|secret| SmSuite.account_key_of(&secret).unwrap());
@@ -127,7 +127,7 @@ fn with_gas() -> Vec<u8> {
 }
 
 #[test]
-fn gas_is_taken_by_the_word_and_for_a_verification_before_the_work() {
+fn gas_is_charged_up_front_per_word_and_verification() {
     let mut state = STATE.clone();
     let code = with_gas();
     state.apply(&changes_with(&[(place(1), &code)]));

@@ -94,7 +94,7 @@ fn a_transaction_of_java_sdk_recovers_to_its_account() {
 }
 
 #[test]
-fn what_is_built_and_signed_recovers_to_its_signer_and_a_signature_of_another_form_or_number_to_nobody() {
+fn signer_is_recovered_unless_signature_is_malformed() {
     let secret = [9; 32];
     let own = suite().account_key_of(&secret).unwrap().address();
     let recovered = |transaction| recover(&*suite(), CHAIN_ID, transaction).map(|recovered| recovered.sender);
@@ -195,7 +195,7 @@ fn a_block_that_repeats_a_randomid_is_no_block() {
 }
 
 #[test]
-fn a_randomid_of_the_last_thousand_blocks_is_used_and_an_older_one_is_not() {
+fn randomid_counts_as_used_for_1000_blocks_only() {
     let hash = suite().hash_fn();
     let mut used = RandomIds::default();
     used.follow([RandomId::new(&sender(1), &U256::from(7), hash)]);
@@ -215,7 +215,7 @@ fn a_randomid_of_the_last_thousand_blocks_is_used_and_an_older_one_is_not() {
 }
 
 #[test]
-fn a_leader_leaves_out_what_is_used_and_a_transaction_that_did_not_fit_uses_nothing() {
+fn builder_skips_used_randomids_and_uses_none_when_full() {
     let state = state_with(&[(place(1), LOOP), (place(2), READ)]);
     let endless = made(request(7, Some(place(1))), sender(1));
     let (rules, context) = (rules(), context(1));
@@ -300,7 +300,7 @@ fn the_gas_in_force_applies_and_nothing_is_paid() {
 }
 
 #[test]
-fn it_sends_no_more_than_its_account_has_and_contracts_sign_nothing() {
+fn sender_is_refused_when_underfunded_or_a_contract() {
     let mut state = state_with(&[(place(1), READ), (sender(3), READ)]);
     fund(&mut state, sender(1), 10);
     let worth = |value: u64, from| {

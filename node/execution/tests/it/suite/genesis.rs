@@ -58,7 +58,7 @@ fn multicall3_and_the_create2_deployer_work() {
 }
 
 #[test]
-fn system_contract_addresses_carry_stub_code_that_never_looks_like_success() {
+fn system_contracts_have_stub_code_that_never_succeeds() {
     let state = MemoryState::new(&changes(&[]));
     for address in system_addresses(1) {
         let there = [

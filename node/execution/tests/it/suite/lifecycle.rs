@@ -49,7 +49,7 @@ impl Chain {
 }
 
 #[test]
-fn who_deploys_a_contract_is_its_first_manager_also_through_another_contract() {
+fn deployer_is_first_manager_even_through_a_factory() {
     let mut chain = Chain::new();
     let factory = chain.deploy(sender(7), FACTORY);
     assert_eq!(chain.managers(factory), (0, vec![sender(7)]));
@@ -100,7 +100,7 @@ fn managers_and_seats_freeze_and_others_do_not() {
 }
 
 #[test]
-fn what_is_no_contract_and_what_the_ledger_is_made_of_is_never_frozen() {
+fn freeze_is_refused_for_non_contracts_and_system_contracts() {
     let mut chain = Chain::new();
     for (target, code, text) in [
         (sender(99), -51_904, "unknown: nothing is at this address"),
@@ -158,7 +158,7 @@ fn managers_make_managers_and_the_last_one_stays() {
 }
 
 #[test]
-fn a_contract_of_genesis_has_no_manager_until_a_seat_gives_it_one() {
+fn genesis_contract_has_no_manager_until_a_seat_grants_one() {
     let mut chain = Chain::new();
     let contract = place(1);
     assert_eq!(chain.managers(contract), (0, vec![]));

@@ -25,7 +25,7 @@ fn vote(node: &str, role: u8) -> Vec<u8> {
 }
 
 #[test]
-fn a_node_id_of_the_wrong_form_is_refused_in_every_call_that_names_a_node() {
+fn malformed_node_id_is_refused_in_every_call() {
     let mut chain = Chain::new();
     let before = chain.group();
     for bad in [
@@ -76,7 +76,7 @@ fn a_role_that_there_is_not_is_refused() {
 }
 
 #[test]
-fn who_has_no_seat_neither_votes_nor_withdraws_nor_takes_a_lease() {
+fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
     let mut chain = Chain::new();
     assert_eq!(chain.told(1, vote(&node(7).to_string(), 1)).0, 0);
     let before = chain.group();
@@ -108,7 +108,7 @@ fn who_has_no_seat_neither_votes_nor_withdraws_nor_takes_a_lease() {
 }
 
 #[test]
-fn a_vote_that_is_too_old_at_the_block_of_the_next_one_does_not_count() {
+fn vote_does_not_count_when_expired_before_the_next() {
     for (blocks, passes) in [(VOTE_BLOCKS, false), (VOTE_BLOCKS - 1, true)] {
         let mut chain = Chain::new();
         assert_eq!(chain.code(1, CONSENSUS, observer(7)), 0);
@@ -122,7 +122,7 @@ fn a_vote_that_is_too_old_at_the_block_of_the_next_one_does_not_count() {
 }
 
 #[test]
-fn a_proof_of_life_of_another_ledger_or_with_a_spoilt_signature_proves_nothing() {
+fn liveness_proof_fails_with_wrong_ledger_or_signature() {
     let mut chain = Chain::new();
     let height = chain.height;
     let signed = |genesis: &B256| key(1).sign(&alive_digest(suite().hash_fn(), genesis, &node(1), height, &BLOCK));
@@ -144,7 +144,7 @@ fn a_proof_of_life_of_another_ledger_or_with_a_spoilt_signature_proves_nothing()
 }
 
 #[test]
-fn a_seat_is_given_weighed_and_taken_by_votes_through_fisco_s_contract() {
+fn fisco_contract_votes_grant_reweight_and_revoke_a_seat() {
     let mut chain = Chain::new();
     let by_three =
         |chain: &mut Chain, call: Vec<u8>| [1, 2, 3].map(|seat| chain.code(seat, CHAIN_GOVERNANCE, call.clone()));

@@ -1,4 +1,4 @@
-//! What every kind of group promises. What differs between kinds is asked of [`support`].
+//! Tests run for every kind of group. [`support`] provides the parts that differ.
 
 mod accounts;
 mod agreement;

@@ -1,4 +1,4 @@
-//! What costs more here than at Ethereum, because nobody pays for gas.
+//! Operations priced higher than on Ethereum, because gas is free here.
 
 use alloy_primitives::hex;
 use althing_execution::{ExecutionError, Limit, execute_block, intrinsic_gas, status};
@@ -31,7 +31,7 @@ fn a_precompiled_contract_is_called_at_the_price_it_has_here() {
 }
 
 #[test]
-fn a_short_hash_and_a_small_event_cost_little_and_long_ones_their_time_and_room() {
+fn hashes_and_events_are_priced_by_length() {
     let of = |length: u16, opcode: &[u8]| {
         let [high, low] = length.to_be_bytes();
         let code = [&[0x61, high, low, 0x5f][..], opcode, &[0]].concat();

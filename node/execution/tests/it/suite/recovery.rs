@@ -78,7 +78,7 @@ fn block(state: &MemoryState, transactions: &[Recovered]) -> Executed {
     execute_block(&rules(), state, &NONE_USED, &context, transactions, &NEVER).unwrap()
 }
 
-/// What the call of this place was told.
+/// The code and reason returned to the transaction at index `place`.
 fn told(executed: &Executed, place: usize) -> (i64, String) {
     assert_eq!(executed.receipts[place].status, status::OK);
     let (code, reason) = <(I256, String)>::abi_decode_params(&executed.receipts[place].output).unwrap();
@@ -91,7 +91,7 @@ fn sealers(mut state: MemoryState, executed: &Executed) -> SealerSet {
 }
 
 #[test]
-fn the_first_transaction_of_the_next_block_makes_exactly_the_documents_nodes_sealers() {
+fn recovery_replaces_sealers_when_first_in_the_next_block() {
     let (state, recovery) = (state(), recovery(&[1, 3]));
     let transaction = call(0, GOVERNANCE, recover_call(&recovery));
     assert!(calls_recover(&transaction.transaction));
@@ -109,7 +109,7 @@ fn the_first_transaction_of_the_next_block_makes_exactly_the_documents_nodes_sea
 }
 
 #[test]
-fn anywhere_else_it_is_refused_with_a_sentence_and_changes_nothing() {
+fn recovery_is_refused_without_change_in_any_other_position() {
     let state = state();
     let input = recover_call(&recovery(&[1, 2, 3]));
     let nothing = || call(0, Address::ZERO, Bytes::new());
@@ -126,7 +126,7 @@ fn anywhere_else_it_is_refused_with_a_sentence_and_changes_nothing() {
 }
 
 #[test]
-fn too_few_signatures_another_parent_and_spoilt_bytes_are_refused() {
+fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
     let state = state();
     let other_parent = Recovery {
         height: HEIGHT - 1,

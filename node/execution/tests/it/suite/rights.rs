@@ -53,7 +53,7 @@ fn reason(output: &Bytes) -> String {
 }
 
 #[test]
-fn a_transaction_of_a_frozen_account_is_included_uses_its_nonce_up_and_does_nothing_else() {
+fn transaction_only_consumes_nonce_when_account_is_frozen() {
     let mut chain = Chain::new();
     let account = chain.known(7);
     let contract = chain.deploy(sender(8), STORE);
@@ -156,7 +156,7 @@ fn a_freeze_that_is_reverted_never_was() {
 }
 
 #[test]
-fn everybody_deploys_until_somebody_has_a_row_and_a_row_counts_from_the_next_block() {
+fn deployment_is_open_until_the_block_after_the_first_grant() {
     let mut chain = Chain::new();
     let granted = insert("_sys_tables_", &format!("{:#x}", sender(7)));
     let executed = chain.block(&[

@@ -80,7 +80,7 @@ fn a_recovery_is_known_by_both_before_anything_is_executed() {
 }
 
 #[test]
-fn events_of_the_ledger_and_its_refusals_are_named_by_the_hash_of_the_evm() {
+fn system_events_and_errors_use_the_evm_hash() {
     let mut chain = Chain::new();
     let vote = addObserverCall {
         node: node(7).to_string(),

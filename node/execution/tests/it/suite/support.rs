@@ -85,7 +85,7 @@ pub(crate) fn node_key(secret: &[u8; 32]) -> Arc<dyn NodeKey> {
     suite().node_key(&KIND.node_pem(secret)).unwrap()
 }
 
-/// What a request becomes when an account of the edition signs it.
+/// Signs a request with an account key of the edition under test.
 pub(crate) fn signed(request: &FiscoRequest, secret: &[u8; 32]) -> Arc<Transaction> {
     let signature = suite()
         .account_key_of(secret)
@@ -148,7 +148,7 @@ pub(crate) fn state_with(contracts: &[(Address, &[u8])]) -> MemoryState {
     MemoryState::new(&changes_with(contracts))
 }
 
-/// What makes these contracts.
+/// A change set that installs these contracts.
 pub(crate) fn changes_with(contracts: &[(Address, &[u8])]) -> ChangeSet {
     let mut changes = ChangeSet::default();
     for (address, code) in contracts {

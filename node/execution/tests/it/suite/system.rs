@@ -167,7 +167,7 @@ fn sealer(number: u8) -> Vec<u8> {
 }
 
 #[test]
-fn a_seat_s_call_records_its_vote_and_the_last_one_passes_the_change() {
+fn seat_calls_record_votes_and_the_last_passes_the_change() {
     let mut chain = Chain::new();
     assert_eq!(chain.code(1, CONSENSUS, observer(7)), 0);
     assert_eq!(chain.code(2, CONSENSUS, observer(7)), 0);
@@ -190,7 +190,7 @@ fn a_sealer_joins_once_everybody_has_proved_to_live() {
 }
 
 #[test]
-fn who_has_no_seat_and_what_is_no_node_get_fisco_s_codes_and_change_nothing() {
+fn no_seat_or_bad_node_returns_fisco_code_without_change() {
     let mut chain = Chain::new();
     let before = chain.group();
     assert_eq!(chain.code(9, CONSENSUS, observer(7)), -50_000);
@@ -212,7 +212,7 @@ fn who_has_no_seat_and_what_is_no_node_get_fisco_s_codes_and_change_nothing() {
 }
 
 #[test]
-fn a_proof_of_life_is_signed_by_the_node_about_a_block_of_this_chain() {
+fn liveness_proof_needs_node_signature_and_known_block() {
     let mut chain = Chain::new();
     for seat in 1..=3 {
         chain.code(seat, CONSENSUS, sealer(7));
@@ -299,7 +299,7 @@ fn views_are_answered_to_anybody() {
 }
 
 #[test]
-fn a_weight_that_is_none_is_refused_and_not_taken_for_another_one() {
+fn invalid_weight_is_refused_rather_than_converted() {
     let mut chain = Chain::new();
     let i256 = alloy_primitives::I256::try_from;
     for weight in [i256(0), i256(-5), i256(1_000_001), i256(1_i64 << 40)] {

@@ -30,7 +30,7 @@ pub(crate) fn transfer(to: Address, amount: u64) -> Vec<u8> {
 }
 
 #[test]
-fn an_erc20_is_deployed_and_transferred_with_receipts_and_events() {
+fn erc20_deploys_and_transfers_with_receipts_and_events() {
     let mut state = MemoryState::default();
     let created = execute(
         &state,

@@ -13,7 +13,7 @@ use super::support::{
 };
 
 #[test]
-fn transactions_receipts_and_senders_are_found_in_recent_and_in_old_blocks() {
+fn transaction_lookups_succeed_in_recent_and_old_blocks() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     let transactions: Vec<_> = (100..103).map(|n| (transaction(n), receipt(Vec::new()))).collect();
@@ -70,7 +70,7 @@ fn the_sealers_of_every_height_are_kept() {
 }
 
 #[test]
-fn a_block_that_does_not_fit_is_refused_by_name_and_nothing_is_written() {
+fn mismatched_block_is_refused_with_reason_and_not_written() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     let head = ledger.head();
@@ -228,7 +228,7 @@ fn block_is_not_readable_before_it_is_the_head() {
 }
 
 #[test]
-fn after_a_failed_write_no_block_is_taken_until_the_ledger_is_opened_again() {
+fn ledger_refuses_blocks_after_failed_write_until_reopened() {
     let disk = Arc::new(TestDisk::default());
     let (genesis, changes) = (genesis(StateKind::Storage), genesis_changes());
     let open = || {

@@ -40,7 +40,7 @@ fn overwrite(folder: &Path, column: Column, key: &[u8], value: Option<&[u8]>) {
 }
 
 #[test]
-fn a_damaged_write_ahead_log_halts_the_group_instead_of_losing_blocks() {
+fn group_halts_when_write_ahead_log_is_damaged() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     (1..=30).for_each(|number| drop(pay(&ledger, number)));

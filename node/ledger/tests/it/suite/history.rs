@@ -82,7 +82,7 @@ fn the_state_of_every_height_is_what_replaying_gave() {
 }
 
 #[test]
-fn an_account_that_goes_takes_its_slots_along_and_they_stay_in_the_past() {
+fn account_deletion_clears_slots_but_keeps_their_history() {
     for kind in [StateKind::Storage, StateKind::Mpt] {
         let folder = tempfile::tempdir().unwrap();
         let ledger = open(folder.path(), kind);

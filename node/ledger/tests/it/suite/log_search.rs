@@ -58,7 +58,7 @@ fn found(ledger: &Ledger, query: &LogQuery) -> Vec<(u64, u32, u64)> {
 }
 
 #[test]
-fn logs_match_any_of_the_addresses_and_any_topic_at_each_position() {
+fn logs_match_any_address_and_any_topic_per_position() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     chain(&ledger);
@@ -163,7 +163,7 @@ fn too_many_logs_are_an_error_and_no_cut_list() {
 }
 
 #[test]
-fn a_search_reads_no_body_and_no_receipt_of_blocks_that_cannot_match() {
+fn search_skips_bodies_and_receipts_of_unmatched_blocks() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     chain(&ledger);

@@ -1,4 +1,4 @@
-//! What the ledger promises in every edition. What differs is asked of [`support`].
+//! Ledger tests run in every edition. [`support`] provides the parts that differ.
 
 use super::EDITION;
 

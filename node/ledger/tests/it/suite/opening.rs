@@ -82,12 +82,12 @@ fn a_reopened_ledger_is_the_ledger_that_was_closed() {
 }
 
 #[test]
-fn an_acknowledged_block_survives_a_process_that_never_closes_its_ledger() {
+fn acknowledged_block_survives_unclean_shutdown() {
     let folder = tempfile::tempdir().unwrap();
     let copy = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     let head = pay(&ledger, 1);
-    // What a killed process leaves: the files as they are right after the commit, while the database is still open.
+    // Simulate a killed process: copy the files right after the commit, while the database is still open.
     for entry in std::fs::read_dir(folder.path()).unwrap() {
         let path = entry.unwrap().path();
         std::fs::copy(&path, copy.path().join(path.file_name().unwrap())).unwrap();

@@ -1,4 +1,4 @@
-//! What the state root commits to, in both kinds of state.
+//! State root tests for both kinds of state.
 
 use std::sync::Arc;
 
@@ -41,7 +41,7 @@ fn assert_linked(root: B256, nodes: &[Bytes]) {
 }
 
 #[test]
-fn a_proof_leads_from_the_root_to_the_value_by_the_hash_of_the_edition() {
+fn proof_links_root_to_value_with_the_edition_hash() {
     let (_, ledger) = in_memory(StateKind::Mpt, 10_000);
     let head = (2..=8).fold(pay(&ledger, 1), |_, number| pay(&ledger, number));
     for number in 1..=8 {

@@ -75,7 +75,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
     }
 }
 
-/// What block 0 holds: one rich account, and a contract with a slot.
+/// The state of block 0: one funded account and a contract with one slot.
 pub(crate) fn genesis_changes() -> ChangeSet {
     let code = Bytes::from_static(&[0x60, 0x00]);
     let code_hash = alloy_primitives::keccak256(&code);
@@ -151,7 +151,7 @@ pub(crate) fn receipt(logs: Vec<Log>) -> Receipt {
     }
 }
 
-/// What a block shall hold.
+/// The contents of a block to build.
 #[derive(Default)]
 pub(crate) struct Content {
     pub(crate) changes: ChangeSet,

@@ -138,7 +138,7 @@ async fn simultaneous_dials_end_in_one_pair_of_connections() {
         let at_first = first.receives(group(1), 7);
         let one_pair = || first.connections() == [1, 1] && second.connections() == [1, 1];
         until("one connection per lane", one_pair).await;
-        // What is sent on the remaining pair arrives, once the loser of a tie is gone on both ends.
+        // Frames arrive on the remaining pair once both ends have closed the connection that lost the tie-break.
         let mut number = 0_u32;
         until("a frame arrives on each lane", || {
             number += 1;
@@ -157,7 +157,7 @@ async fn simultaneous_dials_end_in_one_pair_of_connections() {
 }
 
 #[tokio::test]
-async fn a_second_process_under_a_live_identity_is_refused_and_reported() {
+async fn second_process_with_live_identity_is_refused_and_reported() {
     let (root, a, b) = parties();
     let serving = start(&a, &root, &[]).await;
     let original = start(&b, &root, &[&serving]).await;
@@ -192,7 +192,7 @@ async fn a_peer_that_restarts_on_the_same_identity_reconnects() {
 }
 
 #[tokio::test]
-async fn a_node_finds_a_peer_again_that_restarts_behind_the_same_address() {
+async fn node_reconnects_when_peer_restarts_at_the_same_address() {
     let (root, a, b) = parties();
     let mut fixed = config();
     let peer = start_with(fixed.clone(), settings(&b, &root, &[])).await;

@@ -1,4 +1,4 @@
-//! What is malformed, too long, too much or too slow costs its sender and nobody else.
+//! Malformed, oversized, excessive or slow traffic affects only its sender.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -115,7 +115,7 @@ async fn a_slow_reader_of_one_group_does_not_block_another() {
 }
 
 #[tokio::test]
-async fn a_peer_that_does_not_read_costs_no_caller_any_time_and_is_given_up() {
+async fn stalled_peer_blocks_no_caller_and_is_disconnected() {
     let (root, a, b) = parties();
     let mut config = config();
     config.limits.queue_bytes = 1 << 20;

@@ -1,4 +1,4 @@
-//! What holds in every edition.
+//! Tests run in every edition.
 
 pub(crate) mod pki;
 pub(crate) mod raw;

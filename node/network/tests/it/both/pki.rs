@@ -230,7 +230,7 @@ fn moment(at: OffsetDateTime) -> Vec<u8> {
     }
 }
 
-/// What a key may be used for, as the bits of `keyUsage`.
+/// The bits of `keyUsage`.
 pub(crate) mod usage {
     pub(crate) const DIGITAL_SIGNATURE: u8 = 0x80;
     pub(crate) const KEY_AGREEMENT: u8 = 0x08;
@@ -238,7 +238,7 @@ pub(crate) mod usage {
     pub(crate) const LISTS: u8 = 0x02;
 }
 
-/// What a key may be used for, as `extendedKeyUsage` says it.
+/// The purposes in `extendedKeyUsage`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Extended {
     ServerAuth = 1,
@@ -246,7 +246,7 @@ pub(crate) enum Extended {
     EmailProtection = 4,
 }
 
-/// What a certificate says.
+/// The fields of a certificate to issue.
 #[derive(Clone, Debug)]
 pub(crate) struct Params {
     pub(crate) common_name: String,
@@ -263,7 +263,7 @@ pub(crate) struct Params {
     pub(crate) spki: Option<Vec<u8>>,
     /// Whether the signature's algorithm has parameters that say nothing.
     pub(crate) has_null: bool,
-    /// What becomes of the issuer's signature.
+    /// A mutation applied to the issuer's signature.
     pub(crate) signature: fn(&mut Vec<u8>),
 }
 
@@ -367,7 +367,7 @@ pub(crate) struct Authority {
     name: Vec<u8>,
     pub(crate) key: Key,
     pub(crate) pem: String,
-    /// What a certificate issued here is followed by in its file.
+    /// The PEM chain appended to each certificate that this authority issues.
     above: String,
 }
 

@@ -1,4 +1,4 @@
-//! Who is not let in: refused, and counted by its reason on the serving side.
+//! Refused peers, counted by reason on the accepting side.
 
 use althing_network::{Direction, Lane, PeerAddress, RefusalReason, Serial};
 use althing_sm_tls::HANDSHAKE_IDENTIFIER;
@@ -143,7 +143,7 @@ async fn a_key_of_no_edition_is_refused() {
 }
 
 #[tokio::test]
-async fn a_key_on_the_other_editions_curve_under_an_agency_of_this_one_is_refused() {
+async fn node_key_is_refused_when_on_the_other_editions_curve() {
     let house = house().await;
     let other = Key::on(edition().other().curve());
     let dial = showing(&house.agency, |params| params.spki = Some(other.spki()));
@@ -169,7 +169,7 @@ async fn a_key_off_the_curve_is_refused() {
 }
 
 #[tokio::test]
-async fn a_certificate_whose_signature_is_cut_or_in_another_form_is_refused() {
+async fn certificate_is_refused_when_signature_is_malformed() {
     let changes: [fn(&mut Vec<u8>); 4] = [
         |signature| signature.truncate(20),
         Vec::clear,
@@ -190,7 +190,7 @@ async fn a_certificate_whose_signature_is_cut_or_in_another_form_is_refused() {
 }
 
 #[tokio::test]
-async fn a_handshake_whose_signature_is_cut_or_in_another_form_is_refused() {
+async fn handshake_is_refused_when_signature_is_malformed() {
     let changes: [fn(&mut Vec<u8>); 3] = [
         |signature| signature.truncate(20),
         Vec::clear,
@@ -264,7 +264,7 @@ async fn a_node_of_a_blacklisted_agency_is_refused() {
 }
 
 #[tokio::test]
-async fn a_blacklisted_serial_is_refused_be_it_the_nodes_or_the_agencys() {
+async fn blacklisted_node_or_agency_serial_is_refused() {
     for blacklisted in ["00:0a:0b", "7f:0c"] {
         let root = chain("trade");
         let agency = root.agency_with("agency-a", |params| params.serial_number = pki::serial(&[0x7f, 0x0c]));
@@ -339,7 +339,7 @@ async fn our_own_identity_from_elsewhere_is_refused() {
 }
 
 #[tokio::test]
-async fn an_address_where_another_node_answers_than_configured_is_refused() {
+async fn dial_is_refused_when_an_unexpected_node_answers() {
     let house = house().await;
     let files = house.agency.node("node-1");
     let mut wanted = settings(&files, &house.root, &[]);

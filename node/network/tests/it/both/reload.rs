@@ -43,7 +43,7 @@ async fn a_node_id_added_to_the_blacklist_loses_its_live_connections() {
 }
 
 #[tokio::test]
-async fn certificates_reload_with_the_same_key_while_live_connections_go_on() {
+async fn certificate_reload_keeps_connections_when_key_is_same() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
     let key = pki::key();
@@ -108,7 +108,7 @@ async fn settings_that_cannot_be_used_change_nothing() {
 }
 
 #[tokio::test]
-async fn a_chain_certificate_rolls_over_without_a_gap_and_the_old_one_goes() {
+async fn chain_rollover_has_no_gap_and_retires_old_certificate() {
     let (old, new) = (chain("trade"), chain("trade 2"));
     let key = pki::key();
     let own = old.agency("agency-a").issue("node-0", &key, |_| {});
@@ -136,7 +136,7 @@ async fn a_chain_certificate_rolls_over_without_a_gap_and_the_old_one_goes() {
 }
 
 #[tokio::test]
-async fn a_renewed_certificate_is_shown_to_live_peers_and_stands_when_the_old_chain_certificate_goes() {
+async fn renewed_certificate_keeps_peers_when_old_chain_is_removed() {
     let (old, new) = (chain("trade"), chain("trade 2"));
     let keys = [pki::key(), pki::key()];
     let under = |root: &pki::Authority| {
@@ -189,7 +189,7 @@ async fn a_renewed_certificate_is_shown_to_live_peers_and_stands_when_the_old_ch
 }
 
 #[tokio::test]
-async fn certificates_under_a_chain_that_is_not_trusted_yet_change_nothing_until_it_is() {
+async fn new_certificates_are_ignored_until_their_chain_is_trusted() {
     let (old, new) = (chain("trade"), chain("trade 2"));
     let key = pki::key();
     let first = old.agency("agency-a").issue("node-0", &key, |_| {});

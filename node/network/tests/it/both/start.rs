@@ -1,4 +1,4 @@
-//! What keeps a network from starting, in words that name the file, what was found and what to do.
+//! Start-up errors, which must name the file, the problem and the remedy.
 
 use althing_network::{Network, PeerAddress, PemText, Settings, StartError};
 use prometheus_client::registry::Registry;

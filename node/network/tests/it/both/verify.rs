@@ -29,7 +29,7 @@ fn verify(chain: &[CertificateDer<'_>], roots: &TrustSet) -> Result<PeerIdentity
 }
 
 #[test]
-fn an_identity_is_the_key_and_the_agency_is_the_name_under_the_chain() {
+fn identity_is_the_key_and_agency_is_the_name_below_root() {
     let root = chain("trade");
     let files = root
         .agency("agency-a")
@@ -50,7 +50,7 @@ fn an_identity_is_the_key_and_the_agency_is_the_name_under_the_chain() {
 }
 
 #[test]
-fn a_blacklisted_agency_is_out_whatever_stands_between_it_and_the_node() {
+fn blacklisted_agency_is_refused_despite_intermediates() {
     let root = chain("trade");
     let files = root.agency("agency-a").agency("site-1").node("node-0");
     for name in ["agency-a", "site-1"] {
@@ -65,7 +65,7 @@ fn a_blacklisted_agency_is_out_whatever_stands_between_it_and_the_node() {
 }
 
 #[test]
-fn several_chain_certificates_are_trusted_at_once_and_their_order_does_not_matter() {
+fn several_chain_certificates_are_trusted_in_any_order() {
     let (old, new) = (chain("trade"), chain("trade"));
     for root in [&old, &new] {
         assert!(verify(&ders(&root.agency("agency-a").node("node-0")), &trust(&[&old, &new])).is_ok());
@@ -100,7 +100,7 @@ fn a_chain_certificate_out_of_its_validity_vouches_for_nobody() {
 }
 
 #[test]
-fn a_certificate_with_any_byte_changed_is_refused_without_a_panic() {
+fn certificate_is_refused_when_any_byte_changes() {
     let root = chain("trade");
     let good = ders(&root.agency("agency-a").node("node-0"));
     let roots = trust(&[&root]);
@@ -127,7 +127,7 @@ fn a_certificate_with_any_byte_changed_is_refused_without_a_panic() {
 }
 
 #[test]
-fn a_certificate_without_extended_usage_is_a_nodes_as_fisco_issues_them() {
+fn node_certificate_is_accepted_without_extended_usage() {
     let root = chain("trade");
     let files = root
         .agency("agency-a")
@@ -182,7 +182,7 @@ fn client(agency: &Authority, unit: &str) -> NodeFiles {
 }
 
 #[test]
-fn a_client_is_known_by_its_unit_and_by_the_key_of_the_agency_that_signed_it() {
+fn client_is_identified_by_unit_and_issuing_agency_key() {
     let root = chain("trade");
     let (a, b) = (root.agency("agency-a"), root.agency("agency-a"));
     let trust = trust(&[&root]);

@@ -1,4 +1,4 @@
-//! What only administrators ask, on plain listeners; certificates are shown to the real node in its own tests.
+//! Administrative methods on plain listeners. The node's own tests cover certificates.
 
 use althing_rpc::{Limits, ServeConfig};
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ async fn at_all_addresses() -> TestServer {
 }
 
 #[tokio::test]
-async fn the_status_of_a_node_is_one_object_with_every_field_an_operator_reads() {
+async fn node_status_has_every_field_the_operator_reads() {
     let server = start(Limits::default()).await;
     let status = server.result("althing_status", json!([])).await;
     assert_eq!(
@@ -56,7 +56,7 @@ async fn the_status_of_a_node_is_one_object_with_every_field_an_operator_reads()
 }
 
 #[tokio::test]
-async fn a_plain_port_that_other_machines_reach_administers_nothing_and_says_what_is_needed() {
+async fn plain_port_refuses_administration_when_not_loopback() {
     let server = at_all_addresses().await;
     let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let url = format!("http://127.0.0.1:{}/", server.handle.local_addr.port());

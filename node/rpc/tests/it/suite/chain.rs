@@ -473,7 +473,7 @@ impl GroupBackend for MemoryGroup {
 }
 
 impl MemoryGroup {
-    /// What this chain asks of FISCO's format.
+    /// Applies this chain's admission rules for FISCO's format.
     fn check_fisco(&self, transaction: &Transaction) -> Result<(), SubmitError> {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());

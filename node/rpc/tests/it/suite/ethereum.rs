@@ -33,7 +33,7 @@ async fn a_block_has_every_field_its_readers_need() {
 }
 
 #[tokio::test]
-async fn a_block_is_found_by_tag_number_and_hash_and_an_unknown_one_is_null() {
+async fn block_is_found_by_tag_number_or_hash_else_null() {
     let server = server().await;
     let head = server.result("eth_getBlockByNumber", json!(["latest", false])).await;
     for tag in ["pending", "safe", "finalized", "0x2"] {
@@ -182,7 +182,7 @@ async fn refusals_use_the_words_that_tools_match() {
 }
 
 #[tokio::test]
-async fn a_batch_of_transactions_is_answered_in_order_beside_other_questions() {
+async fn mixed_batch_of_transactions_is_answered_in_order() {
     let server = server().await;
     let question =
         |id: u64, method: &str, params: Value| json!({"jsonrpc": "2.0", "id": id, "method": method, "params": params});
@@ -412,7 +412,7 @@ async fn events_are_found_by_range_hash_address_and_topic() {
 }
 
 #[tokio::test]
-async fn a_wrong_range_of_events_is_an_error_and_never_an_empty_answer() {
+async fn log_query_fails_when_range_is_invalid() {
     let server = server().await;
     for (filter, code, words) in [
         (

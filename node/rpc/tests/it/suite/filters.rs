@@ -22,7 +22,7 @@ async fn a_block_filter_has_every_block_once() {
 }
 
 #[tokio::test]
-async fn a_log_filter_has_what_is_new_and_its_logs_are_the_whole_range() {
+async fn log_filter_returns_new_changes_and_logs_of_whole_range() {
     let server = start(Limits::default()).await;
     let id = server
         .result("eth_newFilter", json!([{"fromBlock": "0x0", "address": TOKEN}]))
@@ -45,7 +45,7 @@ async fn a_log_filter_has_what_is_new_and_its_logs_are_the_whole_range() {
 }
 
 #[tokio::test]
-async fn a_log_filter_skips_nothing_when_more_came_than_one_answer_holds() {
+async fn log_filter_skips_nothing_when_answer_overflows() {
     let server = start(Limits {
         log_results: 2,
         ..Limits::default()

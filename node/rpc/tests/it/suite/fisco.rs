@@ -60,7 +60,7 @@ async fn consensus_and_sync_have_fiscos_shapes() {
 }
 
 #[tokio::test]
-async fn blocks_have_fiscos_shape_and_a_number_is_hex_decimal_text_or_json() {
+async fn blocks_have_fisco_shape_for_every_number_format() {
     let server = start(Limits::default()).await;
     assert_eq!(server.result("getBlockNumber", json!([1])).await, "0x2");
     let block = server.result("getBlockByNumber", json!([1, "0x1", false])).await;
@@ -201,7 +201,7 @@ async fn fiscos_methods_name_their_group_at_every_path() {
 }
 
 #[tokio::test]
-async fn a_transaction_in_fiscos_format_is_sent_by_both_methods_and_read_by_both_clients() {
+async fn fisco_transaction_is_sent_and_read_through_both_apis() {
     let server = start(Limits::default()).await;
     let (one, other) = (fisco(fisco_request(2)), fisco(fisco_request(3)));
     let hash = server

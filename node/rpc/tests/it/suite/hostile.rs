@@ -1,5 +1,4 @@
-//! What is malformed, too long, too deep or too slow costs its sender, never the node: after each, the next client is
-//! served.
+//! Malformed, oversized, deeply nested and slow requests affect only their sender: the next client is still served.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -51,7 +50,7 @@ async fn a_body_that_does_not_arrive_is_given_up() {
 }
 
 #[tokio::test]
-async fn a_client_whose_bodies_never_end_keeps_no_other_from_being_served() {
+async fn endless_bodies_do_not_block_other_clients() {
     let server = start(Limits::default()).await;
     let begun = b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 16000000\r\n\r\n{";
     let mut held = Vec::new();
@@ -77,7 +76,7 @@ async fn a_connection_without_a_request_or_with_half_a_head_is_closed() {
 }
 
 #[tokio::test]
-async fn a_tls_handshake_that_does_not_come_or_is_none_is_given_up_and_counted() {
+async fn stalled_or_invalid_tls_handshake_is_dropped_and_counted() {
     let server_tls = tls(&[&rustls::version::TLS13]).0;
     let server = try_start(ServeConfig {
         tls: Some(Arc::new(FixedTls(Arc::new(server_tls)))),
@@ -124,7 +123,7 @@ async fn what_is_no_http_or_has_an_over_long_head_is_refused() {
 }
 
 #[tokio::test]
-async fn an_over_long_body_that_names_no_length_is_refused_at_the_limit() {
+async fn body_without_length_is_refused_at_the_limit() {
     let server = start(Limits {
         body_bytes: 1000,
         ..impatient()
@@ -206,7 +205,7 @@ async fn an_odd_id_version_or_envelope_is_an_error_or_is_echoed() {
 }
 
 #[tokio::test]
-async fn an_over_long_batch_and_deep_json_are_refused_over_web_socket_too() {
+async fn web_socket_refuses_long_batch_and_deep_json() {
     let server = start(Limits {
         batch_length: 2,
         ..Limits::default()
@@ -391,7 +390,7 @@ async fn web_sockets_count_as_connections() {
 }
 
 #[tokio::test]
-async fn batches_beyond_the_requests_in_flight_wait_and_are_all_answered() {
+async fn batches_over_in_flight_limit_wait_and_are_answered() {
     let server = start(Limits {
         requests_in_flight: 1,
         request_timeout: Duration::from_millis(50),
@@ -414,7 +413,7 @@ async fn batches_beyond_the_requests_in_flight_wait_and_are_all_answered() {
 }
 
 #[tokio::test]
-async fn many_notifications_and_malformed_entries_of_a_batch_cost_nothing_more() {
+async fn notifications_and_malformed_batch_entries_add_no_cost() {
     let server = start(Limits::default()).await;
     let notification = json!({"jsonrpc": "2.0", "method": "eth_call", "params": [{"to": NEVER_ENDS}]});
     let one = json!({"jsonrpc": "2.0", "id": 9, "method": "eth_chainId"});

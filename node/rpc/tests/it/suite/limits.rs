@@ -79,7 +79,7 @@ async fn deep_json_is_refused_and_never_recursed_into() {
 }
 
 #[tokio::test]
-async fn a_search_over_too_many_blocks_or_for_too_many_events_is_refused() {
+async fn log_query_is_refused_when_over_block_or_event_limit() {
     let server = start(Limits {
         log_range: 2,
         log_results: 1,

@@ -1,4 +1,4 @@
-//! What the listener promises in every edition. What differs is asked of [`transactions`].
+//! Listener tests common to all editions. The differences are confined to [`transactions`].
 
 use super::EDITION;
 

@@ -34,7 +34,7 @@ fn request(id: u64, method: &str, params: Value) -> Value {
 }
 
 #[tokio::test]
-async fn a_pending_transactions_receipt_comes_as_soon_as_it_is_committed() {
+async fn pending_receipt_is_returned_on_commit() {
     let server = start(long()).await;
     let sent = dynamic_fee(7, Some(TOKEN));
     let hash = server.group.pend(&sent);
@@ -118,7 +118,7 @@ async fn lost_events_do_not_lose_a_receipt() {
 }
 
 #[tokio::test]
-async fn beyond_the_waits_accepted_a_pending_transactions_receipt_is_null_at_once() {
+async fn pending_receipt_is_null_at_once_when_over_wait_limit() {
     let server = start(Limits {
         receipt_waits: 1,
         ..long()
@@ -264,7 +264,7 @@ async fn a_batch_may_send_a_transaction_and_ask_for_its_receipt() {
 
 /// ethers polls block numbers from one that came in a batch with "no receipt": that number must be the older one.
 #[tokio::test]
-async fn no_receipt_in_a_batch_is_younger_than_every_block_number_in_it() {
+async fn batch_has_no_receipt_above_its_highest_block_number() {
     let server = start(Limits {
         receipt_wait: Duration::ZERO,
         ..Limits::default()
@@ -301,7 +301,7 @@ async fn a_web_socket_waits_and_answers_other_questions_meanwhile() {
 
 /// ethers' `waitForTransaction` subscribes to heads after it heard of a receipt newer than its block number.
 #[tokio::test]
-async fn a_subscription_after_a_wait_begins_with_the_block_that_ended_it() {
+async fn subscription_starts_at_block_that_ended_receipt_wait() {
     let server = start(long()).await;
     let mut socket = Socket::open(&server).await;
     server.group.commit(vec![]);

@@ -144,7 +144,7 @@ fn transfer_log(amount: u64) -> Log {
     }
 }
 
-/// What the "EVM" of this chain does: calls of the token emit one event, calls of one address revert.
+/// A fake EVM: calls to the token emit one event, and calls to `REVERTS` revert.
 pub(crate) fn execute(recovered: &Recovered, cumulative: &mut u64) -> Receipt {
     let transaction = &recovered.transaction;
     let to = transaction.to();

@@ -188,7 +188,7 @@ async fn no_method_fails_on_parameters_of_the_wrong_kind() {
         for params in &odd {
             let answer = server.ask_at("/", method, params.clone()).await;
             let code = answer["error"]["code"].as_i64().unwrap_or_default();
-            // What a pool refuses has the node's own failure as its code in FISCO's methods, and a status as data.
+            // FISCO's methods also use the internal error code for pool refusals, but add a status as data.
             let failed = code == -32603 && answer["error"]["data"].is_null();
             assert!(code != -32601 && !failed, "{method} {params}: {answer}");
         }
@@ -224,7 +224,7 @@ async fn a_bare_curl_is_served_and_a_page_must_name_json() {
 }
 
 #[tokio::test]
-async fn a_wallets_preflight_is_answered_and_a_foreign_origin_is_not_let_in() {
+async fn cors_answers_preflight_and_refuses_foreign_origin() {
     let preflight = |url: String, origin: &'static str| {
         reqwest::Client::new()
             .request(reqwest::Method::OPTIONS, url)

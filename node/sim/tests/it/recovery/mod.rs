@@ -1,8 +1,8 @@
-//! A group whose quorum is gone for ever goes on by a recovery (ADR 0016), under every order of messages, restarts and returns: those who
-//! take it up never part, nobody signs twice in one domain, and who comes back follows.
+//! Recovery of a group that has permanently lost its quorum (ADR 0016), under any order of messages, restarts and returns: nodes that adopt
+//! the recovery never fork, no node signs twice in one domain, and returning nodes follow.
 //!
-//! A world of its own, smaller than the cluster: the true core and vote log, blocks that say whether they carry the recovery, disks that
-//! are at once durable. What the shell of a node decides about a recovery is decided here alike.
+//! The model is smaller than the cluster: the real core and vote log, blocks flagged as carrying the recovery, and instantly durable disks.
+//! It mirrors the decisions that a node's shell makes about a recovery.
 
 mod post;
 mod world;
@@ -15,7 +15,7 @@ use althing_types::{GroupId, Recovery, SealerSet};
 
 use world::{Event, GENESIS, World, carries};
 
-/// What came of a seed, so that the test can say that it saw everything.
+/// Coverage counters, so that the test can assert that every case occurred.
 #[derive(Default)]
 struct Seen {
     votes_before: u64,
@@ -94,7 +94,7 @@ fn run(seed: u64, seen: &mut Seen) {
     judge(seed, &mut world, live, &before, is_early, seen);
 }
 
-/// Nobody who has taken it up parts from another who has; and where the lost ones stayed away until all had, everybody goes on.
+/// Asserts that nodes that adopted the recovery agree, and that all nodes progress if the lost ones returned only after all had.
 fn judge(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>, is_early: bool, seen: &mut Seen) {
     let recovery = world.recovery.clone().unwrap();
     let at = usize::try_from(recovery.height).unwrap();
@@ -149,7 +149,7 @@ fn judge(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>,
 }
 
 #[test]
-fn a_group_that_lost_its_quorum_goes_on_by_a_recovery_without_a_fork_whoever_comes_back() {
+fn recovery_resumes_group_without_fork_when_nodes_return() {
     let mut seen = Seen::default();
     for seed in 0..160 {
         run(seed, &mut seen);

@@ -1,4 +1,4 @@
-//! What travels between nodes: messages, and blocks for who is behind.
+//! Delivery of messages between nodes, and of blocks to lagging nodes.
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::{
@@ -30,7 +30,7 @@ impl World {
         }
     }
 
-    /// Nobody signs two things of one round in one domain.
+    /// Asserts that no node signs conflicting messages for one round in one domain.
     pub(super) fn note(&mut self, node: usize, bytes: &Bytes) {
         let (digest, bytes) = unwrap(bytes);
         let message = decode_message(&bytes, LIMITS, &Reader::new(self.crypto.suite.hash_fn())).unwrap();

@@ -77,7 +77,7 @@ pub(super) struct World {
     pub(super) peers: Vec<Peer>,
     pub(super) ids: Vec<NodeId>,
     pub(super) recovery: Option<Recovery>,
-    /// What each node signed, by domain and round.
+    /// The messages signed by each node, by domain and round.
     pub(super) signed: BTreeMap<(usize, Option<B256>, Slot, Phase), String>,
 }
 
@@ -156,7 +156,7 @@ impl World {
         head.unwrap_or_else(|| Block::genesis().head(hash))
     }
 
-    /// Who seals the block above this part of a chain, where that does not carry a recovery itself.
+    /// The sealers of the block after `chain`, unless that block itself carries a recovery.
     pub(super) fn sealers_after(&self, chain: &[Stored]) -> SealerSet {
         match &self.recovery {
             Some(recovery) if chain.iter().any(|stored| carries(&stored.block)) => recovery.sealers.clone(),
@@ -176,7 +176,7 @@ impl World {
         (self.head(node).height == recovery.height).then_some(Recovered { height, digest })
     }
 
-    /// What the newest block was decided under.
+    /// The recovery under which the newest block was decided, if any.
     pub(super) fn recovered_head(&self, node: usize) -> Option<Recovered> {
         let newest = self.peers[node].chain.last().filter(|stored| carries(&stored.block))?;
         Some(Recovered {
@@ -354,7 +354,7 @@ impl World {
         Input::Built { slot, fresh }
     }
 
-    /// What a shell does with the recovery in its folder: at its block it takes it up, once and for good.
+    /// Models the shell: a node that holds the recovery adopts it permanently on reaching its block.
     pub(super) fn look(&mut self, node: usize) {
         let peer = &self.peers[node];
         let Some(recovery) = self.recovery.clone().filter(|_| peer.holds && !peer.taken && peer.up) else {

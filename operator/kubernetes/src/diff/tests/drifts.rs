@@ -1,4 +1,4 @@
-//! Whatever somebody changes by hand is found and repaired.
+//! Manual edits are detected and repaired.
 
 use serde_json::json;
 
@@ -11,7 +11,7 @@ use ChildKind::{
     ConfigMap, NetworkPolicy, PersistentVolumeClaim, PodDisruptionBudget, Secret, Service, ServiceAccount, StatefulSet,
 };
 
-/// Who edits what, and the field it shows in.
+/// Manual edits, each with its object and the field reported as drifted.
 const DRIFTS: &[(&str, ChildKind, &str, &str, Edit)] = &[
     (
         "an edited image",

@@ -1,4 +1,4 @@
-//! What is at rest, and an API server to try writes on.
+//! Tests of converged objects, and a fake API server.
 
 mod drifts;
 mod random;
@@ -43,7 +43,7 @@ impl Case {
         writes(&self.children, &self.live)
     }
 
-    /// What an API server would make of the writes.
+    /// Applies the writes as an API server would.
     pub(super) fn carry_out(&mut self, writes: &Writes) {
         for apply in &writes.apply {
             let child = &apply.child;
@@ -117,7 +117,7 @@ pub(super) fn container(body: &mut Value) -> &mut Value {
 }
 
 #[test]
-fn what_was_applied_is_at_rest_whatever_the_api_server_filled_in() {
+fn applied_child_needs_no_write_when_server_adds_defaults() {
     assert_eq!(Case::new().writes(), Writes::default());
 }
 

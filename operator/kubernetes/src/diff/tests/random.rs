@@ -63,7 +63,7 @@ thread_local! {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(512))]
 
-    /// Whatever field of whatever child somebody removes, replaces or adds: one round makes it right, or names it.
+    /// After any field of any child is removed, replaced or added, one round repairs or reports it.
     #[test]
     fn any_edit_is_repaired_by_one_round_or_named(
         child in any::<prop::sample::Index>(),

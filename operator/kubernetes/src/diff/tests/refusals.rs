@@ -1,4 +1,4 @@
-//! What is not written: what cannot be changed, and what is somebody else's. What is pruned, and what never is.
+//! Writes that are refused (immutable fields, foreign objects), and the limits of pruning.
 
 use serde_json::json;
 
@@ -63,7 +63,7 @@ fn what_cannot_be_changed_is_named_and_not_written() {
 }
 
 #[test]
-fn somebody_elses_object_is_never_written_over_and_its_pod_is_not_made() {
+fn foreign_object_is_not_overwritten_and_blocks_its_pod() {
     let strangers: [(&str, Edit); 5] = [
         ("not labelled", |body| {
             body["metadata"]
@@ -129,7 +129,7 @@ fn a_child_that_is_being_deleted_is_waited_for() {
 }
 
 #[test]
-fn what_is_no_longer_wanted_of_a_lowered_owner_goes_as_it_was_seen() {
+fn unwanted_child_is_pruned_as_observed() {
     let mut case = Case::new();
     let mut body = case.live[&(Service, "node-0".to_owned())].body().clone();
     merge(
@@ -157,7 +157,7 @@ fn what_is_no_longer_wanted_of_a_lowered_owner_goes_as_it_was_seen() {
 }
 
 #[test]
-fn rule_2_keys_data_records_and_pods_are_never_pruned_and_nothing_of_a_held_owner() {
+fn rule_2_pruning_spares_keys_data_records_pods_and_held_owners() {
     let mut case = Case::new();
     for (kind, from) in [
         (Secret, "node-0-certificate"),

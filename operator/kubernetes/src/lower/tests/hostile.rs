@@ -14,7 +14,7 @@ use crate::names::annotation;
 const NASTY: &str = "\"}], \"hostNetwork\": true, \"x\": [{\"\n---\nkind: Secret\n${HOME} $(id) {{ .Values }}";
 
 #[test]
-fn rule_8_text_from_a_manifest_reaches_a_body_as_one_text_and_nothing_else() {
+fn rule_8_manifest_text_stays_one_string_in_body() {
     let mut town = Town::four_agencies();
     town.facts = LiveFacts::of(&applied(&town.children()));
     let clean = town.child(ChildKind::StatefulSet, "node-0");

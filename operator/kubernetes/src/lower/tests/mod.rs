@@ -1,4 +1,4 @@
-//! What children look like, and what leaves them as they are.
+//! The shape of lowered children, and the changes that must not affect them.
 
 mod hostile;
 mod pods;
@@ -35,7 +35,7 @@ fn yaml(children: &[Child], kind: ChildKind) -> String {
             }
         }
         if let Some(process) = body.pointer_mut("/spec/template/metadata/annotations/althing.dev~1process") {
-            // What goes into the digest is the text of config.ini, which is shown whole elsewhere.
+            // The digest covers the text of config.ini, which is shown in full elsewhere.
             let mut read: Value = serde_json::from_str(process.as_str().unwrap()).unwrap();
             read["restartDigest"] = json!("0x…");
             *process = json!(read.to_string());
@@ -97,7 +97,7 @@ fn is_owned_and_labelled(child: &Child) {
 }
 
 #[test]
-fn rule_2_data_and_records_have_no_owner_unless_the_manifest_says_delete() {
+fn rule_2_data_and_records_have_owner_only_with_delete_policy() {
     let mut town = Town::four_agencies();
     let is_owned = |child: &Child| child.body["metadata"].get("ownerReferences").is_some();
     let claim = |town: &Town| town.child(ChildKind::PersistentVolumeClaim, "node-0-data");
@@ -135,7 +135,7 @@ fn rule_3_no_private_key_is_in_any_child() {
 }
 
 #[test]
-fn rendering_again_or_by_another_version_of_the_operator_gives_the_same() {
+fn rendering_is_stable_across_runs_and_operator_versions() {
     let mut town = Town::four_agencies();
     town.facts = LiveFacts::of(&applied(&town.children()));
     let first = town.children();
@@ -198,7 +198,7 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
 }
 
 #[test]
-fn a_certificate_as_it_is_issued_and_as_it_is_lowered_is_the_same_object() {
+fn issued_certificate_equals_lowered_certificate() {
     for (edition, expected) in [
         (Cryptography::Standard, 1 + 4 * 3 + 6),
         (Cryptography::Sm, 1 + 4 * 4 + 6 * 2),
@@ -221,7 +221,7 @@ fn a_certificate_as_it_is_issued_and_as_it_is_lowered_is_the_same_object() {
 }
 
 #[test]
-fn what_serves_clients_of_the_sm_edition_lies_in_secrets_of_its_own_and_in_a_folder_of_the_pod() {
+fn sm_client_identities_get_own_secrets_and_pod_folder() {
     let town = Town::in_edition(Cryptography::Sm);
     let children: Vec<_> = town
         .children()
@@ -241,7 +241,7 @@ fn what_serves_clients_of_the_sm_edition_lies_in_secrets_of_its_own_and_in_a_fol
 }
 
 #[test]
-fn clients_of_the_sm_edition_trust_the_client_authority_and_send_nothing_along_that_is_under_the_chain() {
+fn sm_clients_use_client_authority_instead_of_chain() {
     let town = Town::in_edition(Cryptography::Sm);
     let authority = Identity::ClientAuthority(AgencyName::new("agency-a").unwrap());
     let authority = town.observed.identities[&authority].certificate.clone().unwrap();
@@ -260,7 +260,7 @@ fn clients_of_the_sm_edition_trust_the_client_authority_and_send_nothing_along_t
 }
 
 #[test]
-fn a_certificate_secret_leads_with_its_leaf_and_trusts_the_chain() {
+fn certificate_secret_starts_with_leaf_and_trusts_chain() {
     let town = Town::four_agencies();
     let file = |secret: &str, file: &str| text_of(&town, secret, file);
     let found = |identity: Identity| town.observed.identities[&identity].certificate.clone().unwrap();
@@ -277,7 +277,7 @@ fn a_certificate_secret_leads_with_its_leaf_and_trusts_the_chain() {
 }
 
 #[test]
-fn a_consortium_that_is_held_takes_no_chain_certificate_from_its_clients() {
+fn clients_keep_chain_certificate_when_consortium_is_held() {
     let mut town = Town::four_agencies();
     let before = town.child(ChildKind::Secret, "agency-a-sdk");
     let trusted = STANDARD
@@ -335,7 +335,7 @@ fn a_node_that_waits_for_its_restart_is_reached_at_both_ports() {
 }
 
 #[test]
-fn somebody_elses_node_and_an_object_without_a_uid_have_no_children() {
+fn object_has_no_children_when_external_or_without_uid() {
     let mut town = Town::four_agencies();
     town.manifests.nodes.get_mut(&node("node-1")).unwrap().metadata.uid = None;
     let mut lowering = town.lowering();
@@ -363,7 +363,7 @@ fn storage(size: &str, class: Option<&str>) -> Option<NodeStorage> {
 }
 
 #[test]
-fn a_volume_grows_never_shrinks_and_a_size_that_never_came_true_can_be_taken_back() {
+fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
     let mut town = Town::four_agencies();
     let size = |town: &Town| {
         let claim = town.child(ChildKind::PersistentVolumeClaim, "node-0-data");

@@ -23,7 +23,7 @@ fn image(town: &mut Town, image: Option<&str>) -> (Value, Value) {
 }
 
 #[test]
-fn the_image_is_the_manifests_then_the_one_that_ran_well_then_the_default() {
+fn image_prefers_manifest_then_last_good_then_default() {
     let mut town = Town::four_agencies();
     let first = "localhost/althing/node:0.1.0";
     assert_eq!(image(&mut town, None), (json!(first), json!(first)));

@@ -9,11 +9,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProcessId {
-    /// The pid.
     pub pid: u32,
     /// When it started, in clock ticks since the boot (proc(5), field 22 of `stat`).
     pub start_ticks: u64,
-    /// The boot.
     pub boot: String,
 }
 

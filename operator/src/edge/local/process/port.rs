@@ -11,7 +11,7 @@ pub(in crate::edge::local) fn is_free(address: IpAddr, port: u16) -> bool {
     TcpListener::bind((address, port)).is_ok()
 }
 
-/// Who listens on a port, in words.
+/// Describes the process listening on a port.
 pub(in crate::edge::local) fn holder(port: u16) -> String {
     let sockets = sockets_on(port);
     let has_it = |pid: &u32| {

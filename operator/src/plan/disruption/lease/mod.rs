@@ -28,7 +28,7 @@ use crate::governance::{Act, Call, ChainView, GIVEN_BACK, Names, Voice};
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::transaction::Chain;
 
-/// What leases are decided on, beside the clock.
+/// The inputs of lease decisions, other than the clock.
 #[derive(Clone, Debug)]
 pub struct Ground<'a> {
     /// Where everything stands.
@@ -39,16 +39,15 @@ pub struct Ground<'a> {
     pub nodes: BTreeMap<NodeName, OwnNode>,
     /// The own agencies whose keys are here.
     pub voices: &'a [Voice],
-    /// What this namespace calls nodes and accounts.
+    /// This namespace's names for nodes and accounts.
     pub names: Names<'a>,
 }
 
 /// One group's chain.
 #[derive(Clone, Copy, Debug)]
 pub struct GroupChain<'a> {
-    /// What its transactions need.
+    /// The parameters for building the group's transactions.
     pub chain: Chain,
-    /// What holds on it.
     pub view: &'a ChainView,
 }
 
@@ -57,7 +56,7 @@ pub struct GroupChain<'a> {
 pub struct OwnNode {
     /// Its identity.
     pub id: NodeId,
-    /// Whose it is: that agency asks for it.
+    /// The node's agency, which requests its leases.
     pub agency: AgencyName,
 }
 
@@ -72,12 +71,12 @@ pub struct HeldLease {
     pub granted: bool,
 }
 
-/// What came of a plan's questions.
+/// The outcome of a plan's lease requests.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Taken {
-    /// What own agencies are to do; of one group at most one.
+    /// The acts that local agencies must submit; at most one per group.
     pub acts: Vec<Act>,
-    /// What own agencies have on the chains, or wait for.
+    /// The leases that local agencies hold or wait for.
     pub held: Vec<HeldLease>,
 }
 
@@ -92,7 +91,7 @@ pub struct ChainLeases<'a> {
 
 /// Why a node has no lease now.
 struct Lack {
-    /// What is waited for, in words.
+    /// The reason for waiting, for users.
     why: String,
     /// Whether it comes by itself.
     is_coming: bool,
@@ -105,9 +104,9 @@ impl Lack {
     }
 }
 
-/// What a group's lease is to one own node.
+/// The state of a group's lease relative to one local node.
 enum Standing<'a> {
-    /// Nobody has it.
+    /// The lease is not held.
     Free,
     /// It is the node's, or will be.
     Own(&'a Lease),
@@ -123,7 +122,7 @@ struct Shared<'a> {
     name: &'a GroupName,
     group: &'a GroupScene,
     chain: GroupChain<'a>,
-    /// Who asks there for the node.
+    /// The agency that requests the group's lease for the node.
     voice: &'a Voice,
 }
 
@@ -144,7 +143,7 @@ impl<'a> ChainLeases<'a> {
         }
     }
 
-    /// What is to be done on the chains, once every candidate was asked for.
+    /// Returns the acts for the chains. Call it after all candidates have been asked for.
     pub fn finish(self) -> Taken {
         give_back::finish(self)
     }
@@ -217,7 +216,7 @@ impl<'a> ChainLeases<'a> {
             pause: terms.pause,
             asked_in: found.map_or(0, |lease| lease.asked.height),
         };
-        // What the chain would refuse is not sent but said.
+        // Simulate the call first, so that one the chain would refuse is reported instead of sent.
         let mut played = view.governance.clone();
         match played.ask_lease(view.now, asker.account, &wish) {
             Err(refusal) => return Err(Lack::blocked(words::refused(shared.name, &refusal.to_string()))),
@@ -262,7 +261,8 @@ impl<'a> Ground<'a> {
         self.voices.iter().find(|voice| voice.account == lease.holder)
     }
 
-    /// What the lease of a group is to this node. What a person asked for with an own key, for a reason of their own, is theirs.
+    /// Classifies the group's lease for this node. A lease that a user requested with a local key and a custom reason is not the
+    /// operator's.
     fn standing(&self, chain: GroupChain<'a>, node: NodeId) -> Standing<'a> {
         let Some(lease) = chain.view.governance.lease() else {
             return Standing::Free;
@@ -287,7 +287,7 @@ impl<'a> Ground<'a> {
     }
 }
 
-/// Whether the node may vote in the group, and others than this operator do. Who does not vote takes nothing from anybody.
+/// Whether the node may vote in a group that also has sealers of other operators. Disrupting a non-voting node cannot affect the quorum.
 fn needs_lease(group: &GroupScene, node: &NodeName) -> bool {
     let is_it = |sealer: &&super::Sealer| sealer.node.as_ref() == Some(node);
     let votes = group

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 
 use crate::governance::ChainView;
 
-/// What must be left of a lease when its node is taken away: a pod's end, its image, its start and its catching up.
+/// The lease time that must remain when a node is stopped: enough to terminate the pod, pull the image, start and catch up.
 const LEFT_MS_MIN: u64 = 20 * 60_000;
 /// A lease ends at a whole one of these, so that the act that asks stays the same transaction while it is on its way.
 const STEP_MS: u64 = 10 * 60_000;
@@ -14,7 +14,7 @@ const STEPS: u64 = 4;
 /// The same in an announced pause, which may last longer: 50 to 60 minutes, and never longer than the chain allows.
 const STEPS_OF_A_PAUSE: u64 = LEASE_MS_MAX / STEP_MS;
 
-/// What is asked for, and what is enough.
+/// The lease to request, and the shortest one that suffices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Terms {
     /// The end to ask for, milliseconds since 1970.
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_stays_the_same_for_ten_minutes_and_leaves_time_to_catch_up() {
+    fn lease_end_is_stable_for_ten_minutes_and_allows_catch_up() {
         for minute in 0..60 {
             let at = |minute: u64| Terms::of(&view(4, minute * 60_000), None);
             let terms = at(minute);
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn an_announced_pause_ends_the_lease_of_a_group_that_tolerates_no_fault_and_no_other() {
+    fn pause_bounds_lease_only_when_group_tolerates_no_fault() {
         let now = 7 * STEP_MS + 1;
         let pause = |minutes: i64| {
             let at = i64::try_from(now).unwrap() + minutes * 60_000;

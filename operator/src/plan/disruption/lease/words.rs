@@ -1,5 +1,5 @@
-//! What a lease waits for: what was found, and after the semicolon what would change it. No figure in it changes by itself, so that
-//! a status that says it is written once.
+//! Messages for a pending lease: the finding, a semicolon, and the remedy. They contain no figure that changes over time, so the status is
+//! written only once.
 
 use althing_governance::Lease;
 use althing_types::NodeId;
@@ -16,7 +16,7 @@ pub(super) fn untold(group: &GroupName, node: &NodeName) -> String {
     )
 }
 
-/// Nobody here may ask.
+/// No local agency may request the lease.
 pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&AgencyName>) -> String {
     let agency = agency.map_or("its agency", AgencyName::as_str);
     format!(
@@ -60,7 +60,7 @@ pub(super) fn held(ground: &Ground<'_>, group: &GroupName, node: &NodeName, leas
     )
 }
 
-/// It is asked for, and the chain waits for proofs of life. Who is missing is said once everybody had the time to prove it.
+/// The lease is requested and the chain is waiting for liveness proofs. Missing sealers are named only after all have had time to send one.
 pub(super) fn not_granted(ground: &Ground<'_>, shared: Shared<'_>, node: &NodeName, lease: &Lease) -> String {
     let view = shared.chain.view;
     let sealers = view.governance.sealers();

@@ -46,7 +46,7 @@ pub(super) enum Is {
 #[derive(Clone, Debug)]
 pub(super) struct Block {
     pub(super) view: ChainView,
-    /// Who was live.
+    /// The nodes that were live.
     live: BTreeSet<usize>,
 }
 
@@ -56,7 +56,7 @@ pub(super) struct Group {
     pub(super) blocks: Vec<Block>,
     pub(super) pause_until: Option<Timestamp>,
     pool: Vec<Sent>,
-    /// What was in a block: no transaction is in two.
+    /// The transactions already included in a block; none is included twice.
     used: Vec<Sent>,
 }
 
@@ -151,7 +151,7 @@ impl Group {
 }
 
 impl World {
-    /// Who runs each node, and the sealers of each group. Every operator's agency has a seat in every group.
+    /// Takes the operator of each node and the sealers of each group. Every operator's agency has a seat in every group.
     pub(super) fn new(owners: &[usize], groups: &[&[usize]]) -> Self {
         let operators = owners.iter().max().unwrap() + 1;
         let seats: Vec<_> = (0..operators).collect();
@@ -190,7 +190,7 @@ impl World {
         sealers.filter(|i| self.members[*i].is == Is::InSync).collect()
     }
 
-    /// What is wanted and not done, and what is taken and not given back.
+    /// Whether all nodes are in sync, no disruption is pending and no lease is held.
     pub(super) fn is_calm(&self) -> bool {
         let nobody_waits = self
             .members
@@ -216,7 +216,7 @@ impl World {
             let waits = |sent: &Sent| now.height <= sent.height + WAITS_BLOCKS;
             for (at, sent) in pool.into_iter().filter(waits).enumerate() {
                 if takes(at) {
-                    // What the chain refuses changes nothing.
+                    // A refused call changes nothing.
                     drop(sent.call.play(chain, now, account(sent.operator)));
                     group.used.push(sent);
                 } else {
@@ -261,7 +261,7 @@ impl World {
         self.operators[operator].opened.remove(&i);
     }
 
-    /// Who went under a lease has it until it is back, or the lease ends by itself.
+    /// Checks that a node disrupted under a lease keeps it until the node is back or the lease expires.
     fn check_lease(&self, i: usize, g: usize, until_ms: u64) {
         let newest = &self.groups[g].newest().view;
         let lease = newest.governance.lease();
@@ -271,7 +271,7 @@ impl World {
         );
     }
 
-    /// One look of an operator: what it sees is at most so many blocks old, and never older than what it saw. What it decides, it does.
+    /// Runs one reconciliation and applies its decisions. The operator's view is at most `lag` blocks old and never moves backwards.
     pub(super) fn turn(&mut self, operator: usize, lag: usize, away_for: u32) -> (Vec<Disruption>, Taken) {
         for (g, group) in self.groups.iter().enumerate() {
             let seen = &mut self.operators[operator].seen[g];
@@ -292,7 +292,7 @@ impl World {
         (decided, taken)
     }
 
-    /// Whoever drains evicts a node as soon as that is allowed.
+    /// A drain evicts the node as soon as that is allowed.
     pub(super) fn evict(&mut self, i: usize, away_for: u32) {
         let operator = self.members[i].operator;
         if self.operators[operator].opened.contains(&i) && self.members[i].drained {

@@ -1,4 +1,4 @@
-//! What an operator sees, and what it decides on that.
+//! A simulated operator's observations and decisions.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +62,7 @@ impl World {
         }
     }
 
-    /// What an operator decides on what it has seen.
+    /// Plans from the operator's own view of the chains.
     pub(crate) fn plan(&self, operator: usize) -> (Vec<Disruption>, Taken) {
         let own = || {
             let all = self.members.iter().enumerate();

@@ -1,0 +1,68 @@
+#!/usr/bin/env python3
+"""Checks Rust sources against the rules of docs/glossary.md, "Writing": scripts/prose.py [PATH…]."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+TEST_NAME_MAX = 60
+COMMENT = re.compile(r"(?:^[ \t]*//.*\n)+", re.M)
+OPENING = re.compile(r"\b(What|Whatever|Who|Whom|Whose|Whoever|Nobody)\b(?!`)")
+# A doc comment of one line, and the item or field below it.
+SHORT_DOC = re.compile(
+    r"^[ \t]*/// (\w[\w'-]*(?: [\w'-]+){0,2})\.\n(?:[ \t]*#\[.*\n)*[ \t]*"
+    r"(?:(?:pub(?:\([^)]*\))?|const|async|fn|struct|enum|type|trait|static|mod) )*(\w+)",
+    re.M,
+)
+FILLERS = set("a an the its it is of one which why where when that this these their all".split())
+# End-to-end cases on a cluster have no attribute.
+TEST = re.compile(
+    r"#\[(?:tokio::)?test\b.*\n(?:\s*#\[.*\n)*\s*(?:async )?fn (\w+)|async fn (\w+)\(\s*\w+: (?:Case|&Site),?\s*\)"
+)
+
+
+def repeats(comment, name):
+    """
+    >>> repeats("Its block hash", "BlockHash"), repeats("Which", "node"), repeats("In seconds", "timeout")
+    (True, True, False)
+    """
+    words = {word.lower() for word in re.findall(r"[A-Z]?[a-z0-9]+|[A-Z]+", name)}
+    return set(comment.lower().split()) <= words | FILLERS
+
+
+def violations(text):
+    r"""Yields the offset and the message of each.
+
+    >>> [offset for offset, _ in violations("/// A list. Who is in it votes.\nstruct A;\n/// Its name.\npub name: A,\n")]
+    [12, 42]
+    >>> len(list(violations("#[test]\nfn " + "a" * 61))), len(list(violations("#[test]\nfn " + "a" * 60)))
+    (1, 0)
+    """
+    for comment in COMMENT.finditer(text):
+        for word in OPENING.finditer(comment[0]):
+            yield comment.start() + word.start(), f'a sentence begins with "{word[1]}": name the thing first'
+        short = SHORT_DOC.match(text, comment.start())
+        if short and repeats(*short.groups()):
+            yield short.start(), f'"{short[1]}" adds nothing to the name {short[2]}: give a unit or a reason, or delete it'
+    for test in TEST.finditer(text):
+        name = test[test.lastindex]
+        if len(name) > TEST_NAME_MAX:
+            yield test.start(test.lastindex), f"{name} has more than {TEST_NAME_MAX} characters"
+
+
+def main():
+    listed = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard", *sys.argv[1:]], text=True)
+    count = 0
+    for path in map(Path, listed.splitlines()):
+        if path.suffix == ".rs" and path.is_file():
+            text = path.read_text()
+            for offset, message in violations(text):
+                line = text.count("\n", 0, offset) + 1
+                print(f"{path}:{line}: {message}")
+                count += 1
+    return 1 if count else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
