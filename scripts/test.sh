@@ -34,7 +34,7 @@ export -f integration_tests computing_tests
 export programs computing
 
 scripts_of_python() {
-  python3 -m doctest scripts/build.py scripts/prose.py
+  python3 -m doctest scripts/build.py scripts/prose.py scripts/references.py
   scripts/features.py
 }
 
@@ -44,6 +44,7 @@ begin 'clients, programs of the cluster and of its checks' 19 scripts/setup.sh c
 step 'checks of dependencies' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
 step 'comments and names of tests' scripts/prose.py
+step 'references to pages' scripts/references.py
 step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
 step 'licences and sources of dependencies' scripts/supply_chain.sh deny
 step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit

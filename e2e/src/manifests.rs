@@ -79,7 +79,7 @@ impl Manifests {
         }
     }
 
-    /// The sample's shape (DESIGN.md 8): six nodes; group 1 is sealed by 0 to 3, group 2 by 3 and 4, node 5 is free.
+    /// The sample's shape (spec/manifests.md 8): six nodes; group 1 is sealed by 0 to 3, group 2 by 3 and 4, node 5 is free.
     pub fn like_the_sample() -> Self {
         let group = |id, sealers, state| GroupPlan { id, sealers, state };
         let groups = vec![

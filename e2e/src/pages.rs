@@ -1,7 +1,7 @@
 //! Pages of the documentation, followed word by word from an empty folder.
 //!
 //! ```text
-//! docs/operations/x.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Desk (an empty folder, the programs on the path) types them
+//! docs/operations/*.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Desk (an empty folder, the programs on the path) types them
 //! ```
 
 use std::ffi::OsString;

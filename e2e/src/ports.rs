@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-/// The first ports of the first node (DESIGN.md 6): p2p, channel, RPC, metrics.
+/// The first ports of the first node (spec/ledger.md 8): p2p, channel, RPC, metrics.
 const FIRST: [u16; 4] = [30_300, 20_200, 8_545, 9_545];
 /// Above the metrics ports of a consortium that was started by hand, below where the system takes ports for connections.
 const OFFSET_MIN: u16 = 1_100;

@@ -1,5 +1,5 @@
 //! TLS of the RPC listener: its own certificate, TLS 1.2 where clients need it, client certificates where asked for
-//! (LEDGER.md 6: apart from the TLS between peers, and of the standard kind in both editions). All of it reloads; a client is held to
+//! (spec/ledger.md 6: apart from the TLS between peers, and of the standard kind in both editions). All of it reloads; a client is held to
 //! the same blacklist as a peer.
 
 use std::sync::Arc;

@@ -48,7 +48,7 @@ impl std::fmt::Debug for Starter {
 }
 
 impl Starter {
-    /// Opens and starts these groups. A failure raises an alarm for that group only (LEDGER.md 6).
+    /// Opens and starts these groups. A failure raises an alarm for that group only (spec/ledger.md 6).
     /// All are opened before any starts, so that no group seals while another's ledger is being checked. Blocks on the disk.
     ///
     /// Groups that are running, or that an administrator stopped or removed, are left alone.

@@ -1,6 +1,6 @@
 //! Clients' TLS: which certificates a node's listener and an agency's clients show each other.
 //!
-//! Browsers, Prometheus, SDKs and this operator speak no TLS of the SM edition (LEDGER.md 6). So an agency whose chain is on SM2 has a
+//! Browsers, Prometheus, SDKs and this operator speak no TLS of the SM edition (spec/ledger.md 6). So an agency whose chain is on SM2 has a
 //! second set of certificates beside it, on P-256, under a key of its own: its client authority. It is the agency's own business: no
 //! bundle has it and no registrar signs it. Where the chain is on P-256 there is one set, the chain's.
 //!

@@ -1,5 +1,5 @@
 //! The files a node reads, made by the typed writers of `althing_types`, parsed back and compared before they are in a plan:
-//! text from a manifest is data (DESIGN.md 5.8).
+//! text from a manifest is data (spec/safety.md 8).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;

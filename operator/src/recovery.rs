@@ -1,4 +1,4 @@
-//! Signing of the recovery document for a group that has permanently lost its quorum (GOVERNANCE.md 5).
+//! Signing of the recovery document for a group that has permanently lost its quorum (spec/governance.md 5).
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! User-facing status: standard conditions, computed by pure functions.
 //!
 //! `Ready` means usable as far as this namespace decides; waiting for other namespaces is `InSync=False` with a reason. `Stalled` is set
-//! only when the object's own spec must change; a dependency that does not exist *yet* gives `Reconciling` (DESIGN.md 4).
+//! only when the object's own spec must change; a dependency that does not exist *yet* gives `Reconciling` (spec/manifests.md 4).
 
 use std::collections::BTreeMap;
 
@@ -386,7 +386,7 @@ impl std::fmt::Display for ObjectRef {
     }
 }
 
-/// Public facts of an object. No private key is ever among them (DESIGN.md 5.3).
+/// Public facts of an object. No private key is ever among them (spec/safety.md 3).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Facts {

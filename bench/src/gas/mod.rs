@@ -1,5 +1,5 @@
 //! The processor time of a block that is full of one operation, over a ledger with a million words in it. No operation may need more than
-//! a block's share of a round (LEDGER.md 2), or one client slows the group with it.
+//! a block's share of a round (spec/ledger.md 2), or one client slows the group with it.
 
 mod code;
 mod precompiles;

@@ -8,7 +8,7 @@ use crate::metrics::{HALTED, Sample, named};
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
-/// A node raises an alarm when its clock is further off (LEDGER.md 2).
+/// A node raises an alarm when its clock is further off (spec/ledger.md 2).
 const CLOCK_OFF_MS: f64 = 5_000.0;
 /// The time of a group's last block, seconds since 1970.
 const BLOCK_TIME: &str = "althing_block_timestamp_seconds";

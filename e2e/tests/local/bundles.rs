@@ -1,5 +1,5 @@
 //! Two agencies, each with a state directory and a folder of manifests of its own, share nothing but bundles: they form a group and change
-//! it by votes, by `althing` alone (GOVERNANCE.md 3).
+//! it by votes, by `althing` alone (spec/governance.md 3).
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Changes of the sealer set by votes on the chain (GOVERNANCE.md 1, LEDGER.md 4).
+//! Changes of the sealer set by votes on the chain (spec/governance.md 1, spec/ledger.md 4).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A group that lost its quorum for ever goes on by its committee's word (GOVERNANCE.md 5, ADR 0016), as two agencies do it with the
+//! A group that lost its quorum for ever goes on by its committee's word (spec/governance.md 5, ADR 0016), as two agencies do it with the
 //! commands and manifests of docs/operations/recovery.md.
 
 use std::path::{Path, PathBuf};

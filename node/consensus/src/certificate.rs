@@ -111,7 +111,7 @@ pub enum CertificateError {
 /// caller's to compare.
 ///
 /// It reads the certificate, the words that the height is signed over and the sealer set of that height, and nothing else: no dates, no lists, no
-/// wall time (LEDGER.md 3). Every signature given must hold, also beyond quorum.
+/// wall time (spec/ledger.md 3). Every signature given must hold, also beyond quorum.
 pub fn verify_certificate(
     certificate: &CommitCertificate,
     suite: &dyn Suite,

@@ -10,9 +10,9 @@
 //! Invariant: nothing here knows a clock, randomness, a socket, a disk, a thread or a runtime, and no output depends on
 //! the order of a hash map. The same state and the same inputs give the same outputs, in the simulator as in the node.
 //!
-//! The rules are LEDGER.md section 3. The message rules of [`pbft`] are those of QBFT (Moniz, *The Istanbul BFT Consensus
+//! The rules are spec/ledger.md 3. The message rules of [`pbft`] are those of QBFT (Moniz, *The Istanbul BFT Consensus
 //! Algorithm*, 2020, with the justified round changes of its section 4), the timer rules those of PBFT (Castro and
-//! Liskov, OSDI 1999, section 4.5.2) as LEDGER.md bounds them.
+//! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them.
 
 mod candidate;
 mod certificate;

@@ -1,4 +1,4 @@
-//! Vote log records: everything a node signed, and its lock. Each is durable before its message is sent (LEDGER.md 3).
+//! Vote log records: everything a node signed, and its lock. Each is durable before its message is sent (spec/ledger.md 3).
 
 use std::sync::Arc;
 

@@ -19,7 +19,7 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    /// LEDGER.md 2 and 3.
+    /// spec/ledger.md 2 and 3.
     fn default() -> Self {
         Self {
             timeout_ms: 3_000,

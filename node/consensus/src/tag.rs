@@ -34,7 +34,7 @@ impl Phase {
     }
 }
 
-/// A tag: {domain, genesis hash, height, view, phase, block hash} (LEDGER.md 3).
+/// A tag: {domain, genesis hash, height, view, phase, block hash} (spec/ledger.md 3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tag {
     /// Which ledger: its genesis hash, or [`crate::Domains::at`] of the height.

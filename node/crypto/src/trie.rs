@@ -10,7 +10,7 @@ use crate::HashFn;
 /// An item under its path.
 type Leaf<'a> = (Nibbles, &'a [u8]);
 
-/// The root of a list. An empty one has the Keccak constant in both editions: Ethereum's clients know no other (LEDGER.md 2).
+/// The root of a list. An empty one has the Keccak constant in both editions: Ethereum's clients know no other (spec/ledger.md 2).
 pub(crate) fn ordered_root(hash: HashFn, items: &[Vec<u8>]) -> B256 {
     if items.is_empty() {
         return EMPTY_ROOT_HASH;

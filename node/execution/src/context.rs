@@ -5,7 +5,7 @@ use althing_types::{Address, Genesis, GroupId, HashFn, NodeId};
 
 use crate::prices::CODE_BYTES_MAX;
 
-/// Block limits (LEDGER.md 2): the genesis values, as amended by votes.
+/// Block limits (spec/ledger.md 2): the genesis values, as amended by votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Maximum number of transactions.
@@ -43,7 +43,7 @@ impl Limits {
         self.timeout_ms / 4
     }
 
-    /// Gas that all transactions of a block together may use: it executes within a quarter of a round (LEDGER.md 2).
+    /// Gas that all transactions of a block together may use: it executes within a quarter of a round (spec/ledger.md 2).
     pub fn gas_together(&self) -> u64 {
         self.gas_of_round(1, 4)
     }

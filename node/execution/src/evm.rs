@@ -1,7 +1,7 @@
 //! The EVM as this ledger runs it: one machine for a whole block, one way through it for every transaction.
 //!
 //! Five things differ from Ethereum's own handler:
-//! - nothing is charged, refunded or paid, whatever price was offered (LEDGER.md 5);
+//! - nothing is charged, refunded or paid, whatever price was offered (spec/ledger.md 5);
 //! - a block's gas is what its transactions *used*, so a transaction is undone when it turns out not to fit;
 //! - the work can be stopped: the flag is looked at before a transaction, on every call frame and on every `JUMPDEST`.
 //!   Code without either is bounded by its length, a precompiled contract by its gas;

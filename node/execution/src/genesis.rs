@@ -14,7 +14,7 @@ pub const CREATE2_DEPLOYER: Address = address!("4e59b44847b379578588920cA78FbF26
 /// Where the registry of ERC-1820 is on public chains, and here.
 const ERC1820_REGISTRY: Address = address!("1820a4B7618BdE71Dce8cdc73aAB6C95905faD24");
 
-/// The code system contracts carry, so that Solidity's size check before a call passes (LEDGER.md 5): one `INVALID`. It
+/// The code system contracts carry, so that Solidity's size check before a call passes (spec/ledger.md 5): one `INVALID`. It
 /// runs only where the protocol version has no such contract, and there a call must fail. `STOP` would look like success.
 const STUB: [u8; 1] = [0xfe];
 

@@ -15,7 +15,7 @@
 //! - A [`StateError`](althing_types::StateError) ends the work; it never turns into a default value.
 //! - Nothing here knows a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
 //!   looked at before every transaction, call frame and jump.
-//! - Fees do not exist: no balance changes but by value (LEDGER.md 5).
+//! - Fees do not exist: no balance changes but by value (spec/ledger.md 5).
 
 mod block;
 mod call;

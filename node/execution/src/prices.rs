@@ -1,7 +1,7 @@
 //! Higher gas prices for operations that Ethereum underprices relative to their execution time. Gas is free on this ledger, so one client
 //! could fill every block with them.
 //!
-//! A block may use as much gas as executes within its part of a round (LEDGER.md 2) when each unit takes 7.5 ns. `make bench PART=gas`
+//! A block may use as much gas as executes within its part of a round (spec/ledger.md 2) when each unit takes 7.5 ns. `make bench PART=gas`
 //! measures every operation against that. The prices are those of a 2.0 GHz Skylake without SHA extensions (ADR 0043).
 
 use althing_types::Address;

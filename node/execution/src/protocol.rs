@@ -1,4 +1,4 @@
-//! The rules of execution, one set per protocol version (LEDGER.md 1).
+//! The rules of execution, one set per protocol version (spec/ledger.md 1).
 //!
 //! A binary keeps every version it ever spoke: old blocks replay under the version of their height.
 
@@ -30,7 +30,7 @@ pub struct UnknownProtocolVersion(pub u32);
 /// The rules of execution under one protocol version.
 ///
 /// Version 1 is Ethereum's Osaka with these differences:
-/// - no transaction gas cap below the block's (EIP-7825 is lifted), as LEDGER.md 1 says;
+/// - no transaction gas cap below the block's (EIP-7825 is lifted), as spec/ledger.md 1 says;
 /// - code up to 256 KiB, initialisation code up to twice that;
 /// - base fee and effective gas price are 0; nothing is paid to anybody;
 /// - what the EVM hashes, it hashes as the group's genesis says: with Keccak-256, or with SM3 (ADR 0029);

@@ -1,5 +1,5 @@
 //! Selectors: the first four bytes of the hash of a function's signature. Contracts of the ledger know theirs by Keccak-256, which
-//! Ethereum's tools call them by, and by SM3, which contracts made by FISCO's SM compiler and its SDKs call them by (LEDGER.md 7).
+//! Ethereum's tools call them by, and by SM3, which contracts made by FISCO's SM compiler and its SDKs call them by (spec/ledger.md 7).
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;

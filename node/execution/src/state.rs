@@ -56,7 +56,7 @@ impl<'a> StateCache<'a> {
         }
     }
 
-    /// The net changes that lead from the parent's state to this one (LEDGER.md 2: a key written back to its old value is
+    /// The net changes that lead from the parent's state to this one (spec/ledger.md 2: a key written back to its old value is
     /// no change). Code is listed whenever an account received it; two accounts with equal code share one entry.
     pub(crate) fn changes(&self, state: EvmState) -> ChangeSet {
         let mut changes = ChangeSet::default();

@@ -108,7 +108,7 @@ pub enum InvalidReason {
     Other(String),
 }
 
-/// The EVM's view of a signed transaction. The gas price is always 0 (LEDGER.md 5). A gas limit that is within the block's is capped at the
+/// The EVM's view of a signed transaction. The gas price is always 0 (spec/ledger.md 5). A gas limit that is within the block's is capped at the
 /// limit for one transaction.
 pub(crate) fn environment(recovered: &Recovered, limits: &Limits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);

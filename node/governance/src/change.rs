@@ -1,4 +1,4 @@
-//! The subjects of votes, and the identity of a change (GOVERNANCE.md 1).
+//! The subjects of votes, and the identity of a change (spec/governance.md 1).
 
 use alloy_primitives::keccak256;
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};

@@ -37,7 +37,7 @@ const KEYS: [Key; 4] = [
         accepted: "10000000 gas, which votes and proofs of life may need, to 2^53 - 1",
     },
     Key {
-        // No round lasts longer than a minute (LEDGER.md 3).
+        // No round lasts longer than a minute (spec/ledger.md 3).
         name: CONSENSUS_TIMEOUT,
         values: 3..=60,
         accepted: "3 to 60 seconds",

@@ -1,4 +1,4 @@
-//! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others carry it (GOVERNANCE.md 2).
+//! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others carry it (spec/governance.md 2).
 
 use althing_types::{Address, NodeId};
 

@@ -1,4 +1,4 @@
-//! Group membership and its governance: votes, changes, liveness proofs, leases (GOVERNANCE.md 1 and 2, LEDGER.md 4).
+//! Group membership and its governance: votes, changes, liveness proofs, leases (spec/governance.md 1 and 2, spec/ledger.md 4).
 //!
 //! ```text
 //! vote ─▶ tally ─▶ Change approved ─▶ its next Step ─┬─ quorum lives without and with it ─▶ members, config, committee

@@ -1,5 +1,5 @@
 //! How an approved change of a role is carried out: step by step, one at a time, and only while a quorum is proven to live
-//! (LEDGER.md 4).
+//! (spec/ledger.md 4).
 
 use althing_types::{Address, NodeId, SealerSet};
 

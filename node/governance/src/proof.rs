@@ -1,4 +1,4 @@
-//! Liveness is proved, not guessed (LEDGER.md 4).
+//! Liveness is proved, not guessed (spec/ledger.md 4).
 
 use std::collections::BTreeSet;
 

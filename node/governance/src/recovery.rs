@@ -1,5 +1,5 @@
 //! How a group goes on that lost its quorum for ever: by its committee's word, which names the block it goes on from and who seals from
-//! then on (GOVERNANCE.md 5).
+//! then on (spec/governance.md 5).
 //!
 //! The rule is of the state after that block, so that every node that has it decides alike, whether it was there or syncs later.
 

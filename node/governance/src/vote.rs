@@ -1,4 +1,4 @@
-//! Votes and their tally (GOVERNANCE.md 1).
+//! Votes and their tally (spec/governance.md 1).
 
 use althing_types::{Address, BLOCK_LIMIT_BLOCKS};
 

@@ -1,4 +1,4 @@
-//! The log of a node's votes in one group, made durable before a consensus message is sent (LEDGER.md 3).
+//! The log of a node's votes in one group, made durable before a consensus message is sent (spec/ledger.md 3).
 //!
 //! ```text
 //! file:   magic (8 bytes) ‖ record ‖ record ‖ …

@@ -1,4 +1,4 @@
-//! Whether votes may have been lost, and what a node does then: as the node's shell does it (LEDGER.md 3).
+//! Whether votes may have been lost, and what a node does then: as the node's shell does it (spec/ledger.md 3).
 //!
 //! A new vote log and a lost one look alike. So a node whose log has no word sends no vote until the others have said
 //! where they are: either a quorum that has not begun frees it, or it abstains through the heights where it may have voted.
@@ -175,7 +175,7 @@ impl Cluster {
     }
 
     /// A person frees the nodes that abstain although no disk was ever lost: those that a crash or a split kept from
-    /// hearing how the group began. They have never voted. LEDGER.md 3 leaves that to a person.
+    /// hearing how the group began. They have never voted. spec/ledger.md 3 leaves that to a person.
     pub(crate) fn person(&mut self) {
         for n in 0..self.nodes.len() {
             let Some(node) = self.nodes.get(n).filter(|node| node.up) else {

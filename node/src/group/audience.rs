@@ -1,5 +1,5 @@
 //! The peers that hear what goes on in a group and are heard in it: its sealers and observers, and no free node, though it
-//! may be connected (LEDGER.md 4). A function of the state after the head, read when the group is opened; it follows every
+//! may be connected (spec/ledger.md 4). A function of the state after the head, read when the group is opened; it follows every
 //! block that is written.
 
 use std::collections::BTreeSet;

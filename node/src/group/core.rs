@@ -312,7 +312,7 @@ impl Core {
     }
 
     /// A certificate above everything in the vote log that bears this node's signature proves that the log is older than
-    /// what this node has done (a restored backup): it stops voting until it is known where that is safe (LEDGER.md 3).
+    /// what this node has done (a restored backup): it stops voting until it is known where that is safe (spec/ledger.md 3).
     fn look_for_lost_votes(&mut self, signed: Option<u64>) -> Result<(), String> {
         let Some(height) = signed.filter(|height| *height > self.voted_through) else {
             return Ok(());

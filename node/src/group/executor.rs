@@ -484,7 +484,7 @@ impl Executor {
         let sealed = match self.candidates.remove(&hash) {
             Some(sealed) => sealed,
             None => self.verify_block(&block, &NEVER).map_err(|error| match error {
-                // A quorum certified something else than this node computes: the group halts here (LEDGER.md 3).
+                // A quorum certified something else than this node computes: the group halts here (spec/ledger.md 3).
                 AssembleError::Invalid(why) => {
                     ImportError::Fatal(format!("block {} {hash} is certified, and {why}", block.height()))
                 }

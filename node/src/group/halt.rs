@@ -1,4 +1,4 @@
-//! Fail-stop of one group (LEDGER.md 3, 6): once, with a reason, without touching the node's other groups.
+//! Fail-stop of one group (spec/ledger.md 3, 6): once, with a reason, without touching the node's other groups.
 
 use std::sync::OnceLock;
 

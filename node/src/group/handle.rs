@@ -368,7 +368,7 @@ impl Group {
         &self.metrics
     }
 
-    /// Whether clients are served: running, in sync, connected to a quorum (DESIGN.md 6), and as a sealer told where voting is safe.
+    /// Whether clients are served: running, in sync, connected to a quorum (spec/ledger.md 8), and as a sealer told where voting is safe.
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),

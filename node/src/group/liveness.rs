@@ -1,6 +1,6 @@
-//! Proofs that this node lives, follows the group and may vote in it: sent while something on the chain waits for them (LEDGER.md 4).
+//! Proofs that this node lives, follows the group and may vote in it: sent while something on the chain waits for them (spec/ledger.md 4).
 //!
-//! A node that sits out blocks because its votes may have been lost (LEDGER.md 3) proves nothing: a change that counts on it would
+//! A node that sits out blocks because its votes may have been lost (spec/ledger.md 3) proves nothing: a change that counts on it would
 //! leave the group without a quorum, and with it without the blocks that the node sits out. It knocks instead, with transactions
 //! that say nothing, since an idle group would never make those blocks.
 //!

@@ -1,4 +1,4 @@
-//! Sends a group's messages to its members, by lane and module. Never blocks: full queues drop (LEDGER.md 6).
+//! Sends a group's messages to its members, by lane and module. Never blocks: full queues drop (spec/ledger.md 6).
 
 use std::collections::BTreeSet;
 

@@ -106,7 +106,7 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
         .collect()
 }
 
-/// Why a sealer does not vote, which makes it count as down (LEDGER.md 3).
+/// Why a sealer does not vote, which makes it count as down (spec/ledger.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     match consensus.abstaining_through {
         Some(u64::MAX) if consensus.sealing => {

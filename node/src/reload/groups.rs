@@ -6,7 +6,7 @@
 //! | change | failed to open | it is tried again |
 //! | stay | another process holds its ledger | it is tried again at each look |
 //! | change | running | a changed genesis is an alarm, changed settings are told about: they count at the next restart; a `group.N.recovery` counts at once |
-//! | disappear | running | nothing; silence is no opinion (DESIGN.md 5.11). It is said once |
+//! | disappear | running | nothing; silence is no opinion (spec/safety.md 11). It is said once |
 //! | disappear | failed to open | it is forgotten |
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -149,7 +149,7 @@ impl SyncPeers {
         self.resting.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
 
-    /// The height through which a sealer that starts without its vote log abstains (LEDGER.md 3).
+    /// The height through which a sealer that starts without its vote log abstains (spec/ledger.md 3).
     /// 0 if it need not abstain; `None` until enough sealers, this node included, have reported their status.
     ///
     /// - If a quorum including this node has not begun, the lost votes cannot have helped to prepare a block: the group is new and no node

@@ -29,7 +29,7 @@ use crate::txpool::TxPool;
 const TICK: Duration = Duration::from_millis(500);
 /// Every how many of them what waits too long in the pool is dropped.
 const EXPIRE_TICKS: u64 = 20;
-/// How far this node's clock may be from the sealers' median, milliseconds (LEDGER.md 2).
+/// How far this node's clock may be from the sealers' median, milliseconds (spec/ledger.md 2).
 const CLOCK_OFF_MS: u64 = 5_000;
 /// The shortest pause between two messages of one kind from a peer that is no member, milliseconds. An honest node says
 /// where it is every 500, and asks for the next blocks when it has written the last.
@@ -422,7 +422,7 @@ impl SyncTask {
     }
 
     /// The next heights that a peer may read, as many as one answer holds. Members read everything, and who was one the blocks of
-    /// that time: a removed sealer is served the block that removed it (LEDGER.md 4), and so is an observer, which a sealer becomes
+    /// that time: a removed sealer is served the block that removed it (spec/ledger.md 4), and so is an observer, which a sealer becomes
     /// on its way out.
     fn readable<'t>(&'t self, peer: &'t NodeId, from: u64) -> impl Iterator<Item = u64> + use<'t> {
         let hears = self.parts.outlet.audience().hears(peer);

@@ -549,7 +549,7 @@ const fn weight(bytes: usize) -> usize {
     bytes + 1024
 }
 
-/// The offer above the base fee of 0. It is never charged, but a higher offer replaces a lower one (LEDGER.md 5).
+/// The offer above the base fee of 0. It is never charged, but a higher offer replaces a lower one (spec/ledger.md 5).
 fn tip(recovered: &Recovered) -> Option<u128> {
     recovered.transaction.ethereum().map(|envelope| {
         envelope

@@ -1,4 +1,4 @@
-//! Blocks: an Ethereum-shaped header, its section, the transactions (LEDGER.md 2).
+//! Blocks: an Ethereum-shaped header, its section, the transactions (spec/ledger.md 2).
 
 use std::sync::Arc;
 

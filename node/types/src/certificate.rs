@@ -1,4 +1,4 @@
-//! The commit certificate: proof that a quorum committed a block. It lies beside the block, never in it (LEDGER.md 2, 3).
+//! The commit certificate: proof that a quorum committed a block. It lies beside the block, never in it (spec/ledger.md 2, 3).
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 

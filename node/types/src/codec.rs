@@ -1,4 +1,4 @@
-//! Decoding errors, and the bounds on all untrusted input (DESIGN.md 5.9).
+//! Decoding errors, and the bounds on all untrusted input (spec/safety.md 9).
 
 /// Bytes a block may have on the wire, whatever its genesis says.
 pub const BLOCK_BYTES_MAX: usize = 32 * 1024 * 1024;

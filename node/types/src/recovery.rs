@@ -1,4 +1,4 @@
-//! The recovery document that a committee signs for a group that has permanently lost its quorum (GOVERNANCE.md 5). It names the block to
+//! The recovery document that a committee signs for a group that has permanently lost its quorum (spec/governance.md 5). It names the block to
 //! resume from and the new sealers.
 //!
 //! The text form is `group.N.recovery`, beside `group.N.genesis`; the binary form goes in the first transaction of the next block.

@@ -1,4 +1,4 @@
-//! The sealers of one height, and the one quorum function of the whole project (LEDGER.md 1).
+//! The sealers of one height, and the one quorum function of the whole project (spec/ledger.md 1).
 
 use crate::{B256, HashFn, NodeId};
 

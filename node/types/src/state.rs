@@ -38,7 +38,7 @@ pub trait StateReader: Send + Sync {
 }
 
 /// The net changes of a block, sorted by key: new values only, and no key whose value is what it was before
-/// (LEDGER.md 2: "a key written back to its old value is no change").
+/// (spec/ledger.md 2: a key written back to its old value is no change).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChangeSet {
     /// New accounts; none is a deletion.

@@ -1,5 +1,5 @@
 //! Attestations: an agency's signature over the public facts it gives to others, checked whenever an object is read, so that
-//! whoever writes to a Git repository cannot swap an account or an address (GOVERNANCE.md 3).
+//! whoever writes to a Git repository cannot swap an account or an address (spec/governance.md 3).
 //!
 //! ```text
 //! own facts ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check

@@ -1,4 +1,4 @@
-//! Keys are made once (DESIGN.md 5.1), on the curve that they have in the consortium's edition.
+//! Keys are made once (spec/safety.md 1), on the curve that they have in the consortium's edition.
 
 use althing_crds::HAS_BACKUP_ANNOTATION;
 use althing_types::genesis::Cryptography;

@@ -44,7 +44,7 @@ impl Entry {
         }
     }
 
-    /// Whether only a person may vote for it (GOVERNANCE.md 1): what is forced, and who decides.
+    /// Whether only a person may vote for it (spec/governance.md 1): what is forced, and who decides.
     pub const fn is_for_people(&self) -> bool {
         self.force || matches!(self.wish, Wish::Weight(..) | Wish::Threshold(_))
     }

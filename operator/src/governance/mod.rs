@@ -1,4 +1,4 @@
-//! Compares a namespace's declared state with the chain to derive votes and their unmet requirements (GOVERNANCE.md 1).
+//! Compares a namespace's declared state with the chain to derive votes and their unmet requirements (spec/governance.md 1).
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Invariants: an entry causes a vote only if it has the next number or that of a lapsed change; missing and older entries have no effect
-//! (DESIGN.md 5.11). Committee changes and forced changes need manual approval. Acts repeat until the chain reflects them: planned on the
+//! (spec/safety.md 11). Committee changes and forced changes need manual approval. Acts repeat until the chain reflects them: planned on the
 //! same block they are the same transaction, and on a later one the chain refuses the duplicate.
 
 mod act;

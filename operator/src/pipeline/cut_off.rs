@@ -1,4 +1,4 @@
-//! The revocations enforced on the network now (GOVERNANCE.md 4): the registrar's list without current sealers. Sealers must be voted out
+//! The revocations enforced on the network now (spec/governance.md 4): the registrar's list without current sealers. Sealers must be voted out
 //! first, or a revocation could cost a group its quorum without a vote.
 
 use std::collections::BTreeMap;

@@ -214,7 +214,7 @@ pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<Gro
     written.collect()
 }
 
-/// A group that the node runs, that is not among the declared ones (DESIGN.md 5.11) and that nobody has ended here, in words. A record that is
+/// A group that the node runs, that is not among the declared ones (spec/safety.md 11) and that nobody has ended here, in words. A record that is
 /// missing ends nothing: a store that was put back may have lost it.
 pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet<GroupId>) -> Option<String> {
     let run = groups_run(ctx, node);

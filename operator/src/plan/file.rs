@@ -35,7 +35,7 @@ pub struct File {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum FileContent {
-    /// Public text, rendered by a typed writer and parsed back (DESIGN.md 5.8).
+    /// Public text, rendered by a typed writer and parsed back (spec/safety.md 8).
     Text(String),
     /// The private key of this identity in PKCS#8 PEM. The plan never holds the key; the edge copies it, mode 0600.
     PrivateKey(Identity),

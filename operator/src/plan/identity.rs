@@ -248,7 +248,7 @@ impl PublicKey {
 }
 
 /// A key to make: once, with the operating system's randomness, kept where only this namespace reads it. "Already exists" is
-/// read back, never overwritten (DESIGN.md 5.1).
+/// read back, never overwritten (spec/safety.md 1).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct KeyOrder {
     pub identity: Identity,

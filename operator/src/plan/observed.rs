@@ -1,4 +1,4 @@
-//! An edge's observations: public facts only. Private keys are represented by their public keys (DESIGN.md 5.3).
+//! An edge's observations: public facts only. Private keys are represented by their public keys (spec/safety.md 3).
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! GOVERNANCE.md 3: public facts carry their agency's signature, and are checked whenever they are read.
+//! spec/governance.md 3: public facts carry their agency's signature, and are checked whenever they are read.
 
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::manifest::{ManifestError, Manifests, SourceFile, read};

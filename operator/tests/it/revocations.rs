@@ -1,4 +1,4 @@
-//! Revoked nodes are disconnected, but a sealer only after a vote has removed it (GOVERNANCE.md 4).
+//! Revoked nodes are disconnected, but a sealer only after a vote has removed it (spec/governance.md 4).
 
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::plan::{FileContent, FileRef, NamespacePlan};

@@ -1,4 +1,4 @@
-//! The safety rules of DESIGN.md 5 that this layer answers for, each by its number.
+//! The safety rules of spec/safety.md that this layer answers for, each by its number.
 
 use althing_crds::v1alpha1::ExternalNode;
 use althing_operator::controller::attestation::Statement;

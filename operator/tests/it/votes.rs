@@ -1,4 +1,4 @@
-//! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (GOVERNANCE.md 1).
+//! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (spec/governance.md 1).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! An agency without a seat can only request changes (GOVERNANCE.md 1); its bundle carries the requests.
+//! An agency without a seat can only request changes (spec/governance.md 1); its bundle carries the requests.
 
 use althing_crds::v1alpha1::{Agency, MemberRole, SignedWishes, WishedSeat};
 use althing_governance::{Ballot, Governance, Moment, Outcome, Role, Wish};

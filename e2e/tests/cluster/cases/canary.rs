@@ -1,4 +1,4 @@
-//! A search for every private key of a consortium, over everything that is not its own Secret (DESIGN.md 5.3).
+//! A search for every private key of a consortium, over everything that is not its own Secret (spec/safety.md 3).
 
 use std::collections::BTreeMap;
 

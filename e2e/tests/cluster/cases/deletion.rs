@@ -1,4 +1,4 @@
-//! Data and keys outlive manifests, and nothing that is deleted hangs (DESIGN.md 5.2).
+//! Data and keys outlive manifests, and nothing that is deleted hangs (spec/safety.md 2).
 
 use std::time::Duration;
 

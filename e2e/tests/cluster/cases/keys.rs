@@ -1,4 +1,4 @@
-//! Keys are made once, and a node that lost its data is no danger (DESIGN.md 5.1, 5.5).
+//! Keys are made once, and a node that lost its data is no danger (spec/safety.md 1, 5).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

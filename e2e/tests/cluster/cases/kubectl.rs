@@ -1,4 +1,4 @@
-//! The output of `kubectl althing` (DESIGN.md 7).
+//! The output of `kubectl althing` (spec/manifests.md 7).
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

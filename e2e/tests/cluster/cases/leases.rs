@@ -1,4 +1,4 @@
-//! Agencies with an operator each restart their sealers one after the other, because the chain says whose turn it is (GOVERNANCE.md 2).
+//! Agencies with an operator each restart their sealers one after the other, because the chain says whose turn it is (spec/governance.md 2).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

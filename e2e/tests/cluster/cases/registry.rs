@@ -1,5 +1,5 @@
 //! A registrar that has neither nodes nor a seat: it rolls its key over and revokes an agency, and agencies in other namespaces follow.
-//! Nothing but bundles, certificates and its signed list passes between them (GOVERNANCE.md 3 and 4).
+//! Nothing but bundles, certificates and its signed list passes between them (spec/governance.md 3 and 4).
 
 use std::time::{Duration, Instant};
 

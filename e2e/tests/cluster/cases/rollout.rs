@@ -1,4 +1,4 @@
-//! Changes roll one node at a time and never cost a group its quorum (DESIGN.md 5.4); what waits says why.
+//! Changes roll one node at a time and never cost a group its quorum (spec/safety.md 4); what waits says why.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! The rules of LEDGER.md 3 that concern the consensus, on the true core, once in each edition: the room `both` is here twice, and takes its
+//! The rules of spec/ledger.md 3 that concern the consensus, on the true core, once in each edition: the room `both` is here twice, and takes its
 //! edition from its name. The simulator looks for what these tests do not think of.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]

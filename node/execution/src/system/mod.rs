@@ -1,5 +1,5 @@
 //! The contracts that are part of the ledger: at FISCO's addresses with FISCO's interfaces and codes, and one of our own beside
-//! them (GOVERNANCE.md 1). They run over the transaction's journal, so a revert takes them back.
+//! them (spec/governance.md 1). They run over the transaction's journal, so a revert takes them back.
 //!
 //! ```text
 //! revm ─▶ dispatch ─▶ list ─▶ a contract's `run` ─▶ call: block, signer, storage words

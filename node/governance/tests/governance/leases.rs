@@ -1,4 +1,4 @@
-//! GOVERNANCE.md 2.
+//! spec/governance.md 2.
 
 use althing_governance::{Blocked, LEASE_MS_MAX, LeaseWish, Outcome, PATIENCE_MS, Refusal, Role, Wish};
 

@@ -1,4 +1,4 @@
-//! Every rule of GOVERNANCE.md 1 and 2 and of LEDGER.md 4 that concerns the chain, by its name.
+//! Every rule of spec/governance.md 1 and 2 and of spec/ledger.md 4 that concerns the chain, by its name.
 
 #![allow(clippy::unwrap_used, reason = "a helper that fails fails its test")]
 

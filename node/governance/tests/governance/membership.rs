@@ -1,4 +1,4 @@
-//! LEDGER.md 4: the ways in which chains were lost, each as a test.
+//! spec/ledger.md 4: the ways in which chains were lost, each as a test.
 
 use althing_governance::{
     Ballot, Blocked, Event, Lapse, Outcome, PATIENCE_MS, Proof, Refusal, Role, VOTE_BLOCKS, VOTE_MS, Wish,

@@ -1,4 +1,4 @@
-//! GOVERNANCE.md 1.
+//! spec/governance.md 1.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The state root of `state: Storage`: a chained digest of net changes (LEDGER.md 2).
+//! The state root of `state: Storage`: a chained digest of net changes (spec/ledger.md 2).
 
 use althing_types::{B256, HashFn};
 

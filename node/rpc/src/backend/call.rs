@@ -27,7 +27,7 @@ impl Cancel {
     }
 }
 
-/// A call that is not signed. Fees are accepted and change nothing: the effective gas price is 0 (LEDGER.md 5).
+/// A call that is not signed. Fees are accepted and change nothing: the effective gas price is 0 (spec/ledger.md 5).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallRequest {
     /// The caller; the zero address when none is named.

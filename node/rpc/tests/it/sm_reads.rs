@@ -1,4 +1,4 @@
-//! Ethereum's clients read a group of the SM edition: whatever they would refuse to read is as they know it (LEDGER.md 2 and 5).
+//! Ethereum's clients read a group of the SM edition: whatever they would refuse to read is as they know it (spec/ledger.md 2 and 5).
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_crypto::{SmSuite, Suite};

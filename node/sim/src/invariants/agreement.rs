@@ -1,5 +1,5 @@
 //! Agreement: no two honest nodes have different blocks at one height, and no honest ledger has a gap
-//! (Castro and Liskov 1999, section 4.4; LEDGER.md 3: Commit is irrevocable and in order).
+//! (Castro and Liskov 1999, section 4.4; spec/ledger.md 3: Commit is irrevocable and in order).
 
 use std::collections::BTreeMap;
 

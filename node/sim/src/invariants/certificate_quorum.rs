@@ -1,5 +1,5 @@
 //! Certificate quorum: beside every block an honest node writes lies a certificate of that block, by a quorum of that
-//! height's sealers, checked with the true suite (LEDGER.md 3).
+//! height's sealers, checked with the true suite (spec/ledger.md 3).
 
 use alloy_primitives::B256;
 use althing_consensus::verify_certificate;

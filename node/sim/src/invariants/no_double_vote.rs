@@ -1,5 +1,5 @@
 //! No double vote: an honest node signs one thing per height, view and phase, whatever crashes; it never votes in a view
-//! it has announced to have left; and a round change never conceals a COMMIT it has sent (DESIGN.md 5.5, LEDGER.md 3).
+//! it has announced to have left; and a round change never conceals a COMMIT it has sent (spec/safety.md 5, spec/ledger.md 3).
 
 use std::collections::{BTreeMap, BTreeSet};
 

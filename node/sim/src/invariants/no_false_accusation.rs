@@ -1,5 +1,5 @@
 //! No false accusation: evidence names liars only, and no honest node's message is taken for a liar's, however late,
-//! early or repeated it comes (LEDGER.md 3: "never penalised").
+//! early or repeated it comes (spec/ledger.md 3: never penalised).
 
 use althing_consensus::{Evidence, Refusal};
 use althing_types::NodeId;

@@ -1,5 +1,5 @@
 //! Validity: what is committed extends the chain, executes to what it says, and holds submitted transactions only, each
-//! once; and no empty block is committed from view 0 of an honest leader (LEDGER.md 2).
+//! once; and no empty block is committed from view 0 of an honest leader (spec/ledger.md 2).
 
 use std::collections::{BTreeMap, BTreeSet};
 

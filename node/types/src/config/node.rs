@@ -84,7 +84,7 @@ impl Default for RpcConfig {
     }
 }
 
-/// TLS of the RPC listener, apart from that between peers (LEDGER.md 6).
+/// TLS of the RPC listener, apart from that between peers (spec/ledger.md 6).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RpcTls {
     /// `tls_cert`: PEM, leaf first.

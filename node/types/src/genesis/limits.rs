@@ -18,7 +18,7 @@ pub(super) const EVM_CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER;
 pub(super) const TIMESTAMPS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
 /// Transactions of a block.
 pub(super) const TRANSACTIONS: RangeInclusive<u32> = 1..=crate::codec::BLOCK_TRANSACTIONS_MAX;
-/// Timeout of view 0, milliseconds; LEDGER.md 3 lets no round last longer than a minute.
+/// Timeout of view 0, milliseconds; spec/ledger.md 3 lets no round last longer than a minute.
 pub(super) const TIMEOUTS: RangeInclusive<u64> = 100..=60_000;
 /// Milliseconds between empty blocks.
 pub(super) const HEARTBEATS: RangeInclusive<u64> = 100..=3_600_000;
@@ -28,7 +28,7 @@ pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_BYTES_MAX as u64;
 /// Weight of a seat.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
-/// Percent of the weight that a change must exceed (GOVERNANCE.md 1: at least 50).
+/// Percent of the weight that a change must exceed (spec/governance.md 1: at least 50).
 pub(super) const THRESHOLDS: RangeInclusive<u32> = 50..=99;
 /// Seats a committee may have.
 pub(super) const SEATS_MAX: usize = 256;

@@ -111,7 +111,7 @@ impl Steps<'_> {
         })
     }
 
-    /// POSTs a new key. "Already exists" is read back by the next look, and never overwritten (DESIGN.md 5.1).
+    /// POSTs a new key. "Already exists" is read back by the next look, and never overwritten (spec/safety.md 1).
     async fn make_key(&self, order: &KeyOrder) -> Result<(), WriteError> {
         let name = names::key_secret(&order.identity);
         let pem = new_key(order.kind).map_err(|why| WriteError::Missing {

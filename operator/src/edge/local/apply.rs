@@ -59,7 +59,7 @@ pub(super) fn apply(
     }
 }
 
-/// Makes a key unless there is one: "already exists" is read back by the next observation (DESIGN.md 5.1).
+/// Makes a key unless there is one: "already exists" is read back by the next observation (spec/safety.md 1).
 fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) -> Result<(), LocalError> {
     let path = supervisor.layout.key(namespace, &order.identity);
     if path.exists() {

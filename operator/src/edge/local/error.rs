@@ -45,7 +45,7 @@ pub enum LocalError {
         found: String,
         accepted: u32,
     },
-    /// A key that a step needs is not there. It is never made anew (DESIGN.md 5.1).
+    /// A key that a step needs is not there. It is never made anew (spec/safety.md 1).
     #[error("the key of {identity} in {namespace} is missing at {}; restore it from a copy", path.display())]
     KeyMissing {
         identity: Identity,

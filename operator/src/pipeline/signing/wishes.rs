@@ -1,4 +1,4 @@
-//! Requests of a local agency to a group in which it has no seat. Only agencies with a seat vote on them (GOVERNANCE.md 1).
+//! Requests of a local agency to a group in which it has no seat. Only agencies with a seat vote on them (spec/governance.md 1).
 
 use althing_crds::v1alpha1::{Agreed, AgreedMember, SignedWishes, WishedSeat};
 use althing_governance::Governance;

@@ -1,4 +1,4 @@
-//! Quorum first (DESIGN.md 5.4): which node is disturbed next, and what makes the others wait.
+//! Quorum first (spec/safety.md 4): which node is disturbed next, and what makes the others wait.
 //!
 //! ```text
 //! observed, manifests ─▶ survey ─▶ Scene ─┐
@@ -7,7 +7,7 @@
 //! ```
 //!
 //! One budget covers every reason: changes, drains and removals stand in one queue. Between agencies the same question is
-//! answered on the chain as well (GOVERNANCE.md 2), through the same [`Leases`].
+//! answered on the chain as well (spec/governance.md 2), through the same [`Leases`].
 
 mod budget;
 mod decide;

@@ -94,7 +94,7 @@ pub enum Answer {
     },
 }
 
-/// Grants disruption leases (GOVERNANCE.md 2): from the budget within one operator, and from the chain between agencies.
+/// Grants disruption leases (spec/governance.md 2): from the budget within one operator, and from the chain between agencies.
 ///
 /// A node proven stopped needs no lease and is not asked for.
 pub trait Leases {

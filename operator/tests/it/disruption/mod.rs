@@ -1,4 +1,4 @@
-//! The disruption rules (DESIGN.md 5.4) over small scenes and over whole histories.
+//! The disruption rules (spec/safety.md 4) over small scenes and over whole histories.
 
 mod histories;
 mod world;

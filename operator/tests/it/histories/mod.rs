@@ -1,6 +1,6 @@
 //! Random histories of manifests: edits, reverts, prunes, stale clones, disagreements, operators that are away or see an old
 //! chain, people who approve or do not. No change without a current majority, no oscillation, and no change lost that a majority
-//! keeps declaring (GOVERNANCE.md 1).
+//! keeps declaring (spec/governance.md 1).
 
 mod agency;
 mod settling;

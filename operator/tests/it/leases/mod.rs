@@ -1,4 +1,4 @@
-//! Leases between operators (GOVERNANCE.md 2): small scenes, then whole histories.
+//! Leases between operators (spec/governance.md 2): small scenes, then whole histories.
 
 mod histories;
 mod world;

@@ -1,4 +1,4 @@
-//! A chain certificate gives way to the next, and no node is a stranger to another on the way (GOVERNANCE.md 4).
+//! A chain certificate gives way to the next, and no node is a stranger to another on the way (spec/governance.md 4).
 
 mod scene;
 

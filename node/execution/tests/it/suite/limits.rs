@@ -1,4 +1,4 @@
-//! A block holds so many transactions, bytes and gas used, and no more (LEDGER.md 2).
+//! A block holds so many transactions, bytes and gas used, and no more (spec/ledger.md 2).
 
 use althing_execution::{
     BlockBuilder, BlockContext, ExecutionError, InvalidReason, Limit, Limits, PushOutcome, execute_block,

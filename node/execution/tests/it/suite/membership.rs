@@ -1,4 +1,4 @@
-//! GOVERNANCE.md 1 where calls are executed: what is no call of it, and what is too old at its block.
+//! spec/governance.md 1 where calls are executed: what is no call of it, and what is too old at its block.
 
 use alloy_sol_types::SolCall;
 use althing_execution::{CHAIN_GOVERNANCE, CONSENSUS, alive_call, alive_digest};

@@ -1,4 +1,4 @@
-//! Text from a manifest is data (DESIGN.md 5.8).
+//! Text from a manifest is data (spec/safety.md 8).
 
 use althing_crds::v1alpha1::NodeStorage;
 use althing_operator::manifest::{SourceFile, read};

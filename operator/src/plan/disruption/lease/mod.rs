@@ -1,4 +1,4 @@
-//! Leases between agencies (GOVERNANCE.md 2): what each operator's own budget cannot know, the chain decides.
+//! Leases between agencies (spec/governance.md 2): what each operator's own budget cannot know, the chain decides.
 //!
 //! ```text
 //! Budget ─ refuses ─▶ its rule
