@@ -57,6 +57,10 @@ pub(crate) struct Unparsed<K> {
 }
 
 impl<K: DeserializeOwned> Unparsed<K> {
+    pub(crate) fn cost(&self) -> usize {
+        cost(self.text.get())
+    }
+
     pub(crate) fn parse(&self) -> Result<K, String> {
         parse(self.text.get(), COST_MAX)
     }

@@ -26,6 +26,7 @@ pub mod names;
 pub mod observe;
 pub mod placement;
 mod program;
+mod response;
 mod run;
 pub mod secrets;
 pub mod world;

@@ -4,12 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
+use kube::client::{ClientBuilder, DynBody};
 use kube::{Client, Config};
 use prometheus_client::registry::Registry;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
+use tower::util::MapResponseLayer;
 use tracing::{info, warn};
 
 use crate::admin::Admin;
@@ -71,7 +73,9 @@ async fn client(watch_seconds: u32) -> anyhow::Result<Client> {
     // The list that begins a watch has no time limit of its own: without this, one that is never answered is waited for forever.
     config.read_timeout = Some(Duration::from_secs(u64::from(watch_seconds)) + BEYOND_WATCH);
     config.reset_reader_on_write = true;
-    Client::try_from(config).context("make a client of the API server")
+    let builder = ClientBuilder::try_from(config).context("make a client of the API server")?;
+    let bound = MapResponseLayer::new(|response: hyper::Response<Box<DynBody>>| response.map(crate::response::bounded));
+    Ok(builder.with_layer(&bound).build())
 }
 
 async fn work(

@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use alloy_primitives::{B256, keccak256};
 use althing_governance::logs::Removals;
 use althing_operator::governance::{Answer, ChainView, rpc};
 use althing_operator::name::AgencyName;
@@ -70,8 +71,8 @@ pub struct Clients {
 
 #[derive(Clone, Debug)]
 struct Known {
-    /// The texts it was made from.
-    made_from: (Arc<PublicFiles>, String),
+    /// The digests of the certificate and the trust: the texts may be large, and outlive their Agency here.
+    made_from: [B256; 2],
     tls: Arc<ClientConfig>,
 }
 
@@ -247,7 +248,9 @@ impl Clients {
         trust: &str,
     ) -> Result<Arc<ClientConfig>, AskError> {
         let key = (namespace.to_owned(), agency.clone());
-        let made_from = (Arc::clone(admin), trust.to_owned());
+        let identity = Identity::Admin(agency.clone());
+        let chain = admin.get(names::certificate_file(&identity));
+        let made_from = [chain.map_or("", String::as_str), trust].map(keccak256);
         let known = self
             .known
             .lock()
@@ -261,8 +264,6 @@ impl Clients {
             agency: agency.clone(),
             why,
         };
-        let identity = Identity::Admin(agency.clone());
-        let chain = admin.get(names::certificate_file(&identity));
         let chain = chain.ok_or_else(|| no_certificate("it is not issued yet".to_owned()))?;
         let secret = writer.secret(namespace, &names::key_secret(&identity)).await?;
         let secret = secret.ok_or_else(|| no_certificate("its key is missing".to_owned()))?;

@@ -1,6 +1,8 @@
 //! The memory that one namespace may take. Beyond it only names and versions are kept, and the namespace is not planned: a plan made
 //! from a part of its objects would take the rest for deleted.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 
 use super::{Item, Manifest, Shelf};
@@ -10,6 +12,8 @@ use crate::json;
 const OBJECT_BYTES: usize = 1 << 10;
 /// The same for a manifest, which costs time at every look.
 const MANIFEST_BYTES: usize = 16 << 10;
+/// The objects that are made for one Node, roughly.
+const CHILDREN: usize = 10;
 
 /// Bytes for each namespace.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +41,12 @@ impl Budget {
                 ));
             }
         }
+        if template_copies(shelf) > self.0 {
+            return Some(format!(
+                "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten its labels and annotations",
+                self.0 >> 20
+            ));
+        }
         shelf.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
         let largest = shelf.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
@@ -49,6 +59,27 @@ impl Budget {
             largest.bytes >> 10
         ))
     }
+}
+
+/// An upper bound. All children are rendered before the first of them is written and counted.
+fn template_copies(shelf: &Shelf) -> usize {
+    let (mut largest, mut owners) = (BTreeMap::new(), 0);
+    for entry in shelf.values() {
+        let template = match &entry.item {
+            Item::Consortium(Ok(it)) => &it.spec.template,
+            Item::Agency(Ok(it)) if it.spec.external.is_none() => &it.spec.template,
+            Item::Node(Ok(it)) if it.spec.external.is_none() => &it.spec.template,
+            _ => continue,
+        };
+        let pairs = template.iter().flat_map(|it| it.labels.iter().chain(&it.annotations));
+        let of_kind: &mut usize = largest.entry(entry.kind()).or_default();
+        *of_kind = pairs
+            .map(|(key, value)| key.len() + value.len())
+            .sum::<usize>()
+            .max(*of_kind);
+        owners += 1;
+    }
+    largest.values().sum::<usize>() * owners * CHILDREN
 }
 
 /// Children are kept as text and parsed only for a look, so a part of that cost counts.

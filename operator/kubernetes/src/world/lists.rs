@@ -14,6 +14,8 @@ use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, Sleep};
 
+use crate::response::is_too_long;
+
 /// The longest that a watch goes on from one list.
 const EVERY: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
@@ -48,6 +50,7 @@ pub(super) struct Lists<K> {
     api: Api<K>,
     config: watcher::Config,
     stream: BoxStream<'static, watcher::Result<watcher::Event<K>>>,
+    has_short_pages: bool,
     every: Duration,
     next_list: Pin<Box<Sleep>>,
     /// None while a list is under way.
@@ -67,10 +70,25 @@ where
             stream: begin(&api, &config),
             api,
             config,
+            has_short_pages: false,
             every,
             next_list: Box::pin(tokio::time::sleep(every)),
             next_check: None,
         }
+    }
+
+    /// Begins anew without the objects of a namespace.
+    pub(super) fn exclude(&mut self, namespace: &str) {
+        let term = format!("metadata.namespace!={namespace}");
+        let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
+        self.config.field_selector = Some(terms.join(","));
+        self.restart();
+    }
+
+    fn restart(&mut self) {
+        self.stream = begin(&self.api, &self.config);
+        self.has_short_pages = false;
+        self.next_list.as_mut().reset(Instant::now() + self.every);
     }
 
     /// As [`Self::next`], with a new list whenever one `is_needed`.
@@ -101,14 +119,18 @@ where
         loop {
             tokio::select! {
                 Some(event) = self.stream.next() => {
+                    if matches!(&event, Err(watcher::Error::InitialListFailed(error)) if is_too_long(error)) && !self.has_short_pages {
+                        self.has_short_pages = true;
+                        self.stream = begin(&self.api, &self.config.clone().page_size(1));
+                        continue;
+                    }
                     if event.is_err() {
                         self.next_list.as_mut().reset(Instant::now() + INTERRUPTED);
                     }
                     return event;
                 }
                 () = &mut self.next_list => {
-                    self.stream = begin(&self.api, &self.config);
-                    self.next_list.as_mut().reset(Instant::now() + self.every);
+                    self.restart();
                 }
             }
         }

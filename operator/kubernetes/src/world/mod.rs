@@ -4,6 +4,7 @@
 //! lagging watch does not hide the operator's writes; warnings about a pod are dropped once the pod appears.
 
 mod budget;
+mod feed;
 mod item;
 mod lists;
 mod machine;
@@ -70,13 +71,13 @@ impl World {
         self.forbidden().iter().any(|(of, _)| of == namespace)
     }
 
-    /// Whether a new list of this kind would bring objects that were dropped and have room now. `scope` is one namespace, or all.
-    fn needs_list(&self, scope: Option<&str>, kind: Kind) -> bool {
+    /// Whether a new list of this kind would bring objects that were dropped and have room now.
+    fn needs_list(&self, covers: impl Fn(&str) -> bool, kind: Kind) -> bool {
         self.shelves().iter().any(|(namespace, shelf)| {
             let mut of_kind = shelf
                 .range((kind, String::new())..)
                 .take_while(|((of, _), _)| *of == kind);
-            scope.is_none_or(|only| only == namespace)
+            covers(namespace)
                 && of_kind.any(|(_, entry)| matches!(entry.item, Item::Dropped(_)))
                 && self.budget.covers(shelf.values().map(|entry| entry.bytes))
         })
@@ -205,11 +206,11 @@ impl World {
         is_it
     }
 
-    /// After a complete list of one kind: whatever was not listed, and known before the list was asked for, is gone. `scope` is one
-    /// namespace, or all. Returns the namespaces that lost something.
+    /// After a complete list of one kind: whatever was not listed, and known before the list was asked for, is gone.
+    /// Returns the namespaces that lost something.
     pub fn retain(
         &self,
-        scope: Option<&str>,
+        covers: impl Fn(&str) -> bool,
         kind: Kind,
         listed: &BTreeSet<(String, String)>,
         asked: Moment,
@@ -217,7 +218,7 @@ impl World {
         let mut changed = vec![];
         let mut shelves = self.shelves();
         for (namespace, shelf) in shelves.iter_mut() {
-            if scope.is_some_and(|only| only != namespace) {
+            if !covers(namespace) {
                 continue;
             }
             let before = shelf.len();
@@ -331,7 +332,10 @@ mod tests {
         world.put("a", entry("s", "1", "1"));
         world.put("b", entry("s", "2", "2"));
         let asked = world.now();
-        assert_eq!(world.retain(Some("a"), Kind::Secret, &BTreeSet::new(), asked), ["a"]);
+        assert_eq!(
+            world.retain(|it| it == "a", Kind::Secret, &BTreeSet::new(), asked),
+            ["a"]
+        );
         assert_eq!(world.namespaces(), ["b"]);
     }
 
@@ -340,7 +344,7 @@ mod tests {
         let world = World::default();
         let asked = world.now();
         world.put("a", entry("s", "1", "7"));
-        assert!(world.retain(None, Kind::Secret, &BTreeSet::new(), asked).is_empty());
+        assert!(world.retain(|_| true, Kind::Secret, &BTreeSet::new(), asked).is_empty());
         assert_eq!(world.namespaces(), ["a"]);
         assert_eq!(
             world.version_before("a", &entry("s", "1", "6"), asked),
@@ -377,9 +381,9 @@ mod tests {
         for (namespace, entry) in [("a", &first), ("a", &second), ("b", &first)] {
             world.put(namespace, entry.clone());
         }
-        assert!(is_refused("a") && !is_refused("b") && !world.needs_list(None, kind));
+        assert!(is_refused("a") && !is_refused("b") && !world.needs_list(|_| true, kind));
         world.remove("a", kind, "first", None);
-        assert!(is_refused("a") && world.needs_list(None, kind) && !world.needs_list(Some("b"), kind));
+        assert!(is_refused("a") && world.needs_list(|_| true, kind) && !world.needs_list(|it| it == "b", kind));
         assert!(world.put("a", second) && !is_refused("a"));
     }
 }

@@ -1,39 +1,35 @@
 //! The watches: label-selected, Secrets as metadata, each object parsed by itself, so that one that cannot be read stalls no other namespace.
 
-use std::collections::BTreeSet;
-use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use k8s_openapi::ClusterResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node as Machine, PersistentVolumeClaim, Pod, Secret, Service, ServiceAccount,
 };
-use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use k8s_openapi::{ClusterResourceScope, NamespaceResourceScope};
 use kube::core::PartialObjectMeta;
 use kube::runtime::watcher;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::warn;
 
 use super::World;
+use super::feed::{Feed, FirstList, Watched};
 use super::item::{Entry, Item, Kind, Manifest, PodFacts, SecretFacts, StatefulSetFacts, child_entry};
 use super::lists::{Lists, StorePutBack};
 use super::machine::MachineFacts;
 use super::warning::{WarningKind, warning};
 use crate::child::ChildKind;
 use crate::driver::Queue;
-use crate::json::Unparsed;
 use crate::names::label;
 
-/// Objects in one page of a list. A page is in memory before any budget applies, and an object may have 1.5 MiB.
+/// Objects in one page of a list. A page is in memory before any budget applies; `lists` shortens one that is too long.
 const PAGE: u32 = 20;
 
 /// The watches of one operator.
@@ -125,27 +121,26 @@ impl Starter {
         self.children::<PersistentVolumeClaim>(scope, ChildKind::PersistentVolumeClaim);
         self.children::<NetworkPolicy>(scope, ChildKind::NetworkPolicy);
         self.children::<PodDisruptionBudget>(scope, ChildKind::PodDisruptionBudget);
-        let api = self.api::<StatefulSet>(scope);
-        let config = self.owned();
-        self.watch(scope, Kind::Child(ChildKind::StatefulSet), api, config, stateful_set);
-        let api = self.api::<PartialObjectMeta<Secret>>(scope);
-        let config = self.owned();
-        self.watch(scope, Kind::Secret, api, config, |secret| {
-            Some(Entry::of(
-                &secret.metadata,
-                Item::Secret(SecretFacts::of(&secret.metadata)),
-            ))
-        });
-        let api = self.api::<Pod>(scope);
-        let config = self.owned();
-        self.watch(scope, Kind::Pod, api, config, |pod: &Pod| {
+        self.watch(scope, Kind::Child(ChildKind::StatefulSet), self.owned(), stateful_set);
+        self.watch(
+            scope,
+            Kind::Secret,
+            self.owned(),
+            |secret: &PartialObjectMeta<Secret>| {
+                Some(Entry::of(
+                    &secret.metadata,
+                    Item::Secret(SecretFacts::of(&secret.metadata)),
+                ))
+            },
+        );
+        self.watch(scope, Kind::Pod, self.owned(), |pod: &Pod| {
             Some(Entry::of(&pod.metadata, Item::Pod(Box::new(PodFacts::of(pod)))))
         });
         for kind in WarningKind::ALL {
             let (reason, regarding) = kind.events();
             let fields = format!("reason={reason},regarding.kind={regarding}");
-            let (api, config) = (self.api::<Event>(scope), self.all().fields(&fields));
-            self.watch(scope, Kind::Warning(kind), api, config, move |event| {
+
+            self.watch(scope, Kind::Warning(kind), self.all().fields(&fields), move |event| {
                 warning(kind, event)
             });
         }
@@ -159,127 +154,38 @@ impl Starter {
         self.all().labels(&format!("{}={}", label::MANAGED_BY, label::ALTHING))
     }
 
-    fn api<K>(&self, scope: Option<&str>) -> Api<Unparsed<K>>
-    where
-        K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
-    {
-        match scope {
-            Some(namespace) => Api::namespaced(self.client.clone(), namespace),
-            None => Api::all(self.client.clone()),
-        }
-    }
-
-    fn manifests<K>(&mut self, scope: Option<&str>, kind: Kind, item: fn(Manifest<K>) -> Item)
-    where
-        K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>
-            + DeserializeOwned
-            + Clone
-            + Debug
-            + Send
-            + Sync
-            + 'static,
-    {
-        let api = self.api::<K>(scope);
-        let config = self.all();
-        self.watch(scope, kind, api, config, move |object: &K| {
+    fn manifests<K: Watched>(&mut self, scope: Option<&str>, kind: Kind, item: fn(Manifest<K>) -> Item) {
+        self.watch(scope, kind, self.all(), move |object: &K| {
             let mut manifest = Box::new(object.clone());
             manifest.meta_mut().managed_fields = None;
             Some(Entry::of(object.meta(), item(Ok(manifest))))
         });
     }
 
-    fn children<K>(&mut self, scope: Option<&str>, kind: ChildKind)
-    where
-        K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>
-            + DeserializeOwned
-            + Serialize
-            + Clone
-            + Debug
-            + Send
-            + Sync
-            + 'static,
-    {
-        let api = self.api::<K>(scope);
-        let config = self.owned();
-        self.watch(scope, Kind::Child(kind), api, config, move |object: &K| {
+    fn children<K: Watched + Serialize>(&mut self, scope: Option<&str>, kind: ChildKind) {
+        self.watch(scope, Kind::Child(kind), self.owned(), move |object: &K| {
             child(kind, object, None)
         });
     }
 
-    /// One watch: into the world, and the namespace into the queue.
-    fn watch<K>(
+    fn watch<K: Watched>(
         &mut self,
         scope: Option<&str>,
         kind: Kind,
-        api: Api<Unparsed<K>>,
         config: watcher::Config,
-        read: impl Fn(&K) -> Option<Entry> + Send + 'static,
-    ) where
-        K: Resource<DynamicType = ()> + Clone + DeserializeOwned + Debug + Send + Sync + 'static,
-    {
-        let read = move |object: &Unparsed<K>| match object.parse() {
-            Ok(object) => read(&object),
-            Err(why) => Some(Entry::of(object.meta(), Item::unreadable(kind, why)?)),
+        read: impl Fn(&K) -> Option<Entry> + Send + Sync + 'static,
+    ) {
+        let feed = Feed {
+            client: self.client.clone(),
+            world: Arc::clone(&self.world),
+            queue: Arc::clone(&self.queue),
+            kind,
+            scope: scope.map(str::to_owned),
+            config,
+            read: Arc::new(read),
         };
-        let mut first = Some(FirstList::of(&self.watching));
-        let (world, queue) = (Arc::clone(&self.world), Arc::clone(&self.queue));
-        let scope = scope.map(str::to_owned);
-        self.watching.tasks.spawn(async move {
-            let (mut asked, mut listed) = (world.now(), BTreeSet::new());
-            let mut lists = Lists::new(api, config);
-            loop {
-                match lists.next_or_list(|| world.needs_list(scope.as_deref(), kind)).await {
-                    Ok(watcher::Event::Init) => {
-                        asked = world.now();
-                        listed.clear();
-                    }
-                    Ok(watcher::Event::InitApply(object)) => {
-                        let entry = read(&object);
-                        let namespace = object.namespace().unwrap_or_default();
-                        if let Some(entry) = &entry
-                            && let Some(before) = world.version_before(&namespace, entry, asked)
-                        {
-                            return StorePutBack {
-                                object: format!("{} {namespace}/{}", K::kind(&()), entry.name),
-                                before,
-                                now: entry.resource_version.clone(),
-                            };
-                        }
-                        listed.insert((namespace, kept_as(&object, entry.as_ref())));
-                        take_in(&world, &queue, &object, entry);
-                    }
-                    Ok(watcher::Event::InitDone) => {
-                        for namespace in world.retain(scope.as_deref(), kind, &listed, asked) {
-                            queue.push(&namespace);
-                        }
-                        set_forbidden(&world, &queue, scope.as_deref(), kind, false);
-                        first.take().into_iter().for_each(FirstList::end);
-                    }
-                    Ok(watcher::Event::Apply(object)) => take_in(&world, &queue, &object, read(&object)),
-                    Ok(watcher::Event::Delete(object)) => {
-                        let namespace = object.namespace().unwrap_or_default();
-                        let name = kept_as(&object, read(&object).as_ref());
-                        if world.end(
-                            &namespace,
-                            kind,
-                            &name,
-                            &object.uid().unwrap_or_default(),
-                            &object.resource_version().unwrap_or_default(),
-                        ) {
-                            queue.push(&namespace);
-                        }
-                    }
-                    Err(error) => {
-                        warn!(?kind, "a watch was interrupted and goes on: {error}");
-                        // A namespace that was deleted has lost the operator's Role. The others do not wait for it.
-                        if let Some(first) = first.take_if(|_| scope.is_some() && is_forbidden(&error)) {
-                            set_forbidden(&world, &queue, scope.as_deref(), kind, true);
-                            first.end();
-                        }
-                    }
-                }
-            }
-        });
+        let first = FirstList::begin(&self.watching.outstanding, &self.watching.first_list);
+        self.watching.tasks.spawn(feed.run(Some(first)));
     }
 
     /// Machines are only asked whether they take new pods: before a drain, the budget of one node at a time is opened.
@@ -313,53 +219,8 @@ impl Starter {
     }
 }
 
-/// A first list for which the start of the operator waits.
-struct FirstList(Arc<AtomicUsize>, Arc<Notify>);
-
-impl FirstList {
-    fn of(watching: &Watching) -> Self {
-        watching.outstanding.fetch_add(1, Ordering::AcqRel);
-        Self(Arc::clone(&watching.outstanding), Arc::clone(&watching.first_list))
-    }
-
-    fn end(self) {
-        self.0.fetch_sub(1, Ordering::AcqRel);
-        self.1.notify_one();
-    }
-}
-
-fn is_forbidden(error: &watcher::Error) -> bool {
-    matches!(error, watcher::Error::InitialListFailed(kube::Error::Api(status)) if status.is_forbidden())
-}
-
-fn set_forbidden(world: &World, queue: &Queue, scope: Option<&str>, kind: Kind, is_forbidden: bool) {
-    let Some(namespace) = scope else { return };
-    let key = (namespace.to_owned(), kind);
-    let is_news = match is_forbidden {
-        true => world.forbidden().insert(key),
-        false => world.forbidden().remove(&key),
-    };
-    if is_news {
-        queue.push(namespace);
-    }
-}
-
 fn cluster_api<K: Resource<Scope = ClusterResourceScope, DynamicType = ()>>(client: &Client) -> Api<K> {
     Api::all(client.clone())
-}
-
-/// The name under which the world keeps an object: its own, or that of the child it is about.
-fn kept_as<K: Resource<DynamicType = ()>>(object: &K, entry: Option<&Entry>) -> String {
-    entry.map_or_else(|| object.name_any(), |entry| entry.name.clone())
-}
-
-fn take_in<K: Resource<DynamicType = ()>>(world: &World, queue: &Queue, object: &K, entry: Option<Entry>) {
-    let namespace = object.namespace().unwrap_or_default();
-    if let Some(entry) = entry
-        && world.put(&namespace, entry)
-    {
-        queue.push(&namespace);
-    }
 }
 
 fn stateful_set(set: &StatefulSet) -> Option<Entry> {
