@@ -237,7 +237,11 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
         pid: node.pid,
         peers,
         certificate_not_after: None,
-        p2p: SocketAddr::new(p2p_ip(&node).unwrap_or(Ipv4Addr::LOCALHOST.into()), process.ports.p2p).to_string(),
+        p2p: SocketAddr::new(
+            p2p_ip(&node).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)),
+            process.ports.p2p,
+        )
+        .to_string(),
         rpc: format!("http://127.0.0.1:{}", process.ports.rpc),
         metrics: format!("http://127.0.0.1:{}/metrics", process.ports.metrics),
         groups,

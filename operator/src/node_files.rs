@@ -165,7 +165,7 @@ fn node_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) -> O
     let client = address("the client address", &own.endpoint.client_listen)?;
     let ports = own.endpoint.ports;
     let defaults = NodeConfig::default();
-    let mut log = defaults.log.clone();
+    let mut log = defaults.log;
     log.level = own.settings.log_level.unwrap_or(log.level);
     log.max_file_mb = own.settings.log_file_mb.unwrap_or(log.max_file_mb);
     if own.endpoint.log == LogTarget::Console {
@@ -213,7 +213,6 @@ fn node_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) -> O
             cryptography: chain.consortium.cryptography,
         },
         log,
-        ..defaults
     })
 }
 

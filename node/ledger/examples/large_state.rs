@@ -14,7 +14,6 @@ mod support;
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::keccak256;

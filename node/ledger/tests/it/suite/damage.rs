@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::storage::{Batch, Column, Engine};
 use althing_ledger::{LedgerError, OpenError, RocksDb};
 use althing_types::genesis::StateKind;
 use althing_types::{StateReader, U256};

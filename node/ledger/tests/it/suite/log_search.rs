@@ -1,6 +1,6 @@
 //! `eth_getLogs` semantics.
 
-use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::storage::{Batch, Column, Engine};
 use althing_ledger::{Ledger, LogFilter, LogQuery, LogsError, RocksDb};
 use althing_types::genesis::StateKind;
 use althing_types::{Address, B256, Log};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
-use althing_ledger::storage::{Batch, Column, Engine, Storage};
+use althing_ledger::storage::{Batch, Column, Engine};
 use althing_ledger::{Ledger, OpenError, RocksDb};
 use althing_types::genesis::{StateKind, genesis_hash};
 use althing_types::{GroupId, SealerSet, StateReader, U256};
