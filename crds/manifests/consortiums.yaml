@@ -197,9 +197,9 @@ spec:
                 - sequence
                 type: object
               template:
-                description: >-
-                  Metadata and placement of the objects made for it and its agencies, groups and
-                  nodes. A change restarts nodes in turn. Without meaning on one machine.
+                description: |-
+                  Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn.
+                  Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -323,7 +323,7 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         until:
-                          description: Until when.
+                          description: The time at which the waiver expires and a rollover waits for the agency again.
                           format: date-time
                           type: string
                       required:
@@ -357,7 +357,7 @@ spec:
                 kept elsewhere) must be given
               rule: has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)
           status:
-            description: What is known of a consortium.
+            description: The observed state of a consortium.
             nullable: true
             properties:
               certificate:

@@ -55,7 +55,7 @@ spec:
             description: "A member organisation: holds an agency certificate, issues its own node and sdk certificates, owns one governance account."
             properties:
               approval:
-                description: What an agency votes for without being asked.
+                description: The policy for an agency's automatic votes.
                 enum:
                 - Manifest
                 - Manual
@@ -177,7 +177,9 @@ spec:
                     pattern: ^0x[0-9a-fA-F]{40}$
                     type: string
                   trust:
-                    description: What all of its nodes trust and show, while a chain certificate rolls over.
+                    description: >-
+                      The chain certificates that all of the agency's nodes trust and present. Used
+                      during a rollover of the chain certificate.
                     nullable: true
                     properties:
                       certificates:
@@ -200,10 +202,10 @@ spec:
                     type: object
                   wishes:
                     description: >-
-                      What it asks for in groups in which it has no seat, each signed by itself. Only
-                      a seat's own manifest votes for it.
+                      The agency's signed requests to groups in which it has no seat. A seat votes
+                      for a request only if its own manifest declares it.
                     items:
-                      description: "What an agency asks for in one group: a role of its own nodes, a seat of its own."
+                      description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                       properties:
                         attestation:
                           description: The agency's signature over all of it.
@@ -253,7 +255,7 @@ spec:
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                               role:
-                                description: The role.
+                                description: The desired role of the node in the group.
                                 enum:
                                 - Sealer
                                 - Observer
@@ -280,7 +282,7 @@ spec:
                               minimum: 1.0
                               type: integer
                             weight:
-                              description: The weight.
+                              description: Voting weight of the requested committee seat.
                               format: int32
                               maximum: 1000000.0
                               minimum: 1.0
@@ -303,9 +305,9 @@ spec:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
               template:
-                description: >-
-                  Metadata and placement of the objects made for it and its nodes, over the
-                  Consortium's. A change restarts nodes in turn. Without meaning on one machine.
+                description: |-
+                  Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn.
+                  Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -404,7 +406,7 @@ spec:
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
           status:
-            description: What is known of an agency.
+            description: The observed state of an agency.
             nullable: true
             properties:
               attestation:
@@ -442,7 +444,9 @@ spec:
                 nullable: true
                 type: string
               certificateSigningRequest:
-                description: What the registrar is to sign, in PEM, when the chain key is elsewhere.
+                description: >-
+                  The certificate signing request for the registrar, in PEM, when the chain key
+                  is elsewhere.
                 maxLength: 16384
                 nullable: true
                 type: string
@@ -515,6 +519,13 @@ spec:
                 maxLength: 42
                 nullable: true
                 type: string
+              nodeSequences:
+                additionalProperties:
+                  format: int64
+                  type: integer
+                description: "Of a partner: the newest accepted attestation sequence of each of its Nodes. It outlives the Node, so that an older bundle stays refused."
+                maxProperties: 256
+                type: object
               observedGeneration:
                 description: The generation this status was computed from.
                 format: int64

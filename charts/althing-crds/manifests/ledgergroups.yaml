@@ -63,9 +63,9 @@ spec:
             description: One ledger, with its own genesis, members, consensus, state and storage.
             properties:
               agreed:
-                description: >-
-                  What this namespace wants to hold on chain. Every entry is explicit and
-                  numbered; absence is no opinion.
+                description: |-
+                  The on-chain state that this namespace votes for. Every entry is explicit and numbered; a missing entry never causes a vote, a
+                  withdrawal or a removal.
                 nullable: true
                 properties:
                   committee:
@@ -122,7 +122,7 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         role:
-                          description: The role.
+                          description: The desired role of the node in the group.
                           enum:
                           - Sealer
                           - Observer
@@ -156,7 +156,7 @@ spec:
                           pattern: ^[a-z][a-z0-9_]*$
                           type: string
                         value:
-                          description: The value.
+                          description: The desired value of the setting, as a string.
                           maxLength: 64
                           minLength: 1
                           type: string
@@ -190,7 +190,9 @@ spec:
                     minimum: 65536.0
                     type: integer
                   committee:
-                    description: Who votes on changes; without it any account may propose them, as in FISCO.
+                    description: >-
+                      The committee that votes on changes. Without one, any account may propose
+                      changes, as in FISCO.
                     nullable: true
                     properties:
                       seats:
@@ -327,7 +329,7 @@ spec:
                     x-kubernetes-list-type: set
                   state:
                     default: Storage
-                    description: What the state root commits to.
+                    description: "How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`)."
                     enum:
                     - Storage
                     - MPT
@@ -376,7 +378,8 @@ spec:
                           `192.0.2.0/24`.
                         items:
                           maxLength: 43
-                          pattern: ^[0-9a-f.:]+/[0-9]{1,3}$
+                          pattern: >-
+                            ^(((25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])\.){3}(25[0-5]|(2[0-4]|1[0-9]|[1-9])?[0-9])/(3[0-2]|[12]?[0-9])|[0-9a-f]*:[0-9a-f:]+/[0-9]{1,3})$
                           type: string
                         maxItems: 64
                         type: array
@@ -426,7 +429,7 @@ spec:
             - message: "spec.groupId is immutable: it is part of the genesis"
               rule: self.groupId == oldSelf.groupId
           status:
-            description: What is known of a group.
+            description: The observed state of a group.
             nullable: true
             properties:
               attestations:
@@ -474,16 +477,16 @@ spec:
                   description: A change that is voted on.
                   properties:
                     blockedBy:
-                      description: What it waits for.
+                      description: The reason why the change cannot proceed yet.
                       maxLength: 1024
                       nullable: true
                       type: string
                     from:
-                      description: What holds now.
+                      description: The current value on the chain.
                       maxLength: 64
                       type: string
                     id:
-                      description: Its id.
+                      description: The identifier of the proposed change.
                       maxLength: 66
                       type: string
                     needed:
@@ -499,7 +502,7 @@ spec:
                       maxLength: 160
                       type: string
                     to:
-                      description: What would hold.
+                      description: The proposed value.
                       maxLength: 64
                       type: string
                     votes:
@@ -619,17 +622,17 @@ spec:
                 type: array
               wishes:
                 description: >-
-                  What own agencies without a seat ask for, as others take it into the external
-                  Agency.
+                  Requests of this namespace's agencies that have no seat, in the form that other
+                  namespaces import into the external Agency.
                 items:
-                  description: What one own agency asks for in a group.
+                  description: The requests that one agency of this namespace makes to a group.
                   properties:
                     agency:
                       description: The Agency of this namespace.
                       maxLength: 40
                       type: string
                     wishes:
-                      description: What it asks for, signed.
+                      description: The requested roles and seat, signed by the agency.
                       properties:
                         attestation:
                           description: The agency's signature over all of it.
@@ -679,7 +682,7 @@ spec:
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                                 type: string
                               role:
-                                description: The role.
+                                description: The desired role of the node in the group.
                                 enum:
                                 - Sealer
                                 - Observer
@@ -706,7 +709,7 @@ spec:
                               minimum: 1.0
                               type: integer
                             weight:
-                              description: The weight.
+                              description: Voting weight of the requested committee seat.
                               format: int32
                               maximum: 1000000.0
                               minimum: 1.0

@@ -84,7 +84,7 @@ spec:
                     type: integer
                 type: object
               deletionPolicy:
-                description: What happens to keys and data when their manifest is deleted.
+                description: Whether keys and data are retained or deleted when their manifest is deleted.
                 enum:
                 - Retain
                 - Delete
@@ -139,14 +139,14 @@ spec:
                 type: object
               image:
                 description: >-
-                  The container image; the operator's own version unless given. Without meaning
-                  on one machine.
+                  The container image; the operator's own version unless given. Ignored by
+                  `althing up`.
                 maxLength: 512
                 minLength: 1
                 nullable: true
                 type: string
               log:
-                description: What the node writes about itself.
+                description: Logging settings of the node.
                 nullable: true
                 properties:
                   level:
@@ -235,7 +235,7 @@ spec:
                     type: string
                 type: object
               resources:
-                description: What the container asks for. Without meaning on one machine.
+                description: Resource requests and limits of the node's container. Ignored by `althing up`.
                 nullable: true
                 properties:
                   claims:
@@ -355,7 +355,7 @@ spec:
                 nullable: true
                 properties:
                   clientNamespaces:
-                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port. Without meaning on one machine."
+                    description: "Other namespaces whose pods with the label `althing.dev/client: \"true\"` may reach this port. Ignored by `althing up`."
                     items:
                       maxLength: 63
                       minLength: 1
@@ -366,7 +366,7 @@ spec:
                   dnsNames:
                     description: >-
                       Further names or IPv4 addresses in its certificate, such as that of a load
-                      balancer. Without meaning on one machine.
+                      balancer. Ignored by `althing up`.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -387,7 +387,7 @@ spec:
                 nullable: true
                 properties:
                   engine:
-                    description: The storage engine.
+                    description: The database in which a node stores its ledgers.
                     enum:
                     - RocksDB
                     nullable: true
@@ -411,7 +411,7 @@ spec:
               template:
                 description: >-
                   Metadata and placement of the objects made for it, over the Agency's. A change
-                  restarts nodes in turn. Without meaning on one machine.
+                  restarts nodes in turn. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
@@ -516,7 +516,7 @@ spec:
                 metrics.port (9545) must differ
               rule: "[has(self.p2p) && has(self.p2p.port) ? self.p2p.port : 30300, has(self.rpc) && has(self.rpc.port) ? self.rpc.port : 8545, has(self.channel) && has(self.channel.port) ? self.channel.port : 20200, has(self.metrics) && has(self.metrics.port) ? self.metrics.port : 9545].all(one, [has(self.p2p) && has(self.p2p.port) ? self.p2p.port : 30300, has(self.rpc) && has(self.rpc.port) ? self.rpc.port : 8545, has(self.channel) && has(self.channel.port) ? self.channel.port : 20200, has(self.metrics) && has(self.metrics.port) ? self.metrics.port : 9545].exists_one(other, other == one))"
           status:
-            description: What is known of a node.
+            description: The observed state of a node.
             nullable: true
             properties:
               address:

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use althing_operator::edge::local::LocalView;
 use althing_operator::governance::{Act, ChainView};
 use althing_operator::name::{GroupName, Namespace};
+use althing_operator::status::ObjectRef;
 use althing_types::Genesis;
 use anyhow::Context;
 use clap::Args;
@@ -78,6 +79,16 @@ pub(crate) fn known(local: &LocalView, namespace: &Namespace) -> anyhow::Result<
         namespace: namespace.clone(),
         remedy: "start them with althing up -f DIR",
     };
+    // Partners have neither a process nor a key here.
+    for status in local.statuses(namespace)? {
+        match status.object {
+            ObjectRef::Agency(name) => known
+                .accounts
+                .extend(status.facts.governance_account.map(|it| (name, it))),
+            ObjectRef::Node(name) => known.nodes.extend(status.facts.node_id.map(|it| (name, it))),
+            ObjectRef::Consortium(_) | ObjectRef::Group(_) => {}
+        }
+    }
     for agency in &known.own {
         if let Some(account) = local.governance_key(namespace, agency)?.public().account() {
             known.accounts.insert(agency.clone(), account);

@@ -179,10 +179,7 @@ fn of(reason: Reason) -> Advice {
             "if that was agreed, give the node role Free in spec.agreed.members; else ask the other agencies, whose votes alone bring it back (docs/operations/changes.md)",
             Others,
         ),
-        Reason::NoQuorum => (
-            "bring back the sealers that are named; if they are lost for good, kubectl althing recover (docs/operations/recovery.md)",
-            Alone,
-        ),
+        Reason::NoQuorum => ("bring back the sealers that are named", Alone),
         Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Alone),
         Reason::GroupUndeclared => (
             "apply the group's manifest again; if the group is to end here, annotate the ConfigMap GROUP-genesis althing.dev/ended=true",

@@ -2,7 +2,7 @@
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
-use althing_operator::status::ObjectRef;
+use althing_operator::status::{ObjectRef, Reason};
 use jiff::Timestamp;
 use serde::Serialize;
 
@@ -140,7 +140,10 @@ fn say(explanation: &mut Explanation, state: &State) {
             explanation.next = Some(advice.next.as_str().to_owned());
             // The last clause of the planner's message is the remedy.
             if let Some((what, unblock)) = message.rsplit_once("; ").filter(|_| advice.is_in_message) {
-                explanation.unblock = Some(unblock.to_owned());
+                explanation.unblock = Some(match reason == Reason::NoQuorum.as_str() {
+                    true => format!("{unblock}; if they are lost for good: kubectl althing recover"),
+                    false => unblock.to_owned(),
+                });
                 explanation.what = what.to_owned();
                 return;
             }

@@ -31,6 +31,7 @@ pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> a
         gone(&b.case, &format!("pod/{node}-0"), CONVERGENCE).await?;
     }
     doctor_says(a, "node-2 of agency-b, node-3 of agency-b").await?;
+    doctor_says(a, "kubectl althing recover").await?;
     let document = case
         .eventually("a signed recovery", CONVERGENCE, || succeeds(&a.plugin, &recover))
         .await?;

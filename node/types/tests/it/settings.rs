@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use althing_types::config::{group_settings, node_settings, parse_group_config};
 
-const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/configuration.md");
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../", "docs/configuration.md");
 const COMMAND: &str = "ALTHING_UPDATE=1 cargo test -p althing-types settings";
 
 fn page() -> String {
