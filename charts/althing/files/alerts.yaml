@@ -14,7 +14,7 @@ groups:
           severity: info
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: "It should have been renewed by now. `kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what holds it up: the operator, an issuer that must be renewed first, or a registrar elsewhere."
+          description: "It should have been renewed by now. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin30days"
       - alert: AlthingRenewalNeeded
         expr: max by (namespace, kind, name) (althing_object_condition{type="RenewalNeeded"}) == 1
         for: 1h
@@ -22,7 +22,7 @@ groups:
           severity: warning
         annotations:
           summary: "The chain certificate of {{ $labels.namespace }}/{{ $labels.name }} comes to its end, and no operator renews it"
-          description: "Have the next one issued and roll over to it: docs/operations/rotate.md, \"A key pair bought from a certificate authority\". With the old one every node of every agency becomes a stranger to all others."
+          description: "Have the next one issued and roll over to it. After its end no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
       - alert: AlthingCertificateExpiresIn7Days
         expr: |
           (max by (namespace, kind, name) (althing_certificate_not_after_seconds{kind!=""}) - time()) < 7 * 86400
@@ -32,14 +32,14 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: "Nobody lets a node in whose chain of certificates has expired. `kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what holds the renewal up."
+          description: "Peers refuse a node with an expired certificate. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin7days"
       - alert: AlthingCertificateExpiresToday
         expr: max by (namespace, kind, name) (althing_certificate_not_after_seconds{kind!=""}) - time() < 86400
         labels:
           severity: critical
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires within a day, or has expired"
-          description: "Nodes below it lose their peers. `kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what holds the renewal up."
+          description: "Peers refuse a node with an expired certificate. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpirestoday"
 
       - alert: AlthingNodeHoldsOldCertificate
         expr: min by (namespace, consortium, agency, node, use) (althing_certificate_not_after_seconds{node!="", use!=""}) - time() < 7 * 86400
@@ -48,7 +48,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} shows a certificate ({{ $labels.use }}) that expires in {{ $value | humanizeDuration }}"
-          description: "Either it was not renewed, or the node has not taken the renewed one up: compare with `kubectl -n {{ $labels.namespace }} get ledgernode {{ $labels.node }} -o wide`, and read the node's log."
+          description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n {{ $labels.namespace }}`. See docs/operations/alerts.md#althingnodeholdsoldcertificate"
 
   - name: althing-groups
     rules:
@@ -62,7 +62,7 @@ groups:
           severity: critical
         annotations:
           summary: "One more sealer away and {{ $labels.namespace }}/{{ $labels.group }} makes no blocks"
-          description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n {{ $labels.namespace }}` names them."
+          description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n {{ $labels.namespace }}` names them. See docs/operations/alerts.md#althingquorumatrisk"
       - alert: AlthingNoQuorum
         expr: |
           max by (namespace, consortium, group) (althing_sealers_live)
@@ -72,7 +72,7 @@ groups:
           severity: critical
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} has no quorum: {{ $value }} sealers are live"
-          description: "No block is made until more come back. `kubectl althing status -n {{ $labels.namespace }}` names those that are away."
+          description: "No block is made until more come back. `kubectl althing status -n {{ $labels.namespace }}` names those that are away. See docs/operations/alerts.md#althingnoquorum"
       - alert: AlthingGroupStalled
         expr: |
           max by (namespace, consortium, group) (althing_block_height)
@@ -84,7 +84,7 @@ groups:
           severity: critical
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} makes no blocks although transactions wait"
-          description: "It has stood at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n {{ $labels.namespace }}`"
+          description: "It has stood at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n {{ $labels.namespace }}` names the cause. See docs/operations/alerts.md#althinggroupstalled"
       - alert: AlthingGroupHalted
         expr: max by (namespace, consortium, agency, node, group) (althing_group_halted) == 1
         for: 1m
@@ -92,7 +92,7 @@ groups:
           severity: critical
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has halted group {{ $labels.group }}"
-          description: "Its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. It takes part in nothing until somebody has looked: the node's log says which."
+          description: "Its disk is full, its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/operations/alerts.md#althinggrouphalted"
       - alert: AlthingRecoveryRefused
         expr: max by (namespace, consortium, agency, node, group) (althing_recovery_refused) == 1
         for: 2m
@@ -100,7 +100,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not follow the recovery document of group {{ $labels.group }}"
-          description: "The document names another block than the node's newest one, or too few of the committee signed it: the node's log says which. The group stands still until a quorum of the document's sealers follows."
+          description: "The group stands still until a quorum of the document's sealers follows it. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - alert: AlthingGenesisDiffers
         expr: |
           max by (namespace, consortium, agency, node, group) (althing_genesis_differs) == 1
@@ -109,7 +109,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }}: group.{{ $labels.group }}.genesis is not what block 0 holds"
-          description: "Block 0 wins and the chain goes on. Somebody edited the ConfigMap of the genesis, or it is another group's."
+          description: "Block 0 wins and the chain goes on. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap {{ $labels.node }}-config; `kubectl althing why -n {{ $labels.namespace }}` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
       - alert: AlthingManyViewChanges
         expr: sum by (namespace, consortium, node, group) (increase(althing_view_changes_total[10m])) > 20
         for: 10m
@@ -117,16 +117,16 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.group }} changes its leader often, as seen by {{ $labels.namespace }}/{{ $labels.node }}"
-          description: "{{ $value | humanize }} rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad."
+          description: "{{ $value | humanize }} rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad. `kubectl althing doctor -n {{ $labels.namespace }}` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
       - alert: AlthingSealerLied
         expr: |
           increase(althing_evidence_total[1h]) > 0
-          or (althing_evidence_total > 0 unless althing_evidence_total offset 1h)
+          or (althing_evidence_total > 0 unless max_over_time(althing_evidence_total[15m] offset 1h))
         labels:
           severity: critical
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} holds proof that a sealer of group {{ $labels.group }} signed two things at once"
-          description: "Either an identity runs twice or an agency is hostile. The node's log names the sealer."
+          description: "Either an identity runs twice or an agency is hostile. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerlied"
 
   - name: althing-nodes
     rules:
@@ -137,7 +137,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not answer"
-          description: "`kubectl -n {{ $labels.namespace }} describe pod {{ $labels.node }}-0`"
+          description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/operations/alerts.md#althingnodedown"
       - alert: AlthingNodeNotRunning
         expr: max by (namespace, node) (althing_node_running) == 0
         for: 5m
@@ -145,7 +145,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no pod that runs"
-          description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause."
+          description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/operations/alerts.md#althingnodenotrunning"
       - alert: AlthingNodeVotedOut
         expr: max by (namespace, name) (althing_object_condition{type="VotedOut"}) == 1
         for: 1m
@@ -153,15 +153,21 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.namespace }}/{{ $labels.name }} has voted an own node out"
-          description: "The node no longer serves that group. `kubectl althing why -n {{ $labels.namespace }} group/{{ $labels.name }}` names it and the next step."
+          description: "The node no longer serves that group. `kubectl althing why -n {{ $labels.namespace }} group/{{ $labels.name }}` names it and the next step. See docs/operations/alerts.md#althingnodevotedout"
       - alert: AlthingNodeLagging
-        expr: max by (namespace, consortium, agency, node, group) (althing_blocks_behind) > 10
+        # A node that is cut off hears of no higher block, so members are also compared with the other nodes of their namespace.
+        # The offset allows for nodes being scraped at different moments.
+        expr: |
+          max by (namespace, consortium, agency, node, group) (althing_blocks_behind) > 10
+          or max by (namespace, consortium, group) (althing_block_height offset 2m)
+            - on (namespace, consortium, group) group_right ()
+            max by (namespace, consortium, agency, node, group) (althing_block_height and althing_member == 1) > 10
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} blocks behind in group {{ $labels.group }}"
-          description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided."
+          description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}`. See docs/operations/alerts.md#althingnodelagging"
       - alert: AlthingNodeAlone
         expr: |
           max by (namespace, consortium, agency, node) (althing_network_peers) == 0
@@ -171,7 +177,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no peer"
-          description: "Look at its addresses, NetworkPolicies and certificates: the metric althing_network_refused_total says why peers were not let in."
+          description: "`kubectl althing doctor -n {{ $labels.namespace }}` names the addresses that it cannot dial and the refusals of its peers. See docs/operations/alerts.md#althingnodealone"
       - alert: AlthingClockOff
         expr: abs(althing_clock_offset_milliseconds) > 1000
         for: 10m
@@ -179,7 +185,7 @@ groups:
           severity: warning
         annotations:
           summary: "The clock of {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} ms off the other sealers' of group {{ $labels.group }}"
-          description: "Blocks carry times that sealers check. Look at the time service of its machine."
+          description: "Blocks carry times that sealers check. Repair the time service of its machine, which `kubectl -n {{ $labels.namespace }} get pod {{ $labels.node }}-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
       - alert: AlthingDiskSlow
         expr: |
           histogram_quantile(0.99, sum by (namespace, node, group, le) (rate(althing_commit_seconds_bucket[10m]))) > 0.5
@@ -188,7 +194,7 @@ groups:
           severity: warning
         annotations:
           summary: "Blocks are written slowly by {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
-          description: "One in a hundred takes {{ $value | humanizeDuration }}. Every block is synced before it counts: give the node a faster volume."
+          description: "One in a hundred takes {{ $value | humanizeDuration }}. Every block is synced before it counts: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
       - alert: AlthingDiskFilling
         expr: |
           max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.15
@@ -201,7 +207,7 @@ groups:
           severity: warning
         annotations:
           summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
-          description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it."
+          description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
       - alert: AlthingDiskFull
         expr: max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.05
         for: 5m
@@ -209,7 +215,7 @@ groups:
           severity: critical
         annotations:
           summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
-          description: "A node that cannot write halts its groups. Raise spec.storage.size of the node."
+          description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
 
   - name: althing-operator
     rules:
@@ -220,7 +226,7 @@ groups:
           severity: warning
         annotations:
           summary: "No Althing operator answers"
-          description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile."
+          description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
       - alert: AlthingNamespaceWithoutOperator
         expr: |
           count by (namespace) (up{job="althing-node"})
@@ -231,7 +237,7 @@ groups:
           severity: warning
         annotations:
           summary: "No operator reconciles the nodes of {{ $labels.namespace }}"
-          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names."
+          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
       - alert: AlthingOperatorNotLeading
         expr: sum by (namespace) (althing_leader) == 0
         for: 5m
@@ -239,7 +245,7 @@ groups:
           severity: warning
         annotations:
           summary: "No operator in {{ $labels.namespace }} holds the Lease"
-          description: "`kubectl -n {{ $labels.namespace }} get lease althing-operator` names the holder; a holder that is gone is replaced once its Lease runs out."
+          description: "Nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=althing-operator` says why the Lease cannot be taken, such as a missing right. See docs/operations/alerts.md#althingoperatornotleading"
       - alert: AlthingNamespaceOverBudget
         expr: max by (namespace) (althing_namespace_over_budget) == 1
         for: 5m
@@ -247,7 +253,7 @@ groups:
           severity: warning
         annotations:
           summary: "Namespace {{ $labels.namespace }} is too large to be reconciled"
-          description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object."
+          description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
       - alert: AlthingReconcileErrors
         expr: sum by (kind, reason) (rate(althing_reconcile_errors_total[10m])) > 0
         for: 30m
@@ -255,7 +261,7 @@ groups:
           severity: warning
         annotations:
           summary: "The operator keeps failing on {{ $labels.kind }}: {{ $labels.reason }}"
-          description: "Its log names the objects. It tries again ever more slowly and goes on by itself once the cause is gone."
+          description: "`kubectl althing why -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/operations/alerts.md#althingreconcileerrors"
       - alert: AlthingObjectStalled
         expr: max by (namespace, kind, name) (althing_object_condition{type="Stalled"}) == 1
         for: 5m
@@ -263,7 +269,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} is stalled: its manifest must change"
-          description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says why and what to do."
+          description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says why and what to do. See docs/operations/alerts.md#althingobjectstalled"
       - alert: AlthingObjectNotReady
         expr: |
           max by (namespace, kind, name) (althing_object_condition{type="Ready"}) == 0
@@ -273,7 +279,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has not been ready for a while"
-          description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what it waits for."
+          description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
       - alert: AlthingRestartBlocked
         expr: max by (namespace, node, rule) (althing_disruption_blocked) == 1
         for: 1h
@@ -281,4 +287,4 @@ groups:
           severity: warning
         annotations:
           summary: "A restart of {{ $labels.namespace }}/{{ $labels.node }} has waited for an hour: {{ $labels.rule }}"
-          description: "`kubectl althing why -n {{ $labels.namespace }} {{ $labels.node }}` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil."
+          description: "`kubectl althing why -n {{ $labels.namespace }} {{ $labels.node }}` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/operations/alerts.md#althingrestartblocked"

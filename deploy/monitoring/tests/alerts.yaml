@@ -26,7 +26,7 @@ tests:
           - exp_labels: {namespace: trade, group: group-1, severity: critical}
             exp_annotations:
               summary: "One more sealer away and trade/group-1 makes no blocks"
-              description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n trade` names them."
+              description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n trade` names them. See docs/operations/alerts.md#althingquorumatrisk"
 
   - name: a group that stands still with work to do is stalled, one without work is not
     interval: 1m
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 of trade in trade makes no blocks although transactions wait"
-              description: "It has stood at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n trade`"
+              description: "It has stood at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n trade` names the cause. See docs/operations/alerts.md#althinggroupstalled"
 
   - name: a group without quorum is told whether or not anybody wants a block
     interval: 1m
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 of trade in trade has no quorum: 2 sealers are live"
-              description: "No block is made until more come back. `kubectl althing status -n trade` names those that are away."
+              description: "No block is made until more come back. `kubectl althing status -n trade` names those that are away. See docs/operations/alerts.md#althingnoquorum"
 
   - name: a node that stays behind lags, one that catches up does not
     interval: 1m
@@ -98,7 +98,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 is 100 blocks behind in group 1"
-              description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided."
+              description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n trade node/node-1`. See docs/operations/alerts.md#althingnodelagging"
 
   - name: a node that halts a group, and proof of a lie, are told at once
     interval: 1m
@@ -118,21 +118,21 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 has halted group 1"
-              description: "Its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. It takes part in nothing until somebody has looked: the node's log says which."
+              description: "Its disk is full, its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althinggrouphalted"
       - eval_time: 15m
         alertname: AlthingRecoveryRefused
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 does not follow the recovery document of group 1"
-              description: "The document names another block than the node's newest one, or too few of the committee signed it: the node's log says which. The group stands still until a quorum of the document's sealers follows."
+              description: "The group stands still until a quorum of the document's sealers follows it. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
         alertname: AlthingSealerLied
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 holds proof that a sealer of group 1 signed two things at once"
-              description: "Either an identity runs twice or an agency is hostile. The node's log names the sealer."
+              description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerlied"
 
   - name: a volume that fills, and one that is full
     interval: 1m
@@ -158,18 +158,18 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-0 has 26.4% left"
-              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it."
+              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-1 has 4% left"
-              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it."
+              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
       - eval_time: 6h
         alertname: AlthingDiskFull
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: critical}
             exp_annotations:
               summary: "The volume of node trade/node-1 has 4% left"
-              description: "A node that cannot write halts its groups. Raise spec.storage.size of the node."
+              description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
 
   - name: an operator that is gone, and one that does not lead
     interval: 1m
@@ -188,7 +188,7 @@ tests:
           - exp_labels: {namespace: althing-system, severity: warning}
             exp_annotations:
               summary: "No operator in althing-system holds the Lease"
-              description: "`kubectl -n althing-system get lease althing-operator` names the holder; a holder that is gone is replaced once its Lease runs out."
+              description: "Nothing is renewed or repaired. `kubectl -n althing-system logs -l app.kubernetes.io/name=althing-operator` says why the Lease cannot be taken, such as a missing right. See docs/operations/alerts.md#althingoperatornotleading"
       - eval_time: 15m
         alertname: AlthingOperatorDown
         exp_alerts: []
@@ -198,7 +198,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "No Althing operator answers"
-              description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile."
+              description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
 
   - name: an operator with a standby leads
     interval: 1m
@@ -241,7 +241,7 @@ tests:
           - exp_labels: {namespace: trade, node: node-3, rule: QuorumFirst, severity: warning}
             exp_annotations:
               summary: "A restart of trade/node-3 has waited for an hour: QuorumFirst"
-              description: "`kubectl althing why -n trade node-3` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil."
+              description: "`kubectl althing why -n trade node-3` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/operations/alerts.md#althingrestartblocked"
       - eval_time: 59m
         alertname: AlthingRenewalNeeded
         exp_alerts: []
@@ -251,21 +251,21 @@ tests:
           - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
             exp_annotations:
               summary: "The chain certificate of trade/trade comes to its end, and no operator renews it"
-              description: "Have the next one issued and roll over to it: docs/operations/rotate.md, \"A key pair bought from a certificate authority\". With the old one every node of every agency becomes a stranger to all others."
+              description: "Have the next one issued and roll over to it. After its end no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
       - eval_time: 20m
         alertname: AlthingObjectStalled
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Group, name: group-1, severity: warning}
             exp_annotations:
               summary: "Group trade/group-1 is stalled: its manifest must change"
-              description: "`kubectl -n trade describe Group.althing.dev group-1` says why and what to do."
+              description: "`kubectl -n trade describe Group.althing.dev group-1` says why and what to do. See docs/operations/alerts.md#althingobjectstalled"
       - eval_time: 20m
         alertname: AlthingObjectNotReady
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has not been ready for a while"
-              description: "`kubectl -n trade describe Node.althing.dev node-0` says what it waits for."
+              description: "`kubectl -n trade describe Node.althing.dev node-0` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
 
   - name: nodes that are down, alone, late or slow
     interval: 1m
@@ -295,49 +295,49 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 does not answer"
-              description: "`kubectl -n trade describe pod node-0-0`"
+              description: "`kubectl althing why -n trade node/node-0` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/operations/alerts.md#althingnodedown"
       - eval_time: 20m
         alertname: AlthingNodeAlone
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 has no peer"
-              description: "Look at its addresses, NetworkPolicies and certificates: the metric althing_network_refused_total says why peers were not let in."
+              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/operations/alerts.md#althingnodealone"
       - eval_time: 20m
         alertname: AlthingClockOff
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-2, group: "1", severity: warning}
             exp_annotations:
               summary: "The clock of trade/node-2 is 2500 ms off the other sealers' of group 1"
-              description: "Blocks carry times that sealers check. Look at the time service of its machine."
+              description: "Blocks carry times that sealers check. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
       - eval_time: 30m
         alertname: AlthingDiskSlow
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-3, group: "1", severity: warning}
             exp_annotations:
               summary: "Blocks are written slowly by trade/node-3, group 1"
-              description: "One in a hundred takes 995ms. Every block is synced before it counts: give the node a faster volume."
+              description: "One in a hundred takes 995ms. Every block is synced before it counts: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
       - eval_time: 30m
         alertname: AlthingManyViewChanges
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Group 1 changes its leader often, as seen by trade/node-0"
-              description: "50 rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad."
+              description: "50 rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad. `kubectl althing doctor -n trade` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
       - eval_time: 30m
         alertname: AlthingGenesisDiffers
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0: group.1.genesis is not what block 0 holds"
-              description: "Block 0 wins and the chain goes on. Somebody edited the ConfigMap of the genesis, or it is another group's."
+              description: "Block 0 wins and the chain goes on. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing why -n trade` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
       - eval_time: 50m
         alertname: AlthingReconcileErrors
         exp_alerts:
           - exp_labels: {kind: Node, reason: Conflict, severity: warning}
             exp_annotations:
               summary: "The operator keeps failing on Node: Conflict"
-              description: "Its log names the objects. It tries again ever more slowly and goes on by itself once the cause is gone."
+              description: "`kubectl althing why -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/operations/alerts.md#althingreconcileerrors"
 
   - name: a node without a pod, one that was voted out, and a namespace that is too large
     interval: 1m
@@ -357,21 +357,21 @@ tests:
           - exp_labels: {namespace: trade, node: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has no pod that runs"
-              description: "`kubectl althing why -n trade node/node-0` names the cause."
+              description: "`kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingnodenotrunning"
       - eval_time: 10m
         alertname: AlthingNodeVotedOut
         exp_alerts:
           - exp_labels: {namespace: trade, name: group-1, severity: warning}
             exp_annotations:
               summary: "Group trade/group-1 has voted an own node out"
-              description: "The node no longer serves that group. `kubectl althing why -n trade group/group-1` names it and the next step."
+              description: "The node no longer serves that group. `kubectl althing why -n trade group/group-1` names it and the next step. See docs/operations/alerts.md#althingnodevotedout"
       - eval_time: 10m
         alertname: AlthingNamespaceOverBudget
         exp_alerts:
           - exp_labels: {namespace: trade, severity: warning}
             exp_annotations:
               summary: "Namespace trade is too large to be reconciled"
-              description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object."
+              description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
 
   - name: the operator of one agency is gone while another runs
     interval: 1m
@@ -387,7 +387,7 @@ tests:
           - exp_labels: {namespace: port, severity: warning}
             exp_annotations:
               summary: "No operator reconciles the nodes of port"
-              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names."
+              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
 
   - name: the only sealer needs no peer, and its observer does
     interval: 1m
@@ -405,4 +405,33 @@ tests:
           - exp_labels: {namespace: trade, node: observer, severity: warning}
             exp_annotations:
               summary: "Node trade/observer has no peer"
-              description: "Look at its addresses, NetworkPolicies and certificates: the metric althing_network_refused_total says why peers were not let in."
+              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/operations/alerts.md#althingnodealone"
+
+  - name: a member that is cut off lags; one that was scraped earlier or has left the group does not
+    interval: 1m
+    input_series:
+      - {series: 'althing_block_height{namespace="trade", node="first", group="1"}', values: 90+100x20}
+      - {series: 'althing_block_height{namespace="trade", node="earlier", group="1"}', values: 0+100x20}
+      - {series: 'althing_member{namespace="trade", node="earlier", group="1"}', values: 1x20}
+      - {series: 'althing_block_height{namespace="trade", node="left", group="1"}', values: 90x20}
+      - {series: 'althing_member{namespace="trade", node="left", group="1"}', values: 0x20}
+      - {series: 'althing_block_height{namespace="trade", node="cut", group="1"}', values: 90x20}
+      - {series: 'althing_member{namespace="trade", node="cut", group="1"}', values: 1x20}
+      - {series: 'althing_blocks_behind{namespace="trade", node="cut", group="1"}', values: 0x20}
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: AlthingNodeLagging
+        exp_alerts:
+          - exp_labels: {namespace: trade, node: cut, group: "1", severity: warning}
+            exp_annotations:
+              summary: "Node trade/cut is 1300 blocks behind in group 1"
+              description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n trade node/cut`. See docs/operations/alerts.md#althingnodelagging"
+
+  - name: a failed scrape does not make old evidence new an hour later
+    interval: 1m
+    input_series:
+      - {series: 'althing_evidence_total{namespace="trade", node="node-0", group="1"}', values: 1x69 stale 1x70}
+    alert_rule_test:
+      - eval_time: 130m
+        alertname: AlthingSealerLied
+        exp_alerts: []
