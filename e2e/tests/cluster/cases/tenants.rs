@@ -223,10 +223,12 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
 }
 
 pub(crate) async fn neighbour_is_served_when_a_role_is_missing(case: Case) -> anyhow::Result<()> {
-    let (mut operator, tenant) = start(&case, "ALTHING_LOG", "info").await?;
+    let (mut operator, tenant) = start(&case, "ALTHING_WATCH_SECONDS", "5").await?;
     let bindings = tenant.kubectl(&["get", "rolebindings", "--output=json"]).await?;
-    operator.halt().await?;
     tenant.kubectl(&["delete", "rolebindings", "--all"]).await?;
+    let noticed = r#"althing_reconcile_errors_total{kind="Namespace",reason="Forbidden"}"#;
+    operator.shows(noticed, CONVERGENCE).await?;
+    operator.halt().await?;
     operator.restart()?;
     for place in [&tenant, &case] {
         place.apply(&registrar("{managed: {}}")).await?;

@@ -80,6 +80,8 @@ pub async fn look(context: &Context, namespace: &str) -> Option<Duration> {
     if context.world.is_forbidden(namespace) {
         warn!(%namespace, "not reconciled: the operator may not list its objects; install the operator's Role there again");
         context.metrics.failed("Namespace", "Forbidden");
+        // The absence of its series fires AlthingNamespaceWithoutOperator.
+        context.metrics.forget(namespace);
         return Some(WAITING);
     }
     let Remembered {

@@ -164,9 +164,9 @@ impl<K: Watched> Feed<K> {
             Err(error) => {
                 warn!(?kind, "a watch was interrupted and goes on: {error}");
                 // A namespace that was deleted has lost the operator's Role. The others do not wait for it.
-                if let Some(first) = progress.first.take_if(|_| self.scope.is_some() && is_forbidden(error)) {
+                if self.scope.is_some() && is_forbidden(error) {
                     self.set_forbidden(true);
-                    first.end();
+                    progress.first.take().into_iter().for_each(FirstList::end);
                 }
             }
         }

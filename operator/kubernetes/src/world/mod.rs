@@ -37,7 +37,7 @@ pub struct World {
     shelves: Mutex<HashMap<String, Shelf>>,
     /// The objects that were deleted last. An answer to a write may come after the news that its object is gone.
     ended: Mutex<VecDeque<Ended>>,
-    /// The kinds of a listed namespace whose first list is forbidden so far.
+    /// The kinds of a listed namespace whose last list was forbidden.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
     /// How much was taken in.
     moments: AtomicU64,
