@@ -24,8 +24,10 @@ use super::lists::{Lists, StorePutBack};
 use crate::driver::Queue;
 use crate::json::Unparsed;
 
-/// The cost from which an object is large.
-const LARGE: usize = 1 << 20;
+/// The cost from which an object is large. A page of smaller ones stays within the bound on responses.
+const LARGE: usize = 512 << 10;
+/// Objects in a page of an isolated namespace. Many such lists may run at once.
+const ISOLATED_PAGE: u32 = 1;
 
 pub(super) trait Watched:
     Resource<Scope = NamespaceResourceScope, DynamicType = ()> + DeserializeOwned + Clone + Debug + Send + Sync + 'static
@@ -106,6 +108,7 @@ impl<K: Watched> Feed<K> {
                 others.spawn(
                     Self {
                         scope: Some(namespace),
+                        config: self.config.clone().page_size(ISOLATED_PAGE),
                         ..self.clone()
                     }
                     .run(first),
@@ -120,7 +123,7 @@ impl<K: Watched> Feed<K> {
 
     fn heavy_namespace(&self, object: &Unparsed<K>) -> Option<String> {
         let namespace = object.namespace().filter(|_| self.scope.is_none())?;
-        let entry = self.world.entry(&namespace, self.kind, &object.name_any());
+        let entry = self.world.entry(&namespace, self.kind, &self.name(object));
         (object.cost() >= LARGE || entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))).then_some(namespace)
     }
 
@@ -153,8 +156,7 @@ impl<K: Watched> Feed<K> {
             }
             Ok(Event::Apply(object)) => self.put(&object.namespace().unwrap_or_default(), self.entry(object)?),
             Ok(Event::Delete(object)) => {
-                // An event is kept under the name of the object that it is about.
-                let name = self.entry(object).map_or_else(|| object.name_any(), |entry| entry.name);
+                let name = self.name(object);
                 let [namespace, uid, version] =
                     [object.namespace(), object.uid(), object.resource_version()].map(Option::unwrap_or_default);
                 if world.end(&namespace, kind, &name, &uid, &version) {
@@ -171,6 +173,12 @@ impl<K: Watched> Feed<K> {
             }
         }
         None
+    }
+
+    /// An event is kept under the name of the object that it is about.
+    fn name(&self, object: &Unparsed<K>) -> String {
+        let entry = matches!(self.kind, Kind::Warning(_)).then(|| self.entry(object));
+        entry.flatten().map_or_else(|| object.name_any(), |entry| entry.name)
     }
 
     fn entry(&self, object: &Unparsed<K>) -> Option<Entry> {
