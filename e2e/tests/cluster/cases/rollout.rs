@@ -217,7 +217,7 @@ async fn blocked(scene: &Scene, hint: &str) -> anyhow::Result<()> {
     let lines = page
         .lines()
         .filter(|line| line.starts_with("althing_disruption_blocked{"));
-    let waiting = lines.filter(|line| line.contains("only in an announced pause") && line.ends_with(" 1"));
+    let waiting = lines.filter(|line| line.contains("AnnouncedPauseOnly") && line.ends_with(" 1"));
     ensure!(waiting.count() == scene.nodes.len(), "the metrics are:\n{page}");
     Ok(())
 }
