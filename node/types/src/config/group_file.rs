@@ -74,7 +74,7 @@ fn tx_pool(s: &mut Section<'_>, c: &mut TxPoolConfig) -> Rows {
 
 #[rustfmt::skip]
 fn sync(s: &mut Section<'_>, c: &mut SyncConfig) -> Rows {
-    s.value("allow_free_node", &mut c.allow_free_node, boolean(), "Serve blocks to nodes outside the group.")?;
+    s.value("allow_free_node", &mut c.allow_free_node, boolean(), "Send blocks, transactions and votes to peers outside the group too.")?;
     s.fixed("max_block_sync_memory_size", "512")?;
     s.fixed("idle_wait_ms", "200")?;
     s.fixed("gossip_interval_ms", "1000")?;

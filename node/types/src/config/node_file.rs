@@ -118,7 +118,7 @@ fn rpc(s: &mut Section<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
     s.optional_text("tls_cert", &mut tls.certificate, "The certificate file that turns TLS on.")?;
     s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
     s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the authorities of client certificates.")?;
-    s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate.")?;
+    s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate. Only with `tls_client_ca`.")?;
     s.list("cors_origin", &mut c.cors_origins, parsed("an origin such as https://example.org, or *"), "Web pages that may call.")?;
     s.value("max_connections", &mut c.max_connections, number(1..=100_000), "Connections of all clients.")?;
     s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "Bytes of one request.")?;
