@@ -6,7 +6,7 @@ use alloy_primitives::{LogData, hex};
 use alloy_sol_types::{SolEvent, sol};
 use althing_types::{Address, B256, HashFn, NodeId};
 
-use crate::Role;
+use crate::{Role, Subject};
 
 sol! {
     event Voted(address indexed account, bytes32 indexed id);
@@ -18,6 +18,18 @@ sol! {
     event Recovered(bytes32 indexed id, uint64 height);
     event LeaseGranted(string node, uint64 untilMs);
     event LeaseEnded(string node);
+}
+
+/// The field `subject` of `Withdrawn`. It is part of receipts, so its wording never changes.
+pub fn subject_name(subject: &Subject) -> String {
+    match subject {
+        Subject::Node(node) => format!("node {}", hex::encode(node.as_bytes())),
+        Subject::Seat(account) => format!("seat {account:#x}"),
+        Subject::Threshold => "threshold".to_owned(),
+        Subject::Config(key) => format!("configuration {key}"),
+        Subject::Operator(account) => format!("operator {account:#x}"),
+        Subject::Account(account) => format!("account {account:#x}"),
+    }
 }
 
 /// The accounts that voted for each removed node.
@@ -44,7 +56,7 @@ pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
             }
             [kind, change] if kind == stepped => {
                 let Some(node) = removed_node(log) else { continue };
-                let subject = format!("node {}", hex::encode(node.as_bytes()));
+                let subject = subject_name(&Subject::Node(node));
                 let mut voters = votes.remove(&change).unwrap_or_default();
                 voters.retain(|account, voted_at| withdrawals.get(&(*account, subject.clone())) < Some(voted_at));
                 removals.insert(node, voters.into_keys().map(Address::from_word).collect());

@@ -15,7 +15,7 @@ use crate::plan::report::GroupRole;
 use crate::status::ObjectRef;
 
 /// The number of a declared group.
-pub(crate) fn id_of(group: &Group) -> Option<GroupId> {
+pub fn id_of(group: &Group) -> Option<GroupId> {
     let id = u32::try_from(group.spec.group_id).ok()?;
     GroupId::try_from(id).ok()
 }

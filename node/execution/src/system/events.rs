@@ -2,8 +2,10 @@
 
 use alloy_primitives::{LogData, hex};
 use alloy_sol_types::SolEvent;
-use althing_governance::logs::{Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn};
-use althing_governance::{Event, Lapse, Subject};
+use althing_governance::logs::{
+    Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn, subject_name,
+};
+use althing_governance::{Event, Lapse};
 use althing_types::{HashFn, Log};
 
 use super::addresses::GOVERNANCE;
@@ -22,7 +24,7 @@ pub(super) fn log(event: &Event, hash: HashFn) -> Log {
             hash,
             &Withdrawn {
                 account: *account,
-                subject: name(subject),
+                subject: subject_name(subject),
             },
         ),
         Event::Passed { id } => data(hash, &Passed { id: *id }),
@@ -76,17 +78,6 @@ fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
         *first = hash(E::SIGNATURE.as_bytes());
     }
     data
-}
-
-fn name(subject: &Subject) -> String {
-    match subject {
-        Subject::Node(node) => format!("node {}", hex::encode(node.as_bytes())),
-        Subject::Seat(account) => format!("seat {account:#x}"),
-        Subject::Threshold => "threshold".to_owned(),
-        Subject::Config(key) => format!("configuration {key}"),
-        Subject::Operator(account) => format!("operator {account:#x}"),
-        Subject::Account(account) => format!("account {account:#x}"),
-    }
 }
 
 fn reason(why: &Lapse) -> String {

@@ -8,40 +8,15 @@ use alloy_primitives::U160;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_governance::{SystemConfig, abi};
-use althing_types::{
-    Account, Address, B256, Bytes, ChangeSet, Genesis, GroupId, NodeId, SealerSet, StateError, StateReader, U256,
-};
+use althing_types::{Address, B256, Bytes, Genesis, GroupId, NodeId, SealerSet, U256};
 
 use super::example::{CONTRACT, Example};
 use super::list::contracts;
+use crate::memory::MemoryState;
 use crate::selectors::selector;
 use crate::{BlockContext, CallContext, CallOutcome, CallRequest, ChainIds, Limits, Rules, genesis_changes};
 
 const LATER: u32 = u32::MAX;
-
-struct Block0(ChangeSet);
-
-impl StateReader for Block0 {
-    fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
-        Ok(self.0.accounts.get(address).copied().flatten())
-    }
-
-    fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        Ok(self.0.storage.get(&(*address, *slot)).copied().unwrap_or_default())
-    }
-
-    fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
-        Ok(self.0.code.get(hash).cloned().unwrap_or_default())
-    }
-
-    fn block_hash(&self, _: u64) -> Result<Option<B256>, StateError> {
-        Ok(None)
-    }
-
-    fn block_ms(&self, _: u64) -> Result<Option<u64>, StateError> {
-        Ok(None)
-    }
-}
 
 fn genesis(protocol_version: u32) -> Genesis {
     let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
@@ -63,7 +38,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
     };
     let context = CallContext {
         rules: &rules.with_version(version),
-        state: &Block0(genesis_changes(&genesis, B256::ZERO)),
+        state: &MemoryState::new(&genesis_changes(&genesis, B256::ZERO)),
         block: &BlockContext {
             number: 1,
             unix_ms: 0,

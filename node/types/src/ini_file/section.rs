@@ -141,11 +141,6 @@ impl SectionReader {
             .filter(|text| !text.is_empty()))
     }
 
-    /// Any text; an empty value counts as absent.
-    pub fn text(&mut self, key: &'static str, default: &str) -> Result<String, IniError> {
-        Ok(self.optional_text(key)?.unwrap_or_else(|| default.to_owned()))
-    }
-
     /// The values of `prefix.0`, `prefix.1`, … in the order of their numbers; gaps are allowed.
     pub fn list<T>(
         &mut self,

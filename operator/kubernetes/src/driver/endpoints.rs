@@ -4,10 +4,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use althing_operator::group_id;
 use althing_operator::name::NodeName;
 use althing_operator::plan::report::{GroupReport, GroupRole};
 use althing_operator::status::{ObjectRef, Reason};
-use althing_types::GroupId;
 use serde_json::{Map, Value, json};
 use tracing::warn;
 
@@ -19,11 +19,10 @@ use crate::world::{Item, Kind};
 
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Patches the pods of nodes that have answered; the others keep their labels.
-pub(super) async fn label(look: &mut Look<'_>, picture: &Picture) {
-    let (context, namespace) = (look.context, look.namespace.as_str());
+/// Stalls the groups whose names do not fit into the certificates of nodes.
+pub(super) fn report_excess(look: &mut Look<'_>, picture: &Picture) {
     let manifests = &picture.gathered.manifests;
-    let named = group_names(manifests, &context.settings, &picture.sight.facts);
+    let named = group_names(manifests, &look.context.settings, &picture.sight.facts);
     for (name, group) in &manifests.groups {
         if group.spec.service().is_some() && !named.contains_key(name) {
             let text = format!(
@@ -33,6 +32,11 @@ pub(super) async fn label(look: &mut Look<'_>, picture: &Picture) {
                 .stalled(&ObjectRef::Group(name.clone()), Reason::InvalidSpec, text);
         }
     }
+}
+
+/// Patches the pods of nodes that have answered; the others keep their labels.
+pub(super) async fn label(look: &Look<'_>, picture: &Picture) {
+    let (context, namespace) = (look.context, look.namespace.as_str());
     let observed = &picture.sight.observed;
     for node in observed
         .reports
@@ -58,7 +62,7 @@ fn patch(picture: &Picture, node: &NodeName) -> Option<Value> {
     let report = picture.sight.observed.reports.get(node)?;
     let wanted = picture.gathered.manifests.groups.iter().filter_map(|(name, group)| {
         group.spec.service()?;
-        let id = GroupId::try_from(u32::try_from(group.spec.group_id).ok()?).ok()?;
+        let id = group_id(group)?;
         let (report, label) = (report.groups.get(&id)?, names::serves(name));
         // Another consortium of the namespace may use the same number.
         let is_same = Some(report.genesis_hash?.to_string()) == group.status.as_ref()?.genesis_hash;

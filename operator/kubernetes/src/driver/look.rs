@@ -163,6 +163,7 @@ impl Look<'_> {
                 was_refused = true;
                 continue;
             }
+            endpoints::report_excess(self, &picture);
             endpoints::label(self, &picture).await;
             votes::cast(self, &picture).await;
             return Some(self.conclude(&picture).await);

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use althing_governance::logs::Removals;
 use althing_operator::governance::{ChainView, teller};
+use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
 use althing_operator::plan::report::NodeReport;
 use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus};
-use althing_types::GroupId;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
 use jiff::SignedDuration;
@@ -259,8 +259,7 @@ impl<'a> Asking<'a> {
         reports: &BTreeMap<NodeName, NodeReport>,
     ) -> BTreeMap<GroupName, ChainView> {
         let tellers = manifests.groups.iter().filter_map(|(name, object)| {
-            let id = u32::try_from(object.spec.group_id).ok()?;
-            let id = GroupId::try_from(id).ok()?;
+            let id = group_id(object)?;
             Some((name, id, teller(reports, id)?))
         });
         let asked = tellers.map(|(name, id, node)| async move {
@@ -287,7 +286,7 @@ impl<'a> Asking<'a> {
             {
                 return Some(known);
             }
-            let id = GroupId::try_from(u32::try_from(object.spec.group_id).ok()?).ok()?;
+            let id = group_id(object)?;
             let removed = status
                 .voted_out
                 .iter()
