@@ -22,6 +22,8 @@ pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> a
     form(&[a, b], &manifest).await?;
     let ledger = a.ledger(1, a.nodes());
     let acknowledged = ledger.commit(&ledger.account("before").await?, CONVERGENCE).await?;
+    // Three sealers commit without the fourth, and `recover` refuses while a survivor is still opening the group.
+    ledger.holds(&[acknowledged], CONVERGENCE).await?;
     let recover = ["recover", "group-1", "--sealers=node-0,node-1", "--as=agency-a"];
     let refused = a.plugin.run(&recover).await?;
     ensure!(refused.err.contains("needs no recovery"), "{refused:?}");
