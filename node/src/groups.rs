@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 use althing_network::{NetworkEvent, NetworkHandle, ServedGroup};
-use althing_types::GroupId;
+use althing_types::{GroupId, HaltCause};
 use parking_lot::RwLock;
 use tokio::sync::Notify;
 use tokio::sync::broadcast::error::RecvError;
@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::info;
 
 use crate::group::Group;
+use crate::halt_reason::HaltReason;
 use crate::lifecycle::Decided;
 
 /// The groups of the node. A group that could not be opened is kept with its reason; the others run. Groups come while the node
@@ -26,18 +27,9 @@ pub struct Groups {
 #[derive(Debug, Default)]
 struct State {
     running: BTreeMap<GroupId, Arc<Group>>,
-    failed: BTreeMap<GroupId, Failure>,
+    failed: BTreeMap<GroupId, HaltReason>,
     resting: BTreeMap<GroupId, Decided>,
     stopped: bool,
-}
-
-/// Why a group does not run.
-#[derive(Clone, Debug)]
-pub struct Failure {
-    /// In one line.
-    pub why: String,
-    /// Whether another process holds the group's ledger. It may be this node's former process, which is about to end.
-    pub is_locked: bool,
 }
 
 impl Groups {
@@ -73,19 +65,21 @@ impl Groups {
     }
 
     /// Notes why a group does not run; whether that is news. One that ran still has to be stopped.
-    pub fn fail(&self, id: GroupId, failure: Failure) -> bool {
-        let why = failure.why.clone();
+    pub fn fail(&self, id: GroupId, failure: HaltReason) -> bool {
         let mut state = self.state.write();
         state.running.remove(&id);
-        let before = state.failed.insert(id, failure);
+        let before = state.failed.insert(id, failure.clone());
         drop(state);
-        before.is_none_or(|before| before.why != why)
+        before != Some(failure)
     }
 
     /// The groups whose ledger another process holds.
     pub(crate) fn locked(&self) -> Vec<GroupId> {
         let state = self.state.read();
-        let locked = state.failed.iter().filter(|(_, failure)| failure.is_locked);
+        let locked = state
+            .failed
+            .iter()
+            .filter(|(_, failure)| failure.cause == HaltCause::Locked);
         locked.map(|(id, _)| *id).collect()
     }
 
@@ -101,14 +95,12 @@ impl Groups {
 
     /// Why a group does not run.
     pub fn failure(&self, id: GroupId) -> Option<String> {
-        self.state.read().failed.get(&id).map(|failure| failure.why.clone())
+        self.state.read().failed.get(&id).map(ToString::to_string)
     }
 
     /// Every group that does not run, with its reason.
-    pub fn failures(&self) -> BTreeMap<GroupId, String> {
-        let state = self.state.read();
-        let failed = state.failed.iter();
-        failed.map(|(id, failure)| (*id, failure.why.clone())).collect()
+    pub fn failures(&self) -> BTreeMap<GroupId, HaltReason> {
+        self.state.read().failed.clone()
     }
 
     /// The running groups, ascending.
@@ -139,7 +131,7 @@ impl Groups {
     /// Whether the groups that `counts` are ready; the first that is not says why. One that the node has left, or is yet to join, is no obstacle.
     pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> Result<(), String> {
         if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
-            return Err(why);
+            return Err(why.message);
         }
         let running = self.running();
         running

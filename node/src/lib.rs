@@ -22,6 +22,7 @@ pub mod fuzzing;
 mod gossip;
 pub mod group;
 pub mod groups;
+mod halt_reason;
 mod lifecycle;
 mod log_limit;
 pub mod metrics;

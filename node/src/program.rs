@@ -4,9 +4,12 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use althing_network::StartError;
+use althing_rpc::ServeError;
 use althing_types::config::{PORTS_VARIABLE, Ports};
 use clap::Parser;
 
+use crate::admin::AdminError;
 use crate::app::{self, VERSION};
 use crate::files::NodeFiles;
 use crate::one_line::one_line;
@@ -53,9 +56,18 @@ fn start(arguments: &Arguments) -> anyhow::Result<()> {
     runtime.shutdown_background();
     ended.map_err(|error| match arguments.ports {
         // The errors of the three listeners name config.ini. Every pod has the variable, so other errors must not mention it.
-        Some(ports) if one_line(&error).contains("cannot listen") => error.context(format!(
+        Some(ports) if is_listen_error(&error) => error.context(format!(
             "with the ports {ports} of --ports or {PORTS_VARIABLE}, not of config.ini"
         )),
         _ => error,
     })
+}
+
+fn is_listen_error(error: &anyhow::Error) -> bool {
+    error.is::<AdminError>()
+        || matches!(error.downcast_ref(), Some(StartError::Listen { .. }))
+        || matches!(
+            error.downcast_ref(),
+            Some(ServeError::Listen { .. } | ServeError::AddressInUse { .. })
+        )
 }

@@ -8,7 +8,7 @@ use althing_crypto::{NodeKey, Suite};
 use althing_ledger::Engines;
 use althing_network::NetworkHandle;
 use althing_types::config::NodeConfig;
-use althing_types::{GroupId, NodeId};
+use althing_types::{GroupId, HaltCause, NodeId};
 use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use tracing::{error, info};
@@ -16,7 +16,8 @@ use tracing::{error, info};
 use crate::clock::Clock;
 use crate::files::NodeFiles;
 use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError};
-use crate::groups::{Failure, Groups};
+use crate::groups::Groups;
+use crate::halt_reason::HaltReason;
 use crate::lifecycle::{Decided, Record, closes};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
@@ -87,10 +88,10 @@ impl Starter {
     pub(crate) fn reopen(&self, id: GroupId) {
         let turn = self.turn();
         if let Some(group) = self.groups.get(id) {
-            let Some(why) = group.halted().map(str::to_owned) else {
+            let Some(why) = group.halted().cloned() else {
                 return;
             };
-            self.groups.fail(id, Failure { why, is_locked: false });
+            self.groups.fail(id, why);
             self.tell_network();
             group.stop();
             closes(group);
@@ -184,14 +185,13 @@ impl Starter {
     }
 
     fn fail(&self, id: GroupId, why: &anyhow::Error) {
-        let failure = Failure {
-            why: one_line(why),
-            is_locked: why.downcast_ref().is_some_and(OpenGroupError::is_locked),
-        };
+        let cause = why
+            .downcast_ref()
+            .map_or(HaltCause::Configuration, OpenGroupError::cause);
+        let failure = HaltReason::system_or(cause, one_line(why));
         self.metrics.group(id).halted(true);
         if self.groups.fail(id, failure.clone()) {
-            let why = failure.why;
-            error!(alarm = "group_halted", group = %id, "group {id} does not start: {why}");
+            error!(alarm = "group_halted", group = %id, cause = failure.cause.name(), "group {id} does not start: {failure}");
         }
     }
 }

@@ -133,6 +133,7 @@ impl NodeBackend for NodeRpc {
             .groups
             .failures()
             .into_iter()
+            .map(|(id, reason)| (id, reason.message))
             .chain(resting)
             .map(|(id, why)| {
                 let status = GroupStatus {

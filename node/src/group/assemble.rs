@@ -15,13 +15,14 @@ use althing_execution::{
 use althing_governance::{RecoveryFault, SystemConfig};
 use althing_ledger::{Ledger, LedgerError, Prepared};
 use althing_types::{
-    Address, B256, Block, Bytes, Header, NodeId, Recovered, SealerSet, Section, StateReader, Transaction,
+    Address, B256, Block, Bytes, HaltCause, Header, NodeId, Recovered, SealerSet, Section, StateReader, Transaction,
 };
 
 use super::audience::members;
 use super::recovery::Carried;
 use super::{InForce, UsedIds};
 use crate::cpu::CpuTimer;
+use crate::halt_reason::HaltReason;
 use crate::txpool::Offer;
 
 /// A block with everything that committing it needs.
@@ -67,12 +68,22 @@ pub enum AssembleError {
     Cancelled,
     /// This node cannot go on: unreadable state, a failing disk.
     #[error("{0}")]
-    Fatal(String),
+    Fatal(HaltReason),
+}
+
+impl AssembleError {
+    /// A quorum has certified the block, so any failure to execute it halts the group on this node (spec/ledger.md 3).
+    pub(super) fn of_certified_block(self) -> HaltReason {
+        match self {
+            Self::Fatal(reason) => reason,
+            other => HaltReason::new(HaltCause::Divergence, other),
+        }
+    }
 }
 
 impl From<LedgerError> for AssembleError {
     fn from(error: LedgerError) -> Self {
-        Self::Fatal(error.to_string())
+        Self::Fatal(HaltReason::storage(error))
     }
 }
 
@@ -80,7 +91,8 @@ impl From<ExecutionError> for AssembleError {
     fn from(error: ExecutionError) -> Self {
         match error {
             ExecutionError::Cancelled => Self::Cancelled,
-            ExecutionError::State(_) | ExecutionError::Internal(_) => Self::Fatal(error.to_string()),
+            ExecutionError::State(_) => Self::Fatal(HaltReason::storage(error)),
+            ExecutionError::Internal(_) => Self::Fatal(HaltReason::internal(error)),
             ExecutionError::InvalidTransaction { .. } | ExecutionError::OverLimit { .. } => {
                 Self::Invalid(error.to_string())
             }
@@ -196,7 +208,8 @@ impl Assembler {
         let Some(recovery) = carried_recovery(first).map_err(useless)? else {
             return Ok(None);
         };
-        let state = governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(error.to_string()))?;
+        let state =
+            governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
         let state = state.ok_or_else(|| useless(RecoveryFault::NoCommittee))?;
         let suite = self.suite.as_ref();
         check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(useless)?;
@@ -298,7 +311,7 @@ impl Assembler {
         let prepared = ledger.prepare(None, self.protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
         let governance = changed_governance(&ledger.state_latest(), &executed.changes);
-        let governance = governance.map_err(|error| AssembleError::Fatal(error.to_string()))?;
+        let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
         let next_config = self.in_force.after(governance.as_ref());
         let next_members = governance.as_ref().map(members);
         let first = transactions.first().map(|recovered| &recovered.transaction);
@@ -444,7 +457,9 @@ fn fill(
 
 /// Whether the state does not have that nonce used up yet.
 fn is_next(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
-    let account = state.account(sender).map_err(|e| AssembleError::Fatal(e.to_string()))?;
+    let account = state
+        .account(sender)
+        .map_err(|e| AssembleError::Fatal(HaltReason::storage(e)))?;
     Ok(account.map_or(0, |account| account.nonce) <= nonce)
 }
 

@@ -7,6 +7,7 @@ use tracing::warn;
 use super::assemble::{AssembleError, Sealed};
 use super::executor::{Executor, ImportError};
 use super::recovery::{Carried, Taken, recording};
+use crate::halt_reason::HaltReason;
 
 impl Executor {
     /// The recovery that the next block must contain, if any.
@@ -47,7 +48,8 @@ impl Executor {
         let carried = parts.assembler.carried(&parts.ledger, &self.head(), block);
         let carried = carried.map_err(|error| match error {
             AssembleError::Invalid(why) => ImportError::Peer(format!("block {}: {why}", block.height())),
-            other => ImportError::Fatal(other.to_string()),
+            AssembleError::Fatal(reason) => ImportError::Fatal(reason),
+            other => ImportError::Fatal(HaltReason::internal(other)),
         })?;
         let found = carried.as_ref().map(|carried| carried.digest);
         match self.to_carry().filter(|taken| Some(taken.digest) != found) {

@@ -16,7 +16,7 @@ use althing_consensus::{
 use althing_crypto::Suite;
 use althing_ledger::{Ledger, VoteLog};
 use althing_network::Inbox;
-use althing_types::{B256, Bytes, NodeId};
+use althing_types::{B256, Bytes, HaltCause, NodeId};
 use arc_swap::ArcSwap;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use tracing::{debug, error, info, warn};
@@ -33,6 +33,7 @@ use super::recovery::{Installed, Taken};
 use super::taking_up::Desk;
 use super::timers::Timers;
 use crate::clock::Clock;
+use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
 use crate::sync::SyncEvent;
 use crate::throttle::Throttle;
@@ -166,7 +167,7 @@ impl Core {
         }
     }
 
-    fn halt(&self, why: String) {
+    fn halt(&self, why: HaltReason) {
         self.parts.halt.halt(why);
     }
 
@@ -192,7 +193,7 @@ impl Core {
         }
     }
 
-    pub(super) fn begin(&mut self, abstain_through: Option<u64>) -> Result<(), String> {
+    pub(super) fn begin(&mut self, abstain_through: Option<u64>) -> Result<(), HaltReason> {
         let head = self.parts.ledger.head();
         match abstain_through {
             None => {}
@@ -225,7 +226,7 @@ impl Core {
         self.pool_changed()
     }
 
-    fn wake(&mut self) -> Result<(), String> {
+    fn wake(&mut self) -> Result<(), HaltReason> {
         while let Some(timer) = self.timers.due(self.parts.clock.monotonic_ms()) {
             self.step(Input::Wake(timer))?;
         }
@@ -239,7 +240,7 @@ impl Core {
         }
     }
 
-    fn handle(&mut self, event: CoreEvent) -> Result<(), String> {
+    fn handle(&mut self, event: CoreEvent) -> Result<(), HaltReason> {
         match event {
             CoreEvent::Peer { id, up } => {
                 if up {
@@ -277,7 +278,7 @@ impl Core {
             }
             CoreEvent::Written { height, transactions } => {
                 self.last_block_len = transactions;
-                self.vote_log.reset_below(height + 1).map_err(|e| e.to_string())?;
+                self.vote_log.reset_below(height + 1)?;
                 self.tell_timeout()?;
                 if let Some(through) = self.abstain_next.take() {
                     self.abstain(through)?;
@@ -293,7 +294,7 @@ impl Core {
     }
 
     /// Tells the consensus how long a round may last, where a block has changed that.
-    fn tell_timeout(&mut self) -> Result<(), String> {
+    fn tell_timeout(&mut self) -> Result<(), HaltReason> {
         let timeout_ms = self.parts.in_force.config().timeout_ms;
         if self.parts.timeout_ms == timeout_ms {
             return Ok(());
@@ -303,7 +304,7 @@ impl Core {
     }
 
     /// Starts the consensus anew from the ledger, which must have what was decided: else it would stay behind its own ledger.
-    fn abstain(&mut self, through: u64) -> Result<(), String> {
+    fn abstain(&mut self, through: u64) -> Result<(), HaltReason> {
         if self.parts.ledger.head().height < self.decided {
             self.abstain_next = Some(through);
             return Ok(());
@@ -313,7 +314,7 @@ impl Core {
 
     /// A certificate above everything in the vote log that bears this node's signature proves that the log is older than
     /// what this node has done (a restored backup): it stops voting until it is known where that is safe (spec/ledger.md 3).
-    fn look_for_lost_votes(&mut self, signed: Option<u64>) -> Result<(), String> {
+    fn look_for_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
         let Some(height) = signed.filter(|height| *height > self.voted_through) else {
             return Ok(());
         };
@@ -330,7 +331,7 @@ impl Core {
     }
 
     /// Tells the consensus what the pool gives it to do, where that changed.
-    fn pool_changed(&mut self) -> Result<(), String> {
+    fn pool_changed(&mut self) -> Result<(), HaltReason> {
         let to_record = self.recovery_to_record();
         let (size, oldest) = self.parts.pool.with(|pool| {
             let waiting = pool.executable().map(|recovered| recovered.transaction.hash());
@@ -378,20 +379,20 @@ impl Core {
         })
     }
 
-    pub(super) fn step(&mut self, input: Input) -> Result<(), String> {
+    pub(super) fn step(&mut self, input: Input) -> Result<(), HaltReason> {
         let outputs = self.consensus.step(self.now(), input);
         self.carry_out(outputs)
     }
 
     /// Carries outputs out in order. Records of one step share one disk synchronisation; what waits for them is sent after
     /// it.
-    fn carry_out(&mut self, outputs: Vec<Output>) -> Result<(), String> {
+    fn carry_out(&mut self, outputs: Vec<Output>) -> Result<(), HaltReason> {
         let mut persisted: Option<PersistId> = None;
         let mut unsynced = false;
         for output in outputs {
             match output {
                 Output::Persist { id, height, record } => {
-                    self.vote_log.append(height, &record).map_err(|e| e.to_string())?;
+                    self.vote_log.append(height, &record)?;
                     if height != ABSTENTION {
                         self.parts.voted.store(true, Ordering::Relaxed);
                         self.voted_through = self.voted_through.max(height);
@@ -418,9 +419,9 @@ impl Core {
         }
     }
 
-    fn sync_votes(&mut self) -> Result<(), String> {
+    fn sync_votes(&mut self) -> Result<(), HaltReason> {
         let started = Instant::now();
-        self.vote_log.sync().map_err(|e| e.to_string())?;
+        self.vote_log.sync()?;
         self.parts.metrics.votes_synced(started.elapsed().as_secs_f64());
         Ok(())
     }
@@ -432,7 +433,7 @@ impl Core {
         }
     }
 
-    fn carry_out_one(&mut self, output: Output) -> Result<(), String> {
+    fn carry_out_one(&mut self, output: Output) -> Result<(), HaltReason> {
         match output {
             Output::Timer { timer, after_ms } => {
                 self.timers.set(timer, self.parts.clock.monotonic_ms() + after_ms);
@@ -483,8 +484,9 @@ impl Core {
                 debug!(sender = %sender.short(), reason = reason.name(), "a consensus message was not taken");
             }
             Output::Halt { height, hash, reason } => {
-                return Err(format!(
-                    "block {height} {hash} is certified, and this node computes otherwise: {reason}"
+                return Err(HaltReason::new(
+                    HaltCause::Divergence,
+                    format!("block {height} {hash} is certified, and this node computes otherwise: {reason}"),
                 ));
             }
             // PBFT's head is its last commit; only Aura moves it ahead.

@@ -25,6 +25,7 @@ use super::progress::{Blocks, Progress};
 use super::recovery::Taken;
 use crate::clock::Clock;
 use crate::cpu::CpuTimer;
+use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
 use crate::sync::{SyncEvent, SyncedBlock};
 use crate::txpool::{Cost, TxPool, costs_of, taken_by};
@@ -158,8 +159,8 @@ impl Executor {
         let _ = self.parts.core.send(event);
     }
 
-    fn fatal(&self, what: &str, why: impl std::fmt::Display) {
-        self.parts.halt.halt(format!("{what}: {why}"));
+    fn fatal(&self, action: &str, reason: HaltReason) {
+        self.parts.halt.halt(reason.context(action));
         self.tell(CoreEvent::Halted);
     }
 
@@ -308,7 +309,11 @@ impl Executor {
                 None => match recovered.next() {
                     Some(Ok(recovered)) => recovered,
                     Some(Err(error)) => return Err(AssembleError::Invalid(error.to_string())),
-                    None => return Err(AssembleError::Fatal("fewer senders than transactions".to_owned())),
+                    None => {
+                        return Err(AssembleError::Fatal(HaltReason::internal(
+                            "fewer senders than transactions",
+                        )));
+                    }
                 },
             });
         }
@@ -333,7 +338,7 @@ impl Executor {
                     "block {} {} is certified but cannot be committed",
                     candidate.height, candidate.hash
                 ),
-                error,
+                error.of_certified_block(),
             ),
         }
         self.candidates.retain(|_, kept| kept.block.height() > candidate.height);
@@ -371,7 +376,7 @@ impl Executor {
             recovered_sealers: carried.map(|carried| carried.sealers),
         };
         if let Err(error) = self.parts.ledger.commit(committed) {
-            self.fatal(&format!("write block {height}"), error);
+            self.fatal(&format!("write block {height}"), error.into());
             return false;
         }
         let parts = &self.parts;
@@ -483,12 +488,9 @@ impl Executor {
             .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
         let sealed = match self.candidates.remove(&hash) {
             Some(sealed) => sealed,
-            None => self.verify_block(&block, &NEVER).map_err(|error| match error {
-                // A quorum certified something else than this node computes: the group halts here (spec/ledger.md 3).
-                AssembleError::Invalid(why) => {
-                    ImportError::Fatal(format!("block {} {hash} is certified, and {why}", block.height()))
-                }
-                other => ImportError::Fatal(other.to_string()),
+            None => self.verify_block(&block, &NEVER).map_err(|error| {
+                let action = format!("block {height} {hash} is certified");
+                ImportError::Fatal(error.of_certified_block().context(&action))
             })?,
         };
         let next_sealers: SealerSet = sealed.next_sealers.clone();
@@ -498,7 +500,9 @@ impl Executor {
             unix_ms: block.section.unix_ms,
         };
         if !self.write(sealed, certificate.clone()) {
-            return Err(ImportError::Fatal("the block could not be written".to_owned()));
+            return Err(ImportError::Fatal(HaltReason::internal(
+                "the block could not be written",
+            )));
         }
         let signed = match (self.signed(certificate, &sealers), before) {
             (true, _) => Some(head.height),
@@ -523,5 +527,5 @@ pub(super) enum ImportError {
     /// The peer is on the other side of a recovery; neither lies.
     Apart(String),
     /// The group cannot go on here.
-    Fatal(String),
+    Fatal(HaltReason),
 }

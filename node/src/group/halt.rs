@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 use althing_types::GroupId;
 use tracing::error;
 
+use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
 
 /// Whether and why a group has halted on this node.
@@ -12,7 +13,7 @@ use crate::metrics::Metrics;
 pub struct Halt {
     group: GroupId,
     metrics: Metrics,
-    reason: OnceLock<String>,
+    reason: OnceLock<HaltReason>,
 }
 
 impl Halt {
@@ -27,18 +28,18 @@ impl Halt {
     }
 
     /// Halts the group. The first reason stays.
-    pub fn halt(&self, reason: String) {
+    pub fn halt(&self, reason: HaltReason) {
         if self.reason.set(reason.clone()).is_ok() {
             self.metrics.halted(true);
             error!(
-                group = %self.group, alarm = "group_halted",
+                group = %self.group, alarm = "group_halted", cause = reason.cause.name(),
                 "group {} has halted on this node: {reason}; its other groups go on; run `althing doctor`", self.group
             );
         }
     }
 
     /// Why the group halted; none while it runs.
-    pub fn reason(&self) -> Option<&str> {
-        self.reason.get().map(String::as_str)
+    pub fn reason(&self) -> Option<&HaltReason> {
+        self.reason.get()
     }
 }

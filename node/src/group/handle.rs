@@ -31,6 +31,7 @@ use super::recovery::{Installed, Taken};
 use super::status::unreadiness;
 use crate::clock::Clock;
 use crate::gossip::{self, Intake};
+use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
 use crate::sync::{SyncEvent, SyncParts, SyncTask, SyncView};
 use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
@@ -349,7 +350,7 @@ impl Group {
     }
 
     /// Why the group halted; none while it runs.
-    pub fn halted(&self) -> Option<&str> {
+    pub fn halted(&self) -> Option<&HaltReason> {
         self.halt.reason()
     }
 
@@ -402,9 +403,9 @@ impl Group {
 /// Runs a thread's work. A panic, which nothing is known to cause, halts the group instead of leaving it silently stuck.
 fn guarded(name: &'static str, halt: &Halt, work: Box<dyn FnOnce() + Send>) {
     if std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).is_err() {
-        halt.halt(format!(
+        halt.halt(HaltReason::internal(format!(
             "its {name} thread ended with a panic; report this with the log"
-        ));
+        )));
     }
 }
 

@@ -8,12 +8,13 @@ use super::block_debts::{Debtor, block_of};
 use super::core::Core;
 use super::unheard::Unheard;
 use crate::cpu::CpuTimer;
+use crate::halt_reason::HaltReason;
 
 /// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
 const STRANGERS_MAX: usize = 4;
 
 impl Core {
-    pub(super) fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), String> {
+    pub(super) fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
         let cpu = CpuTimer::start();
         let verified = self.admit(peer, payload);
         self.parts.metrics.stage("consensus_verify", cpu.seconds());

@@ -11,7 +11,7 @@ use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
 use althing_types::config::GroupConfig;
 use althing_types::genesis::{ConsensusKind, Cryptography, GenesisDifference, genesis_hash};
-use althing_types::{B256, Genesis, GroupId, NodeId};
+use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
 use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
@@ -66,15 +66,15 @@ pub enum OpenGroupError {
 }
 
 impl OpenGroupError {
-    /// Whether another process holds the ledger.
-    pub const fn is_locked(&self) -> bool {
-        matches!(
-            self,
+    pub const fn cause(&self) -> HaltCause {
+        match self {
             Self::Ledger(OpenError::Storage {
                 source: StorageError::Locked(_),
                 ..
-            })
-        )
+            }) => HaltCause::Locked,
+            Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
+            Self::Unsupported { .. } => HaltCause::Configuration,
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use althing_ledger::Ledger;
 use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 
 use super::own_account::OwnAccount;
+use crate::halt_reason::HaltReason;
 
 /// The state of a group's recovery file in the node's folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -90,7 +91,7 @@ pub(super) fn judge(
     taken: Option<&Taken>,
     ledger: &Ledger,
     suite: &dyn Suite,
-) -> Result<Standing, String> {
+) -> Result<Standing, HaltReason> {
     let recovery = match installed {
         Installed::None => return Ok(Standing::Absent),
         Installed::Unusable(why) => return Ok(Standing::Refused(why.clone())),
@@ -118,7 +119,7 @@ pub(super) fn judge(
         }
         _ => {}
     }
-    let state = governance(&ledger.state_latest()).map_err(|error| error.to_string())?;
+    let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
     let Some(state) = state else {
         return Ok(Standing::Refused("this group has no committee".to_owned()));
     };
@@ -129,7 +130,7 @@ pub(super) fn judge(
 }
 
 /// Whether the group went on by this recovery or without it.
-fn went_on(found: &Taken, ledger: &Ledger) -> Result<Standing, String> {
+fn went_on(found: &Taken, ledger: &Ledger) -> Result<Standing, HaltReason> {
     let height = found.recovery.decides();
     match carried_at(ledger, height)? {
         Some(carried) if carried == found.digest => Ok(Standing::Done),
@@ -144,12 +145,12 @@ fn went_on(found: &Taken, ledger: &Ledger) -> Result<Standing, String> {
 }
 
 /// The digest of the recovery that a block of the ledger carries.
-pub(super) fn carried_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, String> {
+pub(super) fn carried_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, HaltReason> {
     // Block 0 holds no transactions.
     if height == 0 {
         return Ok(None);
     }
-    let stored = ledger.block(height).map_err(|error| error.to_string())?;
+    let stored = ledger.block(height)?;
     // Stored blocks were validated before being written, so one that begins with the call contains a recovery.
     let Some(stored) = stored else { return Ok(None) };
     let carried = carried_recovery(stored.block.transactions.first()).ok().flatten();
@@ -173,9 +174,9 @@ pub(super) fn recording(
     recovery: &Recovery,
     account: &OwnAccount,
     hash: types::HashFn,
-) -> Result<types::Recovered, String> {
+) -> Result<types::Recovered, types::DecodeError> {
     let raw = account.call(GOVERNANCE, recover_call(recovery), &recovery.block, recovery.decides());
-    let transaction = Transaction::decode(raw, hash).map_err(|error| error.to_string())?;
+    let transaction = Transaction::decode(raw, hash)?;
     Ok(types::Recovered {
         transaction: Arc::new(transaction),
         sender: account.address(),

@@ -34,7 +34,7 @@ impl Group {
     /// How the group fares on this node.
     pub fn status(&self) -> GroupStatus {
         let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());
-        let halted = self.halted().map(str::to_owned);
+        let halted = self.halted().map(ToString::to_string);
         let behind = sync
             .highest
             .is_some_and(|highest| highest.height > head.height + ON_ITS_WAY);

@@ -10,6 +10,7 @@ use tracing::{error, info};
 use super::core::Core;
 use super::executor::Job;
 use super::recovery::{Installed, Standing, Taken, carried_at, judge};
+use crate::halt_reason::HaltReason;
 
 /// The recovery state of the consensus thread.
 #[derive(Debug, Default)]
@@ -32,7 +33,7 @@ impl Desk {
 
 impl Core {
     /// The node's folder says something else about a recovery.
-    pub(super) fn install(&mut self, installed: Installed) -> Result<(), String> {
+    pub(super) fn install(&mut self, installed: Installed) -> Result<(), HaltReason> {
         self.desk.installed = installed;
         self.look_at_recovery()
     }
@@ -44,7 +45,7 @@ impl Core {
     }
 
     /// The words that signatures are made over: those of the height in flight if that is recovered, else of the newest block.
-    pub(super) fn recovered(&self) -> Result<Option<Recovered>, String> {
+    pub(super) fn recovered(&self) -> Result<Option<Recovered>, HaltReason> {
         if let Some(taken) = self.taken() {
             return Ok(Some(taken.recovered()));
         }
@@ -54,7 +55,7 @@ impl Core {
     }
 
     /// Looks at what the folder holds, after each change of it and after each block.
-    pub(super) fn look_at_recovery(&mut self) -> Result<(), String> {
+    pub(super) fn look_at_recovery(&mut self) -> Result<(), HaltReason> {
         let (parts, desk) = (&self.parts, &self.desk);
         let standing = judge(&desk.installed, self.taken(), &parts.ledger, parts.suite.as_ref())?;
         if standing == desk.standing {
@@ -91,7 +92,7 @@ impl Core {
     }
 
     /// The executor makes and takes no other blocks at this height any more: now the vote log, then a consensus of the new sealers.
-    pub(super) fn take_up(&mut self, taken: Taken) -> Result<(), String> {
+    pub(super) fn take_up(&mut self, taken: Taken) -> Result<(), HaltReason> {
         let head = self.parts.ledger.head();
         if !taken.is_next(head.height) || self.decided > head.height {
             // The sealers of before decided the height in the last moment.
@@ -112,10 +113,8 @@ impl Core {
             };
         }
         let record = Record::Recovered(Box::new(taken.recovery.as_ref().clone()));
-        let written = self.vote_log.append(record.height(), &record.encode());
-        written
-            .and_then(|()| self.vote_log.sync())
-            .map_err(|error| error.to_string())?;
+        self.vote_log.append(record.height(), &record.encode())?;
+        self.vote_log.sync()?;
         let group = self.parts.ledger.genesis().group_id;
         info!(
             %group, height = taken.recovery.decides(), digest = %taken.digest, sealers = taken.recovery.sealers.len(),

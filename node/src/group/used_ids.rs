@@ -1,6 +1,7 @@
 //! The randomids that the last blocks used (ADR 0025): read from their bodies when the group is opened, and followed with every block that
 //! is written, wherever it came from. Leader, voters, sync and pool ask the same value.
 
+use crate::halt_reason::HaltReason;
 use std::sync::Arc;
 
 use althing_execution::{InvalidReason, RandomId, RandomIds, block_limits, check_block_limit};
@@ -31,14 +32,14 @@ impl UsedIds {
     }
 
     /// Those that count for the block after this one. They are followed by the thread that asks, so that they are of this height.
-    pub(super) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, String> {
+    pub(super) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, HaltReason> {
         let ids = self.ids.read();
         match ids.head() {
             head if head == parent => Ok(ids),
-            head => Err(format!(
+            head => Err(HaltReason::internal(format!(
                 "the randomids are those after block {head}, block {} is asked for",
                 parent.saturating_add(1)
-            )),
+            ))),
         }
     }
 

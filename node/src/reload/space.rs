@@ -2,12 +2,11 @@
 
 use std::path::Path;
 
+use althing_types::HaltCause;
 use tracing::info;
 
 use crate::starter::Starter;
 
-/// The system's words for ENOSPC, EDQUOT, and EMFILE or ENFILE. RocksDB hands them on as text only.
-const SHORTAGES: [&str; 3] = ["No space left", "Disk quota exceeded", "Too many open files"];
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
 const ROOM_BYTES: u64 = 1 << 20;
 /// Looks between two tries. Opening may need more room than there is, and a quota may refuse what the file system counts as free.
@@ -25,7 +24,7 @@ impl SpaceWatcher {
         let mut halted = starter.groups.failures();
         let running = starter.groups.running().into_iter();
         halted.extend(running.filter_map(|group| Some((group.id(), group.halted()?.to_owned()))));
-        halted.retain(|_, why| SHORTAGES.iter().any(|words| why.contains(words)));
+        halted.retain(|_, why| matches!(why.cause, HaltCause::DiskFull | HaltCause::TooManyOpenFiles));
         if halted.is_empty() || self.pause > 0 || !has_room(&starter.files.data_folder(&starter.config)) {
             return;
         }

@@ -19,7 +19,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Address, GroupId, SealerSet};
+use crate::{Address, FaultModel, GroupId, SealerSet};
 
 /// The format version of the canonical document.
 pub const FORMAT_VERSION: u32 = 1;
@@ -152,6 +152,18 @@ pub enum ConsensusKind {
     Raft,
     /// Authority round, final by two thirds.
     Aura,
+}
+
+impl ConsensusKind {
+    /// The protocols that the node runs. The others only have a name in the file formats.
+    pub const IMPLEMENTED: &[Self] = &[Self::Pbft];
+
+    pub const fn fault_model(self) -> FaultModel {
+        match self {
+            Self::Pbft | Self::Aura => FaultModel::Byzantine,
+            Self::Raft => FaultModel::Crash,
+        }
+    }
 }
 
 /// The commitment scheme of the state root.

@@ -1,0 +1,89 @@
+//! The reason that a group's thread ends with, or that keeps a group from starting.
+
+use std::fmt::Display;
+
+use althing_ledger::LedgerError;
+use althing_ledger::vote_log::VoteLogError;
+use althing_types::HaltCause;
+
+/// The C library's texts for error numbers. RocksDB passes these on and drops the numbers.
+const SYSTEM_ERRORS: [(&str, HaltCause); 6] = [
+    ("No space left", HaltCause::DiskFull),
+    ("Disk quota exceeded", HaltCause::DiskFull),
+    ("Too many open files", HaltCause::TooManyOpenFiles),
+    ("Read-only file system", HaltCause::DiskReadOnly),
+    ("Permission denied", HaltCause::DiskReadOnly),
+    ("Operation not permitted", HaltCause::DiskReadOnly),
+];
+
+/// A cause for programs, and one line for people.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct HaltReason {
+    pub cause: HaltCause,
+    pub message: String,
+}
+
+impl HaltReason {
+    pub(crate) fn new(cause: HaltCause, message: impl Display) -> Self {
+        let message = message.to_string();
+        Self { cause, message }
+    }
+
+    /// Takes the cause from the system error inside `error`, if there is one.
+    pub(crate) fn system_or(fallback: HaltCause, error: impl Display) -> Self {
+        let message = error.to_string();
+        let system = SYSTEM_ERRORS.iter().find(|(text, _)| message.contains(text));
+        let cause = system.map_or(fallback, |(_, cause)| *cause);
+        Self { cause, message }
+    }
+
+    pub(crate) fn storage(error: impl Display) -> Self {
+        Self::system_or(HaltCause::Storage, error)
+    }
+
+    pub(crate) fn internal(error: impl Display) -> Self {
+        Self::new(HaltCause::Internal, error)
+    }
+
+    /// Prefixes the message with the action that failed.
+    pub(crate) fn context(self, action: &str) -> Self {
+        Self::new(self.cause, format!("{action}: {self}"))
+    }
+}
+
+impl From<VoteLogError> for HaltReason {
+    fn from(error: VoteLogError) -> Self {
+        Self::storage(error)
+    }
+}
+
+impl From<LedgerError> for HaltReason {
+    fn from(error: LedgerError) -> Self {
+        Self::storage(error)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustix::io::Errno;
+
+    use super::*;
+
+    #[test]
+    fn cause_follows_the_error_number_when_a_write_fails() {
+        for (number, cause) in [
+            (Errno::NOSPC, HaltCause::DiskFull),
+            (Errno::DQUOT, HaltCause::DiskFull),
+            (Errno::MFILE, HaltCause::TooManyOpenFiles),
+            (Errno::NFILE, HaltCause::TooManyOpenFiles),
+            (Errno::ROFS, HaltCause::DiskReadOnly),
+            (Errno::ACCESS, HaltCause::DiskReadOnly),
+            (Errno::PERM, HaltCause::DiskReadOnly),
+            (Errno::IO, HaltCause::Storage),
+        ] {
+            let reason = HaltReason::storage(std::io::Error::from(number)).context("write block 7");
+            assert_eq!(reason.cause, cause, "{reason}");
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Stable identifiers for the causes that halt a group or keep it from starting. The node logs one as the field `cause`.
+
+use std::str::FromStr;
+
+/// The class of a fault, which decides the remedy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HaltCause {
+    /// ENOSPC or EDQUOT. The data are intact, and the node retries.
+    DiskFull,
+    /// EROFS, EACCES or EPERM. The data are intact.
+    DiskReadOnly,
+    /// EMFILE or ENFILE. The node retries.
+    TooManyOpenFiles,
+    /// Another process holds the ledger. The node retries.
+    Locked,
+    /// The ledger or the vote log is damaged, or belongs to another node or group.
+    Storage,
+    /// The group's files are refused.
+    Configuration,
+    /// A certified block has another result on this node.
+    Divergence,
+    /// A bug, such as a panic.
+    Internal,
+}
+
+impl HaltCause {
+    pub const ALL: [Self; 8] = [
+        Self::DiskFull,
+        Self::DiskReadOnly,
+        Self::TooManyOpenFiles,
+        Self::Locked,
+        Self::Storage,
+        Self::Configuration,
+        Self::Divergence,
+        Self::Internal,
+    ];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::DiskFull => "disk_full",
+            Self::DiskReadOnly => "disk_read_only",
+            Self::TooManyOpenFiles => "too_many_open_files",
+            Self::Locked => "locked",
+            Self::Storage => "storage",
+            Self::Configuration => "configuration",
+            Self::Divergence => "divergence",
+            Self::Internal => "internal",
+        }
+    }
+}
+
+impl FromStr for HaltCause {
+    type Err = ();
+
+    fn from_str(name: &str) -> Result<Self, ()> {
+        Self::ALL.into_iter().find(|cause| cause.name() == name).ok_or(())
+    }
+}
