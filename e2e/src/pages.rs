@@ -40,7 +40,7 @@ impl Page {
         }
     }
 
-    /// The text below a heading, such as `## Join one`, up to the next heading of the same or a higher level.
+    /// The text below a heading, such as `## Join a group`, up to the next heading of the same or a higher level.
     pub fn section(&self, heading: &str) -> anyhow::Result<Self> {
         let (mut is_within, mut is_block) = (false, false);
         let mut lines = Vec::new();

@@ -77,7 +77,7 @@ fn role<'a>(status: &'a Value, group: u32, node: &str) -> Option<&'a str> {
 async fn roles_and_seats_change_as_the_page_says() {
     let _room = room::enter().await;
     let reader = Reader::of("operations/changes.md");
-    let (role, join, decide) = ("## Change a role", "## Join one", "## Decide by hand");
+    let (role, join, decide) = ("## Change a role", "## Join a group", "## Decide by hand");
     let groups = "consortium/groups.yaml";
 
     reader.follows(role, 0).await;
