@@ -87,7 +87,7 @@ fn group_table(facts: &Facts) -> Table {
         "NAME",
         "SEALERS",
         "LIVE",
-        "MAY FAIL",
+        "FAULTS TOLERATED",
         "HEIGHT",
         "ETHEREUM ENDPOINT",
     ]);

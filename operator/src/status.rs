@@ -54,6 +54,8 @@ pub enum Reason {
     Done,
     /// Nothing stands in the way.
     NotStalled,
+    /// The object is ready, but a part of its manifest is not in force.
+    PartlyApplied,
     /// Steps of the plan are being carried out.
     Progressing,
     /// An object this one names does not exist yet.
@@ -144,6 +146,7 @@ impl Reason {
         match self {
             Self::Done => "Done",
             Self::NotStalled => "NotStalled",
+            Self::PartlyApplied => "PartlyApplied",
             Self::Progressing => "Progressing",
             Self::ReferenceMissing => "ReferenceMissing",
             Self::DependencyNotReady => "DependencyNotReady",
@@ -325,6 +328,17 @@ pub struct ObjectStatus {
 }
 
 impl ObjectStatus {
+    /// Adds to `Ready` a note about a part of the manifest that is not in force. The note does not change whether it is true.
+    pub fn add_note(&mut self, note: &str) {
+        match self.conditions.iter_mut().find(|it| it.kind == ConditionType::Ready) {
+            Some(ready) if ready.reason == Reason::Done => {
+                (ready.reason, ready.message) = (Reason::PartlyApplied, note.to_owned())
+            }
+            Some(ready) => ready.message = format!("{}; {note}", ready.message),
+            None => {}
+        }
+    }
+
     /// The condition of this type.
     pub fn condition(&self, kind: ConditionType) -> Option<&Condition> {
         self.conditions.iter().find(|condition| condition.kind == kind)
@@ -463,6 +477,9 @@ pub struct Facts {
     /// Node: the groups it takes part in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<GroupName>,
+    /// Node: the identifier of the rule that blocks its restart or eviction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<String>,
 }
 
 #[cfg(test)]

@@ -548,6 +548,11 @@ spec:
                 - sequence
                 - signature
                 type: object
+              blockedBy:
+                description: The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
+                maxLength: 63
+                nullable: true
+                type: string
               certificate:
                 description: Its certificate in PEM; of somebody else's node the one that was accepted last.
                 maxLength: 16384

@@ -39,7 +39,7 @@ impl Place for Namespace {
         let manifests = self.there.manifests();
         // Which nodes a group has is the chain's to say; which groups there are is the manifests'.
         let groups = manifests.groups.iter().filter_map(|(name, group)| {
-            let id = u32::try_from(group.spec.group_id).ok()?;
+            let id = althing_operator::group_id(group)?.get();
             Some((id, name.clone()))
         });
         let groups: Vec<_> = groups.collect();

@@ -74,7 +74,7 @@ async fn examine_nodes(client: &Client, seen: &Seen) -> Vec<Finding> {
             Err(why) => vec![Finding::warning(
                 place,
                 "its peers, clock and disk were not examined",
-                why,
+                why.message(),
                 "run doctor again when it can be asked",
             )],
         }

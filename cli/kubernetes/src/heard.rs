@@ -32,7 +32,23 @@ const NOT_ALLOWED: &str = "nodes are asked by port-forward, and you may not get 
 const ANSWER_MAX: usize = 16 * 1024 * 1024;
 
 /// The answers of one namespace's own nodes.
-pub(crate) type Heard = BTreeMap<NodeName, Result<NodeHeard, String>>;
+pub(crate) type Heard = BTreeMap<NodeName, Result<NodeHeard, FetchError>>;
+
+/// The reason why there is no report of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum FetchError {
+    /// The API server opened no tunnel, so the node itself may be healthy.
+    PortForward(String),
+    /// The node does not run or does not respond.
+    Node(String),
+}
+
+impl FetchError {
+    pub(crate) fn message(&self) -> &str {
+        let (Self::PortForward(message) | Self::Node(message)) = self;
+        message
+    }
+}
 
 /// One node's answer.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -61,6 +77,8 @@ pub(crate) struct GroupHeard {
     pub is_halted: bool,
     /// Whether it does not vote because it may have lost earlier votes.
     pub abstains: bool,
+    /// Whether it has refused the group's recovery document.
+    pub is_recovery_refused: bool,
     /// The sealers of the next block.
     pub sealers: Option<u64>,
     /// The sealers it sees connected and in sync, itself included when it is.
@@ -81,8 +99,8 @@ pub(crate) async fn ask(client: &Client, seen: &Seen) -> Heard {
         let (api, pod) = (api.clone(), seen.pods.get(&node));
         async move {
             let answer = match pod {
-                None => Err("it has no pod".to_owned()),
-                Some(pod) if !pod.is_running => Err("its pod does not run".to_owned()),
+                None => Err(FetchError::Node("it has no pod".to_owned())),
+                Some(pod) if !pod.is_running => Err(FetchError::Node("its pod does not run".to_owned())),
                 Some(_) => ask_one(&api, &names::pod(&node), endpoint.ports.metrics).await,
             };
             (node, answer)
@@ -92,12 +110,16 @@ pub(crate) async fn ask(client: &Client, seen: &Seen) -> Heard {
     asked.buffer_unordered(SIDE_BY_SIDE).collect().await
 }
 
-async fn ask_one(api: &Api<Pod>, pod: &str, port: u16) -> Result<NodeHeard, String> {
-    match tokio::time::timeout(PATIENCE, exchange(api, pod, port)).await {
-        Ok(Ok(heard)) => Ok(heard),
-        Ok(Err(error)) => Err(althing_cli::sentence(&error)),
-        Err(_) => Err(format!("no answer within {} s", PATIENCE.as_secs())),
-    }
+async fn ask_one(api: &Api<Pod>, pod: &str, port: u16) -> Result<NodeHeard, FetchError> {
+    let fetch = async {
+        let opened = tunnel(api, pod, port).await;
+        let (forwarder, stream) = opened.map_err(|error| FetchError::PortForward(althing_cli::sentence(&error)))?;
+        let report = exchange(stream).await;
+        forwarder.abort();
+        report.map_err(|error| FetchError::Node(althing_cli::sentence(&error)))
+    };
+    let result = tokio::time::timeout(PATIENCE, fetch).await;
+    result.map_err(|_| FetchError::Node(format!("no answer within {} s", PATIENCE.as_secs())))?
 }
 
 /// A connection to a port of a pod, and what carries it: to be aborted when it is no longer needed.
@@ -118,8 +140,7 @@ pub(crate) async fn tunnel(
     Ok((forwarder, stream))
 }
 
-async fn exchange(api: &Api<Pod>, pod: &str, port: u16) -> anyhow::Result<NodeHeard> {
-    let (forwarder, tunnel) = tunnel(api, pod, port).await?;
+async fn exchange(tunnel: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Result<NodeHeard> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
     let exchange = async {
         let (_, text) = get(&mut sender, "/metrics").await?;
@@ -144,7 +165,6 @@ async fn exchange(api: &Api<Pod>, pod: &str, port: u16) -> anyhow::Result<NodeHe
             exchange.await?
         }
     };
-    forwarder.abort();
     Ok(heard)
 }
 
@@ -182,6 +202,7 @@ fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
             "althing_group_ready" => group.is_in_sync = holds,
             "althing_group_halted" => group.is_halted = holds,
             "althing_abstaining" => group.abstains = holds,
+            "althing_recovery_refused" => group.is_recovery_refused = holds,
             "althing_sealers" => group.sealers = number,
             "althing_sealers_live" => group.sealers_live = number,
             "althing_group_peers" => group.peers = number,

@@ -3,6 +3,7 @@
 use althing_cli::output::Format;
 use althing_cli::recover::{self, Health, Place, Recover, Survivor};
 use althing_operator::governance::rpc;
+use althing_operator::group_id;
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::pki::PrivateKey;
 use anyhow::{Context, bail};
@@ -10,7 +11,6 @@ use anyhow::{Context, bail};
 use crate::heard::GroupHeard;
 use crate::target::Target;
 use crate::there::There;
-use crate::vote::group_id;
 
 pub(crate) async fn run(target: &Target, options: &Recover, output: Format) -> anyhow::Result<bool> {
     let (there, known) = There::find(target).await?;

@@ -1,7 +1,6 @@
 //! Summarises an object's conditions in a word and a sentence. Pure.
 
 use althing_cli::paint::Hue;
-use althing_operator::plan::disruption::Rule;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
@@ -135,56 +134,10 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     }
 }
 
-/// The parts of a disruption rule's message.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Blocked {
-    /// The blocked action.
-    pub what: String,
-    /// Which rule blocks it.
-    pub rule: Rule,
-    /// The rule's finding.
-    pub found: String,
-    /// The suggested remedy.
-    pub unblock: Option<String>,
-}
-
-/// Reads `… waits: <rule>: <found>; <what would unblock it>`, which is how the plan says that a rule blocks.
-pub(crate) fn blocked(message: &str) -> Option<Blocked> {
-    let (what, rest) = message.split_once(" waits: ")?;
-    let (rule, why) = rest.split_once(": ")?;
-    let rule = Rule::ALL.into_iter().find(|known| known.as_str() == rule)?;
-    let (found, unblock) = match why.split_once("; ") {
-        Some((found, unblock)) => (found, Some(unblock.to_owned())),
-        None => (why, None),
-    };
-    Some(Blocked {
-        what: format!("{what} waits"),
-        rule,
-        found: found.to_owned(),
-        unblock,
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::testing::condition;
-
-    #[test]
-    fn what_the_plan_says_of_a_rule_is_read_back() {
-        for rule in Rule::ALL {
-            let text = format!("the drain of its machine waits: {rule}: two are down; bring back node-2");
-            let found = blocked(&text).unwrap();
-            assert_eq!(found.rule, rule);
-            assert_eq!(found.what, "the drain of its machine waits");
-            assert_eq!(
-                (found.found.as_str(), found.unblock.as_deref()),
-                ("two are down", Some("bring back node-2"))
-            );
-        }
-        assert_eq!(blocked("the image waits: for whom: the bell tolls"), None);
-        assert_eq!(blocked("its part is done"), None);
-    }
 
     #[test]
     fn an_older_generation_s_word_counts_for_nothing() {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use althing_cli::output::Format;
 use althing_cli::vote::{Decision, Place, cast, show};
-use althing_crds::v1alpha1::Group;
 use althing_kubernetes::names;
 use althing_operator::governance::keep_newest;
 use althing_operator::governance::{Act, ChainView, rpc, signed};
+use althing_operator::group_id;
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::genesis::parse_canonical;
 use althing_types::{Genesis, GroupId};
@@ -102,8 +102,4 @@ impl Place for There {
         }
         Err(refused)
     }
-}
-
-pub(crate) fn group_id(group: &Group) -> Option<GroupId> {
-    GroupId::try_from(u32::try_from(group.spec.group_id).ok()?).ok()
 }

@@ -11,7 +11,7 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
 use kube::{Api, Client};
 
-use crate::heard::{self, Heard};
+use crate::heard::{self, FetchError, Heard};
 use crate::seen::{Seen, sentence};
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
@@ -111,7 +111,7 @@ pub(crate) fn advice(namespace: &str) -> String {
 /// The nodes that are Ready by their conditions, and do not answer. When no port-forward works, only a missing pod says something of a
 /// node; none when nothing does.
 fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<String>> {
-    let is_unforwarded = |answer: &Result<_, String>| answer.as_ref().is_err_and(|why| why.contains("port-forward"));
+    let is_unforwarded = |answer: &Result<_, FetchError>| matches!(answer, Err(FetchError::PortForward(_)));
     let cannot_ask = heard.values().all(Result::is_err) && heard.values().any(is_unforwarded);
     let telling = heard
         .iter()
@@ -119,7 +119,7 @@ fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<S
     let contradicted = telling.filter_map(|(name, answer)| {
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
-        let why = answer.as_ref().err()?;
+        let why = answer.as_ref().err()?.message();
         Some(format!(
             "Node/{name} is Ready by its conditions, but does not answer: {why}; if that lasts, see whether the operator runs"
         ))
@@ -132,9 +132,8 @@ fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<S
 pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<String> {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let mut conditions = node.status.as_ref()?.conditions.iter();
-        let ready = conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
-        let (_, note) = ready.message.split_once("; ")?;
-        Some(format!("Node/{name}: {note}"))
+        let ready = conditions.find(|found| found.reason == Reason::PartlyApplied.as_str())?;
+        Some(format!("Node/{name}: {}", ready.message))
     });
     let groups = manifests.groups.iter().filter_map(|(name, group)| {
         let mut conditions = group.status.as_ref()?.conditions.iter();
@@ -166,7 +165,7 @@ mod tests {
     fn ready_condition_is_contradicted_when_its_node_is_silent() {
         let (seen, mut heard) = whole();
         assert_eq!(contradictions(&seen.manifests, &heard), Some(vec![]));
-        heard.insert(node_name(1), Err("no answer within 10 s".to_owned()));
+        heard.insert(node_name(1), Err(FetchError::Node("no answer within 10 s".to_owned())));
         let found = contradictions(&seen.manifests, &heard).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
@@ -174,9 +173,9 @@ mod tests {
         );
         heard
             .values_mut()
-            .for_each(|answer| *answer = Err("port-forward: 401".to_owned()));
+            .for_each(|answer| *answer = Err(FetchError::PortForward("401".to_owned())));
         assert_eq!(contradictions(&seen.manifests, &heard), None);
-        heard.insert(node_name(0), Err("it has no pod".to_owned()));
+        heard.insert(node_name(0), Err(FetchError::Node("it has no pod".to_owned())));
         let found = contradictions(&seen.manifests, &heard).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-0 is Ready")),
@@ -189,7 +188,7 @@ mod tests {
         let mut manifests = whole().0.manifests;
         assert!(notes(&manifests).is_empty());
         let node = manifests.nodes.get_mut("node-0").unwrap().status.as_mut().unwrap();
-        node.conditions = vec![condition("Ready", "True", "Done", "done; a volume does not shrink")];
+        node.conditions = vec![condition("Ready", "True", "PartlyApplied", "a volume does not shrink")];
         let group = manifests.groups.get_mut("group-1").unwrap().status.as_mut().unwrap();
         group.conditions = vec![condition("QuorumAtRisk", "False", "SealersShareMachine", "m4 has two")];
         assert_eq!(

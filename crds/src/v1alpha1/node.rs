@@ -310,6 +310,10 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub groups: Vec<String>,
+    /// The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 63))]
+    pub blocked_by: Option<String>,
     /// The last moment of its certificate, or of its listener's where that is sooner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,

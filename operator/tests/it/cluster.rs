@@ -101,6 +101,8 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
         .condition(ConditionType::RestartPending)
         .unwrap();
     assert_eq!(waiting.reason, Reason::DisruptionBlocked);
+    let rule = status(&plan, "node-0").facts.blocked_by.as_deref();
+    assert_eq!(rule, Some("NewImageProvenFirst"));
     assert!(
         waiting.message.contains("one node proves a new image: node-5"),
         "{}",

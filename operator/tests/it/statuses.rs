@@ -339,6 +339,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 voted_out: vec![node("node-1")],
                 voted_out_by: vec!["agency-b".to_owned()],
                 faults_tolerable: faults,
+                blocked_by: Some("QuorumFirst".to_owned()),
                 changes,
                 groups: groups.into_iter().map(|name| GroupName::new(name).unwrap()).collect(),
             };
@@ -442,6 +443,7 @@ fn only(object: &ObjectRef, all: Facts) -> Facts {
             node_id: all.node_id,
             certificate_not_after: all.certificate_not_after,
             groups: all.groups,
+            blocked_by: all.blocked_by,
             address: all.address,
             certificate: all.certificate,
             attestation: all.attestation,

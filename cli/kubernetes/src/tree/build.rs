@@ -6,7 +6,7 @@ use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::name::NodeName;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
+use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, MemberState, Membership, NodeBranch, Tree};
 use crate::heard::{GroupHeard, Heard};
 use crate::seen::Seen;
 use crate::state::{State, state};
@@ -174,11 +174,11 @@ impl<'a> Builder<'a> {
                 None => self.recorded_role(&group, node),
             },
             state: match found {
-                Some(found) if found.is_halted => Some("halted"),
-                Some(found) if found.is_outside => Some("no member"),
-                Some(found) if found.is_in_sync => Some("in sync"),
-                Some(_) => Some("not ready"),
-                None if is_asked => Some("not run"),
+                Some(found) if found.is_halted => Some(MemberState::Halted),
+                Some(found) if found.is_outside => Some(MemberState::NotMember),
+                Some(found) if found.is_in_sync => Some(MemberState::InSync),
+                Some(_) => Some(MemberState::NotReady),
+                None if is_asked => Some(MemberState::NotRunning),
                 None => None,
             },
             height,
@@ -239,7 +239,7 @@ impl<'a> Builder<'a> {
         let mut causes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         for (node, answer) in self.heard {
             if let Err(why) = answer {
-                causes.entry(why.as_str()).or_default().push(node.as_str());
+                causes.entry(why.message()).or_default().push(node.as_str());
             }
         }
         let silent = causes
@@ -266,6 +266,7 @@ fn end(time: Option<&Time>) -> Option<jiff::Timestamp> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::heard::FetchError;
     use crate::testing::{condition, node_name, says, whole};
 
     #[test]
@@ -296,7 +297,10 @@ mod tests {
     fn a_silent_node_has_its_recorded_role_and_a_line_that_says_why() {
         let (seen, mut heard) = whole();
         for node in [1, 2] {
-            heard.insert(node_name(node), Err("its pod does not run".to_owned()));
+            heard.insert(
+                node_name(node),
+                Err(FetchError::Node("its pod does not run".to_owned())),
+            );
         }
         heard
             .get_mut(&node_name(3))

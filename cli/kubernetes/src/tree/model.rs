@@ -57,6 +57,29 @@ pub(crate) struct NodeBranch {
     pub groups: Vec<Membership>,
 }
 
+/// The state of one group on one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(into = "&'static str")]
+pub(crate) enum MemberState {
+    InSync,
+    NotReady,
+    Halted,
+    NotMember,
+    NotRunning,
+}
+
+impl From<MemberState> for &'static str {
+    fn from(state: MemberState) -> Self {
+        match state {
+            MemberState::InSync => "in sync",
+            MemberState::NotReady => "not ready",
+            MemberState::Halted => "halted",
+            MemberState::NotMember => "no member",
+            MemberState::NotRunning => "not run",
+        }
+    }
+}
+
 /// A node in a group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -66,8 +89,8 @@ pub(crate) struct Membership {
     pub group_id: Option<i32>,
     /// `sealer`, `observer`; none while nobody knows.
     pub role: Option<&'static str>,
-    /// `in sync`, `not ready`, `halted`; none when the node could not be asked.
-    pub state: Option<&'static str>,
+    /// `None` when the node could not be queried.
+    pub state: Option<MemberState>,
     pub height: Option<u64>,
     /// Blocks behind the highest that is known here.
     pub lag: Option<u64>,

@@ -5,13 +5,13 @@ use std::fmt::Display;
 use althing_cli::paint::{Hue, Paint};
 use althing_cli::wrap::{WIDTH, shortened, wrap};
 
-use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, Membership, NodeBranch, Tree};
+use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, MemberState, Membership, NodeBranch, Tree};
 use crate::state::State;
 
 /// Columns of what follows the tree: role, state, height, lag, end of the certificate.
 const COLUMNS: [usize; 5] = [8, 12, 9, 5, 10];
-/// Columns of a group: state, sealers, live, may fail, height, genesis.
-const GROUP_COLUMNS: [usize; 6] = [12, 7, 4, 8, 9, 14];
+/// Columns of a group: state, sealers, live, faults tolerated, height, genesis.
+const GROUP_COLUMNS: [usize; 6] = [12, 7, 4, 16, 9, 14];
 /// Between two columns.
 const GAP: usize = 2;
 
@@ -131,9 +131,14 @@ fn membership_rows(found: &Membership, external: bool, above: &str, is_last: boo
     let state = match found.state {
         None if external => nothing(),
         None => ("?".to_owned(), Hue::Waiting),
-        Some("in sync") => ("in sync".to_owned(), Hue::Good),
-        Some("halted") => ("halted".to_owned(), Hue::Bad),
-        Some(other) => (other.to_owned(), Hue::Waiting),
+        Some(state) => {
+            let hue = match state {
+                MemberState::InSync => Hue::Good,
+                MemberState::Halted => Hue::Bad,
+                MemberState::NotReady | MemberState::NotMember | MemberState::NotRunning => Hue::Waiting,
+            };
+            (<&str>::from(state).to_owned(), hue)
+        }
     };
     rows.push(object(
         format!("{above}{branch}{}", found.group),
@@ -229,7 +234,7 @@ fn group_lines(tree: &Tree, paint: Paint, lines: &mut Vec<String>) {
     let label = |group: &GroupBranch| format!("Group/{} ({})", group.name, group.group_id);
     let longest = groups.iter().map(|group| label(group).chars().count()).max();
     let first = longest.unwrap_or(0).min(WIDTH - taken);
-    let headers = ["STATE", "SEALERS", "LIVE", "MAY FAIL", "HEIGHT", "GENESIS"];
+    let headers = ["STATE", "SEALERS", "LIVE", "FAULTS TOLERATED", "HEIGHT", "GENESIS"];
     let headers = headers.map(|header| (header.to_owned(), Hue::Dim));
     lines.push(String::new());
     lines.push(line(("GROUP", Hue::Dim), first, &GROUP_COLUMNS, &headers, paint));
@@ -283,6 +288,7 @@ mod tests {
 
     use super::super::build;
     use super::*;
+    use crate::heard::FetchError;
     use crate::testing::{condition, node_name, says, whole};
 
     #[test]
@@ -302,8 +308,8 @@ Consortium/trade              Ready
    └─ Node/node-3             Ready                           2027-02-19
       └─ group-1    sealer    in sync       7          0
 
-GROUP              STATE         SEALERS  LIVE  MAY FAIL  HEIGHT     GENESIS
-Group/group-1 (1)  Ready         4        4     1         7          0xabababababab
+GROUP              STATE         SEALERS  LIVE  FAULTS TOLERATED  HEIGHT     GENESIS
+Group/group-1 (1)  Ready         4        4     1                 7          0xabababababab
 ";
         assert_eq!(text, expected);
     }
@@ -313,7 +319,7 @@ Group/group-1 (1)  Ready         4        4     1         7          0xababababa
         let (mut seen, mut heard) = whole();
         let said = "the key of node node-1 is missing, but its public half is recorded: it is never made again; put it back from a backup";
         says(&mut seen, 1, condition("Stalled", "True", "KeyMissing", said));
-        heard.insert(node_name(1), Err("its pod does not run".to_owned()));
+        heard.insert(node_name(1), Err(FetchError::Node("its pod does not run".to_owned())));
         let text = text(&build::tree(&seen, &heard), Paint::OFF);
         let wanted = "
    ├─ Node/node-1             Stalled                         2027-02-19

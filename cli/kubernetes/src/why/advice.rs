@@ -1,5 +1,6 @@
 //! Maps each reason to its remedy and to the party that must act. Pure.
 
+use althing_operator::plan::disruption::Rule;
 use althing_operator::status::Reason;
 
 /// The party that acts next.
@@ -36,10 +37,7 @@ impl Next {
 /// The remedy for a condition's reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Advice {
-    /// Used if the message contains no remedy.
     pub unblock: &'static str,
-    /// Whether the message ends with what to do, after its last semicolon.
-    pub is_in_message: bool,
     pub next: Next,
 }
 
@@ -50,7 +48,6 @@ pub(crate) fn advice(reason: &str) -> Advice {
     known.map_or(
         Advice {
             unblock: "the message says what is missing",
-            is_in_message: false,
             next: Next::Alone,
         },
         |reason| of(*reason),
@@ -98,20 +95,19 @@ const REASONS: [Reason; 37] = [
     Reason::NotObserved,
 ];
 
-/// The reasons whose message ends with what to do.
-const IN_MESSAGE: [Reason; 11] = [
-    Reason::NoQuorum,
-    Reason::KeyMissing,
-    Reason::KeyMismatch,
-    Reason::ImageCannotBePulled,
-    Reason::VolumeCannotBind,
-    Reason::PodRefused,
-    Reason::PodCannotStart,
-    Reason::ContainerCrashes,
-    Reason::Unschedulable,
-    Reason::NameTaken,
-    Reason::ApplyRefused,
-];
+/// The general remedy for a rule; the condition's message names the nodes and groups.
+pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
+    match rule {
+        Rule::SuccessorFirst => "remove the cause that would keep its new pod from starting",
+        Rule::OneAtATime => "wait until the other node is back",
+        Rule::InSyncFirst => "wait until the named node is in sync, or repair it",
+        Rule::NewImageProvenFirst => "wait until one node is healthy with the new image, or correct the image",
+        Rule::QuorumFirst => "bring back the sealers that are down, or set spec.local.pauseUntil on the Group",
+        Rule::AnnouncedPauseOnly => "set spec.local.pauseUntil on the Group",
+        Rule::LeaseFirst => "wait until the chain grants the lease (docs/operations/restarts.md)",
+        Rule::GroupUndeclared => "apply the group's manifest again",
+    }
+}
 
 fn of(reason: Reason) -> Advice {
     use Next::{AfterPerson, Again, Alone, Cluster, Nobody, Others};
@@ -148,7 +144,7 @@ fn of(reason: Reason) -> Advice {
             AfterPerson,
         ),
         Reason::GenesisRecordDiffers => ("write into spec.genesis what the record says, which holds", AfterPerson),
-        Reason::DisruptionBlocked => ("what the rule names", Alone),
+        Reason::DisruptionBlocked => ("follow the message", Alone),
         Reason::NotRunning => ("see what its pod lacks", Alone),
         Reason::NotInSync => (
             "bring back the members that are not connected; a node that is behind catches up; for a sealer that abstains, follow its message",
@@ -179,7 +175,10 @@ fn of(reason: Reason) -> Advice {
             "if that was agreed, give the node role Free in spec.agreed.members; else ask the other agencies, whose votes alone bring it back (docs/operations/changes.md)",
             Others,
         ),
-        Reason::NoQuorum => ("bring back the sealers that are named", Alone),
+        Reason::NoQuorum => (
+            "bring the named sealers back in sync; if they are lost for good: kubectl althing recover",
+            Alone,
+        ),
         Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Alone),
         Reason::GroupUndeclared => (
             "apply the group's manifest again; if the group is to end here, annotate the ConfigMap GROUP-genesis althing.dev/ended=true",
@@ -191,7 +190,10 @@ fn of(reason: Reason) -> Advice {
             AfterPerson,
         ),
         Reason::ImageCannotBePulled => ("correct spec.image, or push the image", Again),
-        Reason::VolumeCannotBind => ("make the storage class of spec.storage provide the volume", Again),
+        Reason::VolumeCannotBind => (
+            "check the claim's events, its storage class and the machine of its volume",
+            Again,
+        ),
         Reason::PodCannotStart => ("see to the volume, the Secret or the network that is named", Cluster),
         Reason::PodRefused => ("look at the namespace's quota and admission policies", Cluster),
         Reason::ContainerCrashes => ("kubectl logs of its pod says why", Again),
@@ -204,16 +206,13 @@ fn of(reason: Reason) -> Advice {
         ),
         Reason::Done
         | Reason::NotStalled
+        | Reason::PartlyApplied
         | Reason::CertificatesCurrent
         | Reason::InSync
         | Reason::FaultsTolerable
         | Reason::SealersShareMachine => ("nothing", Nobody),
     };
-    Advice {
-        unblock,
-        is_in_message: IN_MESSAGE.contains(&reason),
-        next,
-    }
+    Advice { unblock, next }
 }
 
 #[cfg(test)]

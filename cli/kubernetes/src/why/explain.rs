@@ -1,17 +1,18 @@
 //! State, what nodes say and what was found around → an explanation. Pure.
 
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::NodeName;
+use althing_operator::name::{GroupName, NodeName};
+use althing_operator::plan::disruption::Rule;
 use althing_operator::status::{ObjectRef, Reason};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::advice::{Next, advice};
+use super::advice::{advice, rule_remedy};
 use super::evidence::Around;
 use super::subject::{Subject, state_of};
 use crate::heard::Heard;
 use crate::seen::{Presence, Seen};
-use crate::state::{Blocked, State, Word, blocked};
+use crate::state::{State, Word};
 use crate::tree::at_risk;
 
 /// Whether something is in the way.
@@ -74,7 +75,8 @@ pub(crate) fn explain(seen: &Seen, heard: &Heard, around: &Around, subject: &Sub
         explanation.what = well(&seen.manifests, subject);
         return explanation;
     }
-    say(&mut explanation, &state);
+    explanation.what = state.message.clone().unwrap_or_default();
+    add_advice(&mut explanation, &state, blocking_rule(&seen.manifests, subject));
     let found = Found { seen, heard, around };
     explanation.evidence.extend(found.of(subject, &state));
     explanation
@@ -111,47 +113,24 @@ fn well(manifests: &NamespaceManifests, subject: &Subject) -> String {
     }
 }
 
-/// Fills in the explanation from the parts of the condition's message.
-fn say(explanation: &mut Explanation, state: &State) {
-    let message = state.message.clone().unwrap_or_default();
-    if let Some(Blocked {
-        what,
-        rule,
-        found,
-        unblock,
-    }) = blocked(&message)
-    {
-        explanation.what = what;
-        explanation.rule = Some(rule.to_string());
-        explanation.evidence.push(found);
-        explanation.unblock = unblock;
-        explanation.next = Some(Next::Alone.as_str().to_owned());
-        return;
+fn blocking_rule(manifests: &NamespaceManifests, subject: &Subject) -> Option<Rule> {
+    let ObjectRef::Node(name) = subject else { return None };
+    let id = manifests.nodes.get(name)?.status.as_ref()?.blocked_by.as_deref()?;
+    Rule::ALL.into_iter().find(|rule| rule.id() == id)
+}
+
+fn add_advice(explanation: &mut Explanation, state: &State, rule: Option<Rule>) {
+    if state.state == Word::NotSeen {
+        let remedy = "check that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator";
+        explanation.unblock = Some(remedy.to_owned());
+    } else if let Some(reason) = &state.reason {
+        // A node with a blocked restart may have a graver problem, which is then the one to explain.
+        let rule = rule.filter(|_| reason == Reason::DisruptionBlocked.as_str());
+        let advice = advice(reason);
+        explanation.rule = rule.map(|rule| rule.to_string());
+        explanation.unblock = Some(rule.map_or(advice.unblock, rule_remedy).to_owned());
+        explanation.next = Some(advice.next.as_str().to_owned());
     }
-    match (&state.reason, state.state) {
-        (_, Word::NotSeen) => {
-            explanation.unblock = Some(
-                "see that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator"
-                    .to_owned(),
-            );
-        }
-        (Some(reason), _) => {
-            let advice = advice(reason);
-            explanation.next = Some(advice.next.as_str().to_owned());
-            // The last clause of the planner's message is the remedy.
-            if let Some((what, unblock)) = message.rsplit_once("; ").filter(|_| advice.is_in_message) {
-                explanation.unblock = Some(match reason == Reason::NoQuorum.as_str() {
-                    true => format!("{unblock}; if they are lost for good: kubectl althing recover"),
-                    false => unblock.to_owned(),
-                });
-                explanation.what = what.to_owned();
-                return;
-            }
-            explanation.unblock = Some(advice.unblock.to_owned());
-        }
-        (None, _) => {}
-    }
-    explanation.what = message;
 }
 
 /// Everything that evidence is taken from.
@@ -179,6 +158,7 @@ impl Found<'_> {
                     .into_iter()
                     .filter_map(|member| NodeName::new(member).ok());
                 lines.extend(members.flat_map(|member| self.trouble_of(&member)));
+                lines.extend(self.refused_recoveries(name));
             }
             ObjectRef::Consortium(_) | ObjectRef::Agency(_) => {}
         }
@@ -186,6 +166,24 @@ impl Found<'_> {
         lines.extend(self.around.warnings.iter().cloned());
         lines.dedup();
         lines
+    }
+
+    /// One line for each node that has refused the group's recovery document.
+    fn refused_recoveries(&self, name: &GroupName) -> impl Iterator<Item = String> {
+        let id = self
+            .seen
+            .manifests
+            .groups
+            .get(name)
+            .and_then(althing_operator::group_id);
+        self.heard.iter().filter_map(move |(node, report)| {
+            let group = report.as_ref().ok()?.groups.get(&id?.get())?;
+            group.is_recovery_refused.then(|| {
+                format!(
+                    "{node} has refused spec.recovery; for the cause: kubectl logs {node}-0 | grep recovery_refused"
+                )
+            })
+        })
     }
 
     /// Referenced objects that do not exist in the namespace.
@@ -286,7 +284,7 @@ impl Found<'_> {
             None => vec![],
             // That its pod does not run is said of the pod.
             Some(Err(_)) if self.seen.pods.get(name).is_none_or(|pod| !pod.is_running) => vec![],
-            Some(Err(why)) => vec![format!("? {name} could not be asked: {why}")],
+            Some(Err(why)) => vec![format!("? {name} could not be asked: {}", why.message())],
             Some(Ok(heard)) => {
                 let late = heard
                     .groups
@@ -349,6 +347,7 @@ impl Found<'_> {
 mod tests {
     use super::super::subject::subjects;
     use super::*;
+    use crate::heard::FetchError;
     use crate::testing::{condition, node_name, says, whole};
 
     fn node(number: usize) -> Subject {
@@ -374,6 +373,8 @@ mod tests {
         let text = "a restart for its image or resources waits: quorum first: group group-1 needs 3 live sealers and would \
             have 2 without node-0; bring back node-2, or set spec.local.pauseUntil on the group to let it stand still";
         says(&mut seen, 0, condition("Ready", "False", "DisruptionBlocked", text));
+        let blocked = seen.manifests.nodes.get_mut("node-0").unwrap();
+        blocked.status.as_mut().unwrap().blocked_by = Some(Rule::QuorumFirst.id().to_owned());
         says(
             &mut seen,
             2,
@@ -388,11 +389,10 @@ mod tests {
         let found = explain(&seen, &heard, &Around::default(), &node(0));
         assert_eq!(found.verdict, Verdict::Waits);
         assert_eq!(found.rule.as_deref(), Some("quorum first"));
-        assert_eq!(found.what, "a restart for its image or resources waits");
+        assert_eq!(found.what, text);
         assert_eq!(
             found.evidence,
             [
-                "group group-1 needs 3 live sealers and would have 2 without node-0",
                 "Node/node-2 is reconciling: its image cannot be pulled: no such image",
                 "Pod/node-2-0 is Running, not ready",
             ]
@@ -401,7 +401,7 @@ mod tests {
             found
                 .unblock
                 .unwrap()
-                .starts_with("bring back node-2, or set spec.local.pauseUntil")
+                .starts_with("bring back the sealers that are down, or set spec.local.pauseUntil")
         );
         assert!(found.next.unwrap().contains("every 5 s"));
     }
@@ -418,8 +418,11 @@ mod tests {
         let found = explain(&seen, &heard, &around, &node(1));
         assert_eq!(found.verdict, Verdict::Stuck);
         assert_eq!(found.evidence, ["Secret/node-1-key is not there"]);
-        assert_eq!(found.what, "the key of node/node-1 is missing: it is never made again");
-        assert_eq!(found.unblock.as_deref(), Some("put it back from a backup"));
+        assert_eq!(found.what, said);
+        assert_eq!(
+            found.unblock.as_deref(),
+            Some("put the Secret with the first key back from a backup")
+        );
     }
 
     #[test]
@@ -430,7 +433,7 @@ mod tests {
             1,
             condition("InSync", "False", "NotInSync", "group 1: it reaches 0 peers"),
         );
-        heard.insert(node_name(1), Err("you may not".to_owned()));
+        heard.insert(node_name(1), Err(FetchError::PortForward("you may not".to_owned())));
         let around = Around {
             secrets: [("node-1-key".to_owned(), Presence::Unknown("forbidden".to_owned()))].into(),
             ..Around::default()
@@ -444,6 +447,21 @@ mod tests {
                 "? node-1 could not be asked: you may not"
             ]
         );
+    }
+
+    #[test]
+    fn group_names_the_node_that_refused_its_recovery() {
+        let (mut seen, mut heard) = whole();
+        let group = seen.manifests.groups.get_mut("group-1").unwrap();
+        group.status.as_mut().unwrap().conditions = vec![condition("Ready", "False", "NoQuorum", "no quorum")];
+        let report = heard.get_mut("node-2").unwrap().as_mut().unwrap();
+        report.groups.get_mut(&1).unwrap().is_recovery_refused = true;
+        let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
+        let [line] = explain(&seen, &heard, &Around::default(), &subject)
+            .evidence
+            .try_into()
+            .unwrap();
+        assert!(line.starts_with("node-2 has refused spec.recovery"), "{line}");
     }
 
     #[test]

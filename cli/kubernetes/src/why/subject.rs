@@ -75,7 +75,7 @@ pub(crate) fn find<'a>(seen: &'a [Seen], text: &str, scope: &Scope) -> anyhow::R
                 .filter(|name| manifests.nodes.contains_key(name))
                 .map(ObjectRef::Node),
         ];
-        let of_kind = |subject: &Subject| kind.is_none_or(|kind| subject.to_string().starts_with(&format!("{kind}/")));
+        let of_kind = |subject: &Subject| kind.is_none_or(|kind| subject.kind() == kind);
         candidates.into_iter().flatten().filter(of_kind).collect()
     };
     let found: Vec<_> = seen

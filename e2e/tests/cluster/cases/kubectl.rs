@@ -250,12 +250,16 @@ async fn a_blocked_restart_is_explained(case: &Case, plugin: &Plugin) -> anyhow:
             "Reconciling (DisruptionBlocked)",
             "what   a restart for its image or resources waits",
             "rule   only in an announced pause",
-            "found  group group-1 of 2 sealers tolerates no fault",
-            "do     set spec.local.pauseUntil on it",
+            "do     set spec.local.pauseUntil on the Group",
             "next   by itself",
         ] {
             ensure!(why.out.contains(words), "no {words:?} in\n{}", why.out);
         }
+        let unwrapped = why.out.split_whitespace().collect::<Vec<_>>().join(" ");
+        ensure!(
+            unwrapped.contains("group group-1 of 2 sealers tolerates no fault"),
+            "{why:?}"
+        );
         Ok(())
     })
     .await?;

@@ -83,9 +83,7 @@ impl Failures {
                 _ => status,
             };
             let notes = self.notes.get(&status.object).into_iter().flatten();
-            if let Some(ready) = status.conditions.iter_mut().find(|it| it.kind == ConditionType::Ready) {
-                notes.for_each(|note| ready.message = format!("{}; {note}", ready.message));
-            }
+            notes.for_each(|note| status.add_note(note));
             status
         };
         statuses.into_iter().map(with).collect()

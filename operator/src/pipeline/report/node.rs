@@ -25,7 +25,7 @@ impl Report<'_> {
         }
         let groups = self.findings.groups_of(self.ctx, name).into_iter();
         facts.groups = groups.chain(self.sealed_undeclared(name)).collect();
-        let mut found = self.progress_of(name, node);
+        let mut found = progress_findings(&self.node_progress(name, node)).to_vec();
         match node {
             Ok(NodeFacts { own: Some(own), .. }) => {
                 let listener = own.listener.as_ref().map(|listener| &listener.certificate);
@@ -37,8 +37,19 @@ impl Report<'_> {
             _ => found.push(Self::no_certificate()),
         }
         self.public_facts(name, node, &mut facts);
-        found.extend([self.node_in_sync(name), self.restart_pending(name)]);
-        self.status(object, found, facts)
+        let (rule, message) = self
+            .disruptions
+            .iter()
+            .filter(|it| it.node == *name)
+            .find_map(waiting)
+            .unzip();
+        facts.blocked_by = rule.map(str::to_owned);
+        found.extend([self.node_in_sync(name), Self::restart_pending(message)]);
+        let mut status = self.status(object, found, facts);
+        if let Some(Ok(run)) = self.runs.get(name) {
+            run.notes.iter().for_each(|note| status.add_note(note));
+        }
+        status
     }
 
     /// The groups without a manifest in which the node seals all the same: they would miss it.
@@ -77,19 +88,6 @@ impl Report<'_> {
             }
             _ => {}
         }
-    }
-
-    /// Its progress; parts of its manifest that are not in force are named beside it.
-    fn progress_of(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Vec<Finding> {
-        let mut found = progress_findings(&self.node_progress(name, node)).to_vec();
-        let notes = self.runs.get(name).and_then(|run| run.as_ref().ok());
-        let notes = notes.into_iter().flat_map(|run| run.notes.iter().cloned());
-        if let Some(ready) = found.first_mut() {
-            for text in notes {
-                ready.message = format!("{}; {text}", ready.message);
-            }
-        }
-        found
     }
 
     /// The first of: what its manifest lacks, what stands around its process, a group that has halted, a step under way.
@@ -142,8 +140,7 @@ impl Report<'_> {
     }
 
     /// A restart or an eviction that waits for its turn. The node works meanwhile, so that it is Ready.
-    fn restart_pending(&self, name: &NodeName) -> Finding {
-        let waiting = self.disruptions.iter().filter(|it| it.node == *name).find_map(waiting);
+    fn restart_pending(waiting: Option<String>) -> Finding {
         let (truth, reason) = match waiting {
             Some(_) => (Truth::True, Reason::DisruptionBlocked),
             None => (Truth::False, Reason::Done),
@@ -208,11 +205,14 @@ impl Report<'_> {
     }
 }
 
-/// Describes a waiting disruption, the rule that blocks it, and the remedy.
-fn waiting(disruption: &Disruption) -> Option<String> {
+/// The identifier of the rule that blocks a disruption, and a message with the remedy.
+fn waiting(disruption: &Disruption) -> Option<(&'static str, String)> {
     match &disruption.verdict {
         Verdict::Allowed => None,
-        Verdict::Blocked { rule, why } => Some(format!("{} waits: {rule}: {why}", disruption.reason.as_str())),
+        Verdict::Blocked { rule, why } => Some((
+            rule.id(),
+            format!("{} waits: {rule}: {why}", disruption.reason.as_str()),
+        )),
     }
 }
 
