@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{Described, Limits, Record, decode_message};
+use althing_consensus::{Described, Limits, PROTOCOLS, Record};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
 use althing_operator::{manifest, pki};
@@ -63,8 +63,12 @@ fn consensus(data: &[u8]) {
             unix_ms: block.section.unix_ms,
         })
     };
-    let _ = decode_message(data, Limits { block_bytes: 1 << 20 }, &describe);
-    let _ = Record::decode(data);
+    for protocol in PROTOCOLS {
+        if let Ok(message) = protocol.read_message(data, Limits { block_bytes: 1 << 20 }) {
+            let _ = message.verify(None, &describe, &StandardSuite, hash(&[]).into());
+        }
+        let _ = Record::decode(data, *protocol);
+    }
 }
 
 fn block(data: &[u8]) {

@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use althing_rpc::backend::{GroupRole, GroupStatus};
+use althing_types::FaultModel;
 use althing_types::GroupId;
-use althing_types::sealers::quorum;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -392,7 +392,7 @@ impl Metrics {
     }
 
     /// How the group fares.
-    pub fn status(&self, status: &GroupStatus, block_unix_ms: u64) {
+    pub fn status(&self, status: &GroupStatus, fault_model: FaultModel, block_unix_ms: u64) {
         let (f, label) = (&self.families, self.label());
         let set = |family: &ByGroup<Gauge>, value: u64| {
             family.get_or_create(&label).set(signed(value));
@@ -401,7 +401,7 @@ impl Metrics {
         set(&f.view, status.view);
         set(&f.sealers, status.sealers.len() as u64);
         set(&f.sealers_live, status.live.len() as u64);
-        set(&f.quorum, quorum(status.sealers.len()) as u64);
+        set(&f.quorum, fault_model.quorum(status.sealers.len()) as u64);
         set(&f.sealing, u64::from(status.role == Some(GroupRole::Sealer)));
         set(&f.peers, status.peers);
         set(&f.in_sync, u64::from(status.in_sync));

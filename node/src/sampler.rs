@@ -26,7 +26,9 @@ impl Sampler {
         for group in self.groups.running() {
             let (status, head) = (group.status(), group.ledger().head());
             let highest = group.sync().highest.map_or(0, |highest| highest.height);
-            group.metrics().status(&status, head.unix_ms());
+            group
+                .metrics()
+                .status(&status, group.consensus().fault_model, head.unix_ms());
             group.metrics().abstaining(group.abstains());
             group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, address};
 use alloy_sol_types::{SolCall, sol};
-use althing_consensus::{
-    Candidate, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Slot, Tag,
-    VoteCertificate, encode_message,
+use althing_consensus::pbft::{
+    Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, VoteCertificate,
+    encode_message,
 };
+use althing_consensus::{Candidate, Slot};
 use althing_crypto::{NodeKey, StandardSuite, Suite};
 use althing_network::NetworkHandle;
 use althing_types::genesis::{genesis_hash, parse_genesis};

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use alloy_primitives::Bytes;
-use althing_consensus::{Described, Limits, Message, decode_message, encode_message};
+use althing_consensus::pbft::{Message, decode_message, encode_message};
+use althing_consensus::{Described, Limits};
 use althing_crypto::{StandardSuite, Suite};
 use althing_network::{Inbound, NetworkHandle};
 use althing_types::{Block, GroupId};

@@ -52,7 +52,7 @@ async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
         println!("{name}: {took} ms for {BLOCKS} blocks, {memory} MiB");
         served.context(name).unwrap();
         if *attack == Attack::InventedSealers {
-            let series = r#"althing_messages_refused_total{group="1",reason="strangers"}"#;
+            let series = r#"althing_messages_refused_total{group="1",reason="foreign_signers"}"#;
             let are_refused = || async { attacker.honest()[0].metric(series).await > Some(0.0) };
             until("invented votes are refused unverified", PATIENCE, are_refused)
                 .await

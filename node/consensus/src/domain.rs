@@ -1,4 +1,4 @@
-//! Which words the signatures of a height are made over: the genesis hash, or at a height that a recovery decides also that recovery's
+//! The signing domain of a height: the genesis hash, or at a height that a recovery decides also that recovery's
 //! digest (ADR 0016).
 //!
 //! So a sealer that has voted at that height in the set that is gone votes once more in the new one without ever signing twice in one
@@ -10,7 +10,7 @@ use althing_crypto::HashFn;
 
 /// Keeps the domain of a recovered height apart from any genesis hash.
 const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
-/// The first byte of an envelope; messages begin with 1 to 4.
+/// The first byte of an envelope; no protocol's message may begin with it.
 const ENVELOPE: u8 = 0x10;
 /// Bytes of an envelope: its kind and the digest.
 const ENVELOPE_BYTES: usize = 33;
@@ -23,7 +23,7 @@ pub struct Recovered {
     pub digest: B256,
 }
 
-/// The words of every height of a ledger. One recovered height is known: the one in flight or the last one decided, which is all that
+/// The signing domains of every height of a ledger. One recovered height is known: the one in flight or the last one decided, which is all that
 /// messages are about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Domains {
@@ -83,7 +83,7 @@ impl Domains {
 
 /// The digest that an envelope names, none where there is no envelope, and the message in it. Bytes that are neither are left as they are,
 /// for the decoder to refuse.
-pub fn unwrap(bytes: &Bytes) -> (Option<B256>, Bytes) {
+pub fn open_envelope(bytes: &Bytes) -> (Option<B256>, Bytes) {
     match bytes.split_at_checked(ENVELOPE_BYTES) {
         Some(([ENVELOPE, digest @ ..], _)) => (Some(B256::from_slice(digest)), bytes.slice(ENVELOPE_BYTES..)),
         _ => (None, bytes.clone()),
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_recovered_height_has_words_of_its_own() {
+    fn only_the_recovered_height_has_its_own_domain() {
         let (plain, recovered) = (Domains::from(B256::repeat_byte(1)), recovered());
         for height in [4, 6, u64::MAX] {
             assert_eq!(recovered.at(height, hash), plain.at(height, hash));
@@ -122,12 +122,12 @@ mod tests {
     fn message_names_recovery_only_at_the_recovered_height() {
         let message = Bytes::from_static(&[2, 9]);
         let wrapped = recovered().wrap(5, message.clone());
-        assert_eq!(unwrap(&wrapped), (Some(DIGEST), message.clone()));
+        assert_eq!(open_envelope(&wrapped), (Some(DIGEST), message.clone()));
         assert_eq!(recovered().wrap(6, message.clone()), message);
-        assert_eq!(unwrap(&message), (None, message));
+        assert_eq!(open_envelope(&message), (None, message));
         let short = wrapped.slice(..32);
         assert_eq!(
-            unwrap(&short),
+            open_envelope(&short),
             (None, short),
             "an envelope without a whole digest is none"
         );

@@ -1,142 +1,114 @@
-//! The messages sealers exchange. Every one but [`Committed`] is signed by its sender; that one consists of signatures.
+//! A peer's message as the host sees it. The stages let the host refuse a message before paying for its block and signatures.
+//!
+//! ```text
+//! bytes ──Protocol::read_message──▶ Unverified ──the host's checks, verify──▶ Verified ──▶ Consensus::step
+//! ```
 
+use std::any::Any;
+use std::error::Error;
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::HashFn;
-use althing_types::NodeId;
+use althing_crypto::Suite;
+use althing_types::{NodeId, SealerSet};
 
-use crate::{Candidate, Phase, Slot, VoteCertificate};
+use crate::{Blocks, Domains};
 
-/// One sealer's signature.
+/// The bounds a message is held to before anything is allocated for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SignedBy {
-    pub sealer: NodeId,
-    /// r‖s.
-    pub signature: [u8; 64],
+pub struct Limits {
+    /// Bytes of a block (genesis), with room for its envelope.
+    pub block_bytes: usize,
 }
 
-/// PREPARE or COMMIT.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Vote {
-    /// The round.
-    pub slot: Slot,
-    /// [`Phase::Prepare`] or [`Phase::Commit`].
-    pub phase: Phase,
-    /// The block voted for.
-    pub block: B256,
-    /// The voter.
-    pub by: SignedBy,
+/// The purpose of a block inside a message. A new leader sends the same block for both, so each has its own budget.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum BlockRole {
+    Proposal,
+    /// The block of an earlier round, handed to the next leader.
+    Handover,
 }
 
-/// The claim in a round change: the highest view in which the sender was prepared, and the block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PreparedClaim {
-    /// The view of the prepared certificate.
-    pub view: u64,
-    /// The block it is for.
-    pub block: B256,
+/// A message that has been parsed up to its block.
+pub trait Unverified {
+    /// The only peer that may send it; `None` for a proof that any member may relay.
+    fn signer(&self) -> Option<NodeId>;
+
+    /// Counts the signatures in its proofs that are not of `sealers`.
+    fn foreign_signatures(&self, sealers: &SealerSet) -> usize;
+
+    /// `Some` whenever [`Self::verify`] would decode a block.
+    fn block_role(&self) -> Option<BlockRole>;
+
+    /// Decodes the block and verifies every signature. `recovery` is the digest of the envelope ([`crate::open_envelope`]); if `domains`
+    /// has another for the message's height, the result is [`MessageRefusal::OtherRecovery`].
+    fn verify(
+        self: Box<Self>,
+        recovery: Option<B256>,
+        blocks: &dyn Blocks,
+        suite: &dyn Suite,
+        domains: Domains,
+    ) -> Result<Verified, MessageRefusal>;
 }
 
-/// The signed core of ROUND-CHANGE: its sender has left every view below.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RoundChange {
-    /// The round its sender enters.
-    pub slot: Slot,
-    /// The sender's lock, if any.
-    pub claim: Option<PreparedClaim>,
-    /// The sender.
-    pub by: SignedBy,
-}
+/// A message with valid signatures. Only the protocols of this crate can create or open one.
+#[derive(Clone, Debug)]
+pub struct Verified(Arc<dyn Any + Send + Sync>);
 
-/// ROUND-CHANGE as it is sent. The leader of the view gets proof and block of the claim, everybody else only the core,
-/// which is all that a jump to the view needs.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RoundChangeMessage {
-    /// The signed core.
-    pub change: RoundChange,
-    /// The prepared certificate that proves the claim.
-    pub certificate: Option<Arc<VoteCertificate>>,
-    /// The block claimed.
-    pub candidate: Option<Candidate>,
-}
+impl Verified {
+    pub(crate) fn new(message: impl Any + Send + Sync) -> Self {
+        Self(Arc::new(message))
+    }
 
-/// PRE-PREPARE: the leader's block, and for a view above 0 why it may be this one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proposal {
-    pub view: u64,
-    /// The block, which names its height.
-    pub candidate: Candidate,
-    /// The leader.
-    pub by: SignedBy,
-    /// A quorum of round changes for this view, ascending by sealer; empty in view 0.
-    pub round_changes: Vec<RoundChange>,
-    /// The certificate of the highest claim among them, if any claims.
-    pub certificate: Option<Arc<VoteCertificate>>,
-}
-
-/// A commit certificate, relayed to a peer whose messages show that it is behind.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Committed {
-    /// A quorum of COMMITs.
-    pub certificate: Arc<VoteCertificate>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Message {
-    /// PRE-PREPARE.
-    Proposal(Box<Proposal>),
-    /// PREPARE or COMMIT.
-    Vote(Vote),
-    /// ROUND-CHANGE.
-    RoundChange(Box<RoundChangeMessage>),
-    /// A commit certificate.
-    Committed(Committed),
-}
-
-impl RoundChange {
-    /// The subject of a round change's [`crate::Tag`]: the hash of the claim, or zero without one.
-    pub fn subject(&self, hash: HashFn) -> B256 {
-        match self.claim {
-            None => B256::ZERO,
-            Some(PreparedClaim { view, block }) => {
-                let mut bytes = Vec::with_capacity(40);
-                bytes.extend_from_slice(&view.to_be_bytes());
-                bytes.extend_from_slice(block.as_slice());
-                hash(&bytes)
-            }
-        }
+    /// `None` for a message of another protocol.
+    pub(crate) fn open<M: Any + Clone + Send + Sync>(self) -> Option<M> {
+        self.0.downcast().ok().map(Arc::unwrap_or_clone)
     }
 }
 
-impl Proposal {
-    /// The round.
-    pub const fn slot(&self) -> Slot {
-        Slot {
-            height: self.candidate.height,
-            view: self.view,
-        }
-    }
+/// The reason why a message does not reach the state machine.
+#[derive(Debug, thiserror::Error)]
+pub enum MessageRefusal {
+    /// Sender and receiver follow different recoveries, or only one of them follows any.
+    #[error("it belongs to another recovery")]
+    OtherRecovery,
+    /// They may be the sealers of a height that this node has not reached.
+    #[error("too many of its signers are not sealers")]
+    ForeignSigners,
+    /// The sender has used up its share of the time for decoding blocks.
+    #[error("its sender's last block was too recent")]
+    BlockBudget,
+    #[error("its sender is not its signer")]
+    Relayed,
+    #[error(transparent)]
+    Malformed(Box<dyn Error + Send + Sync>),
+    /// A signature or a proof is wrong.
+    #[error("{error}")]
+    Invalid {
+        /// The protocol's metric label for the error.
+        name: &'static str,
+        error: Box<dyn Error + Send + Sync>,
+    },
 }
 
-impl Message {
-    /// The round the message belongs to.
-    pub fn slot(&self) -> Slot {
+impl MessageRefusal {
+    /// A stable identifier for metric labels.
+    pub const fn name(&self) -> &'static str {
         match self {
-            Self::Proposal(proposal) => proposal.slot(),
-            Self::Vote(vote) => vote.slot,
-            Self::RoundChange(message) => message.change.slot,
-            Self::Committed(committed) => committed.certificate.slot,
+            Self::OtherRecovery => "other_recovery",
+            Self::ForeignSigners => "foreign_signers",
+            Self::BlockBudget => "block_budget",
+            Self::Relayed => "relayed",
+            Self::Malformed(_) => "malformed",
+            Self::Invalid { name, .. } => name,
         }
     }
 
-    /// The message's signer; `None` for a relayed certificate.
-    pub fn sender(&self) -> Option<NodeId> {
+    /// Whether no honest member sends such a message.
+    pub const fn is_malice(&self) -> bool {
         match self {
-            Self::Proposal(proposal) => Some(proposal.by.sealer),
-            Self::Vote(vote) => Some(vote.by.sealer),
-            Self::RoundChange(message) => Some(message.change.by.sealer),
-            Self::Committed(_) => None,
+            Self::OtherRecovery | Self::ForeignSigners | Self::BlockBudget => false,
+            Self::Relayed | Self::Malformed(_) | Self::Invalid { .. } => true,
         }
     }
 }

@@ -3,7 +3,7 @@
 use alloy_primitives::{B256, Bytes};
 use althing_types::{CommitCertificate, NodeId};
 
-use crate::{Candidate, Head, PersistId, Phase, Slot, Timer};
+use crate::{Candidate, Head, PersistId, Slot, Timer};
 
 /// The recipients of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +29,8 @@ pub struct Evidence {
     pub offender: NodeId,
     /// The round.
     pub slot: Slot,
-    pub phase: Phase,
+    /// The protocol's name for the kind of both statements.
+    pub phase: &'static str,
     /// The statement received first, which counts.
     pub first: SignedTag,
     /// The conflicting statement, which does not count.

@@ -1,10 +1,10 @@
-//! Where a consensus stands.
+//! The state of a consensus.
 
-use althing_types::{NodeId, SealerSet};
+use althing_types::{FaultModel, NodeId, SealerSet};
 
 use crate::Head;
 
-/// Where a consensus stands, for RPC (`getPbftView`, `getConsensusStatus`), metrics and readiness.
+/// The state of a consensus, for RPC (`getPbftView`, `getConsensusStatus`), metrics and readiness.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConsensusStatus {
     /// The last committed block.
@@ -17,7 +17,8 @@ pub struct ConsensusStatus {
     pub leader: Option<NodeId>,
     /// The sealers of this height.
     pub sealers: SealerSet,
-    /// Whether this node is one of them.
+    pub fault_model: FaultModel,
+    /// Whether this node is a sealer.
     pub sealing: bool,
     /// The connected peers of the group, ascending.
     pub connected: Vec<NodeId>,
@@ -28,9 +29,13 @@ pub struct ConsensusStatus {
 }
 
 impl ConsensusStatus {
+    pub fn quorum(&self) -> usize {
+        self.fault_model.quorum(self.sealers.len())
+    }
+
     /// Whether this node and the connected sealers together reach quorum.
     pub fn quorum_connected(&self) -> bool {
         let others = self.connected.iter().filter(|peer| self.sealers.contains(peer)).count();
-        others + usize::from(self.sealing) >= self.sealers.quorum()
+        others + usize::from(self.sealing) >= self.quorum()
     }
 }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_consensus::{Consensus, Input, PersistId, Start};
+use althing_consensus::{Input, PersistId, Start};
 
 use crate::cluster::{Cluster, Event};
 use crate::network::Packet;
@@ -119,7 +119,7 @@ impl Cluster {
             return;
         };
         let sealers = self.plan.sealers(node.ledger.epoch());
-        let quorum = sealers.quorum();
+        let quorum = self.plan.protocol.fault_model().quorum(sealers.len());
         let sealing: Vec<usize> = sealers
             .as_slice()
             .iter()
@@ -147,7 +147,7 @@ impl Cluster {
         let head = node.ledger.head();
         let sealers = self.plan.sealers(node.ledger.epoch());
         node.log.sync(PersistId(u64::MAX));
-        let log = node.log.read();
+        let log = node.log.read(self.plan.protocol);
         // The ids of a new start begin anew, so nothing of the old one may be waited for.
         node.life += 1;
         node.saved = None;

@@ -124,9 +124,9 @@ impl Cluster {
         node.up = true;
         let head = node.ledger.head();
         let sealers = self.plan.sealers(node.ledger.epoch());
-        let log = node.log.read();
+        let log = node.log.read(self.plan.protocol);
         node.voted = log.iter().any(Record::is_signed);
-        node.open = node.log.abstains_through().is_none_or(|through| through == u64::MAX);
+        node.open = Record::abstention(&log).is_none_or(|through| through == u64::MAX);
         let abstain_through = node.open.then_some(u64::MAX);
         self.feed(
             n,

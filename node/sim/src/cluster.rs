@@ -1,7 +1,8 @@
 //! The cluster: carries inputs to the cores and their outputs to the simulated world, event by event.
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Consensus, Input, Limits, Now, Pbft, PersistId, Settings, Slot, Timer};
+use althing_consensus::pbft::Pbft;
+use althing_consensus::{Input, Limits, Now, PersistId, Settings, Slot, Timer};
 use althing_crypto::{HashFn, Suite};
 
 use crate::block::{Block, Reader};
@@ -95,7 +96,7 @@ impl Cluster {
     pub(crate) fn new(seed: u64, options: &Options) -> Self {
         let mut dice = Dice::new(seed);
         let crypto = options.crypto.clone();
-        let plan = Plan::draw(&mut dice.fork(), &crypto);
+        let plan = Plan::draw(&mut dice.fork(), &crypto, options.protocol);
         let plan = match options.clock_off_ms {
             Some(ms) => {
                 let identity = dice.index(plan.ids.len());
@@ -245,7 +246,10 @@ impl Cluster {
 fn new_node(identity: usize, plan: &Plan, dice: &mut Dice, options: &Options, genesis: B256) -> Option<Node> {
     let hash = options.crypto.suite.hash_fn();
     let key = options.crypto.keys.get(identity)?.clone();
-    let core = Pbft::new(key, hash, genesis, Settings::default()).with_faults(options.faults());
+    let core = match options.planted {
+        Some(_) => Box::new(Pbft::new(key, hash, genesis, Settings::default()).with_faults(options.faults())),
+        None => plan.protocol.create(key, hash, genesis, Settings::default()),
+    };
     let mut node = Node::new(identity, core, hash);
     node.log.forgets_locks = options.planted == Some(Planted::LockNotPersisted);
     match plan.traits.get(identity) {

@@ -1,7 +1,8 @@
 //! A node's disk: the vote log, where only what was reported durable survives a crash for certain, and the ledger.
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Head, PersistId, Record};
+use althing_consensus::pbft::SignedRecord;
+use althing_consensus::{Head, PersistId, Protocol, Record};
 use althing_crypto::HashFn;
 use althing_types::CommitCertificate;
 
@@ -24,8 +25,8 @@ impl VoteLog {
 
     /// A log that says that votes are free, as every log does once its group has begun.
     pub fn begin(&mut self) {
-        let word = Record::Abstain { through: 0 };
-        self.durable.push((word.height(), word.encode().into()));
+        let record = Record::Abstain { through: 0 };
+        self.durable.push((record.height(), record.encode()));
     }
 
     /// Makes this record and everything before it durable.
@@ -36,7 +37,9 @@ impl VoteLog {
             .drain(..later)
             .map(|(_, height, record)| (height, record))
             .collect();
-        let kept = |record: &Bytes| !self.forgets_locks || !matches!(Record::decode(record), Ok(Record::Commit { .. }));
+        let kept = |record: &Bytes| {
+            !self.forgets_locks || !matches!(SignedRecord::decode(record), Ok(SignedRecord::Commit { .. }))
+        };
         self.durable
             .extend(synced.into_iter().filter(|(_, record)| kept(record)));
     }
@@ -64,16 +67,11 @@ impl VoteLog {
         self.unsynced.clear();
     }
 
-    /// Through which height the log says to abstain.
-    pub fn abstains_through(&self) -> Option<u64> {
-        Record::abstention(&self.read())
-    }
-
     /// The durable records, as read at start-up.
-    pub fn read(&self) -> Vec<Record> {
+    pub fn read(&self, protocol: &dyn Protocol) -> Vec<Record> {
         self.durable
             .iter()
-            .filter_map(|(_, record)| Record::decode(record).ok())
+            .filter_map(|(_, record)| Record::decode(record, protocol).ok())
             .collect()
     }
 }

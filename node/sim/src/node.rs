@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Pbft, PersistId, Reason, Timer, To};
+use althing_consensus::{Consensus, PersistId, Reason, Timer, To};
 use althing_crypto::HashFn;
 
 use crate::abstention::Beginnings;
@@ -24,7 +24,7 @@ pub(crate) struct Node {
     pub(crate) up: bool,
     /// How often it was started: what was queued for an earlier life is void.
     pub(crate) life: u32,
-    pub(crate) core: Pbft,
+    pub(crate) core: Box<dyn Consensus>,
     /// Whether it lies, and how.
     pub(crate) liar: Option<Box<dyn Liar>>,
     /// Whether nothing it does is held against it: liars and twins.
@@ -61,7 +61,7 @@ pub(crate) struct Node {
 
 impl Node {
     /// An instance that has not been started.
-    pub(crate) fn new(identity: usize, core: Pbft, hash: HashFn) -> Self {
+    pub(crate) fn new(identity: usize, core: Box<dyn Consensus>, hash: HashFn) -> Self {
         Self {
             identity,
             up: false,

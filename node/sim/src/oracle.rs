@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::B256;
-use althing_consensus::{Evidence, Message, Refusal};
+use althing_consensus::pbft::Message;
+use althing_consensus::{Evidence, Refusal};
 use althing_types::{CommitCertificate, NodeId};
 
 use crate::block::Block;
@@ -111,7 +112,7 @@ impl Oracle {
         self.counts.membership_changes += u64::from(!known && after != before);
         let sealers = plan.sealers(before);
         for verdict in [
-            self.certificate_quorum.committed(&commitment, &sealers),
+            self.certificate_quorum.committed(&commitment, &sealers, plan.protocol),
             self.agreement.committed(&commitment),
             self.validity.committed(&commitment, plan),
         ] {

@@ -1,6 +1,8 @@
 //! The plan of a run: all parameters drawn from the seed before it starts.
 
-use althing_types::{NodeId, SealerSet, quorum};
+use althing_consensus::Protocol;
+use althing_types::genesis::ConsensusKind;
+use althing_types::{FaultModel, NodeId, SealerSet};
 
 use crate::block::Block;
 use crate::byzantine::Kind;
@@ -25,6 +27,8 @@ pub enum Trait {
 /// The plan of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
+    pub protocol: &'static dyn Protocol,
+
     /// The nodeID of each identity, ascending.
     pub ids: Vec<NodeId>,
     /// Indexed by identity.
@@ -49,7 +53,7 @@ pub struct Plan {
 
 impl Plan {
     /// The plan of this seed, for 4 to 7 sealers.
-    pub fn draw(dice: &mut Dice, crypto: &Crypto) -> Self {
+    pub fn draw(dice: &mut Dice, crypto: &Crypto, protocol: &'static dyn Protocol) -> Self {
         let sealing = usize::try_from(dice.between(4, 7)).unwrap_or(4);
         let count = (sealing + dice.index(3)).min(IDENTITIES_MAX).min(crypto.keys.len());
         let ids: Vec<NodeId> = crypto
@@ -59,7 +63,13 @@ impl Plan {
             .map(|key| NodeId::new(key.public_key()))
             .collect();
         let members = draw_members(dice, sealing, count);
-        let traits = draw_traits(dice, &members, count);
+        let mut traits = draw_traits(dice, &members, count, protocol.fault_model());
+        if protocol.kind() != ConsensusKind::Pbft {
+            // The liars rewrite PBFT's messages.
+            for fault in traits.iter_mut().filter(|fault| matches!(fault, Trait::Liar(_))) {
+                *fault = Trait::Honest;
+            }
+        }
         let chaos_ms = dice.between(8_000, 40_000);
         let set = |members: &[usize]| SealerSet::new(members.iter().filter_map(|n| ids.get(*n).copied()).collect());
         Self {
@@ -70,6 +80,7 @@ impl Plan {
             crashes: draw_crashes(dice, chaos_ms, &traits),
             slow_execution_ms: dice.between(1, 4_000),
             skews_ms: (0..count).map(|_| dice.below(4_000).cast_signed()).collect(),
+            protocol,
             ids,
             traits,
             chaos_ms,
@@ -153,12 +164,12 @@ fn draw_members(dice: &mut Dice, sealing: usize, count: usize) -> Vec<Vec<usize>
 }
 
 /// Up to f faults in every set that will seal.
-fn draw_traits(dice: &mut Dice, members: &[Vec<usize>], count: usize) -> Vec<Trait> {
+fn draw_traits(dice: &mut Dice, members: &[Vec<usize>], count: usize, model: FaultModel) -> Vec<Trait> {
     let mut traits = vec![Trait::Honest; count];
     let few_enough = |traits: &[Trait]| {
         members.iter().all(|set| {
             let faulty = set.iter().filter(|n| traits.get(**n) != Some(&Trait::Honest)).count();
-            faulty <= set.len() - quorum(set.len())
+            faulty <= model.faults_tolerated(set.len())
         })
     };
     for _ in 0..dice.index(6) {

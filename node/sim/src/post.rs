@@ -1,7 +1,9 @@
 //! Messages: released when they are durable, changed by liars, sent, and received.
 
 use alloy_primitives::Bytes;
-use althing_consensus::{Consensus, Input, PersistId, Slot, To, decode_message, verify_message};
+use althing_consensus::pbft::{Message, decode_message};
+use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To};
+use althing_types::genesis::ConsensusKind;
 
 use crate::byzantine::{Liar, Said, Whom, World};
 use crate::cluster::{Cluster, Event, LIMITS};
@@ -26,8 +28,8 @@ impl Cluster {
                 None => return,
             },
         };
-        let Ok(message) = decode_message(&bytes, LIMITS, &self.reader()) else {
-            return;
+        let Some(message) = self.as_pbft(&bytes) else {
+            return self.say(n, vec![(whom, bytes)]);
         };
         let lies = self.lie(n, |liar, world| liar.outgoing(world, whom, &message, bytes.clone()));
         if self.nodes.get(n).is_some_and(|node| !node.faulty) {
@@ -35,6 +37,12 @@ impl Cluster {
             self.oracle.sent(identity, &message, &self.plan);
         }
         self.say(n, lies.unwrap_or_else(|| vec![(whom, bytes)]));
+    }
+
+    /// The liars and the check for double votes read the messages of PBFT.
+    fn as_pbft(&self, bytes: &[u8]) -> Option<Message> {
+        let is_pbft = self.plan.protocol.kind() == ConsensusKind::Pbft;
+        is_pbft.then(|| decode_message(bytes, LIMITS, &self.reader()).ok())?
     }
 
     /// Asks the liar of this instance, if it is one.
@@ -106,14 +114,19 @@ impl Cluster {
         }
         match packet {
             Packet::Consensus(bytes) => {
-                let Ok(message) = decode_message(&bytes, LIMITS, &self.reader()) else {
-                    return;
+                let (reader, suite) = (self.reader(), self.suite.as_ref());
+                let message = self.plan.protocol.read_message(&bytes, LIMITS);
+                let verified = match message.and_then(|it| it.verify(None, &reader, suite, self.genesis.into())) {
+                    Ok(verified) => verified,
+                    Err(refusal) => {
+                        self.oracle.counts.unsigned += u64::from(matches!(refusal, MessageRefusal::Invalid { .. }));
+                        return;
+                    }
                 };
-                let Ok(verified) = verify_message(message, self.suite.as_ref(), self.genesis) else {
-                    self.oracle.counts.unsigned += 1;
-                    return;
-                };
-                if let Some(lies) = self.lie(to, |liar, world| liar.incoming(world, verified.message())) {
+                if self.nodes.get(to).is_some_and(|node| node.liar.is_some())
+                    && let Some(message) = self.as_pbft(&bytes)
+                    && let Some(lies) = self.lie(to, |liar, world| liar.incoming(world, &message))
+                {
                     self.say(to, lies);
                 }
                 self.feed(to, Input::Message(verified));

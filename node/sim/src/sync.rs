@@ -1,6 +1,6 @@
 //! Sync between nodes: heights are told, missing blocks asked for, sent, verified and imported.
 
-use althing_consensus::{Input, Outcome, verify_certificate};
+use althing_consensus::{Input, Outcome};
 use althing_types::NodeId;
 
 use crate::byzantine::Whom;
@@ -60,7 +60,10 @@ impl Cluster {
             let next = stored.block.height == head.height + 1 && stored.block.hash(reader) == stored.hash;
             let about_it = stored.certificate.block == stored.hash && stored.certificate.height == stored.block.height;
             let suite = self.suite.as_ref();
-            let certified = verify_certificate(&stored.certificate, suite, self.genesis, &sealers);
+            let certified =
+                self.plan
+                    .protocol
+                    .verify_certificate(&stored.certificate, suite, self.genesis.into(), &sealers);
             if !next || !about_it || certified.is_err() {
                 continue;
             }

@@ -153,7 +153,8 @@ fn describe(now_ms: u64, event: &Event) -> String {
 }
 
 fn describe_message(bytes: &[u8]) -> String {
-    use althing_consensus::{Limits, Message, decode_message};
+    use althing_consensus::Limits;
+    use althing_consensus::pbft::{Message, decode_message};
     let any = |bytes: &alloy_primitives::Bytes| {
         let block = crate::block::Block::decode(bytes)?;
         let (height, parent, unix_ms) = (block.height, block.parent, block.unix_ms);

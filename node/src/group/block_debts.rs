@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_consensus::Message;
+use althing_consensus::BlockRole;
 use althing_types::{B256, NodeId};
 
 /// With more debt a member's next block is not read, microseconds.
@@ -19,11 +19,10 @@ pub(super) struct BlockDebts {
     view: u64,
 }
 
-/// A member has one debt for its proposals and one for its round changes: a new leader sends the same block in both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Debtor {
     pub(super) peer: NodeId,
-    pub(super) proposes: bool,
+    pub(super) role: BlockRole,
 }
 
 #[derive(Debug, Default)]
@@ -66,15 +65,6 @@ impl BlockDebts {
     }
 }
 
-/// The hash of the block in a message.
-pub(super) fn block_of(message: &Message) -> Option<B256> {
-    match message {
-        Message::Proposal(proposal) => Some(proposal.candidate.hash),
-        Message::RoundChange(change) => change.candidate.as_ref().map(|candidate| candidate.hash),
-        Message::Vote(_) | Message::Committed(_) => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -85,7 +75,7 @@ mod tests {
     fn leader(number: u8) -> Debtor {
         Debtor {
             peer: node(number),
-            proposes: true,
+            role: BlockRole::Proposal,
         }
     }
 
@@ -93,7 +83,7 @@ mod tests {
     fn new_leader_is_heard_when_its_blocks_take_seconds() {
         let mut debts = BlockDebts::default();
         let changes = Debtor {
-            proposes: false,
+            role: BlockRole::Handover,
             ..leader(1)
         };
         for view in 1..4 {

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use althing_consensus::{
-    Consensus, Domains, Head, Input, Limits, Now, Output, PersistId, Reason, Record, Recovered, Start, To,
+    Consensus, Domains, Head, Input, Limits, Now, Output, PersistId, Protocol, Reason, Record, Recovered, Start, To,
 };
 use althing_crypto::Suite;
 use althing_ledger::{Ledger, VoteLog};
@@ -52,6 +52,7 @@ const ACCUSE_AGAIN_MS: u64 = 60_000;
 
 /// Dependencies of the consensus thread.
 pub(super) struct CoreParts {
+    pub(super) protocol: &'static dyn Protocol,
     pub(super) genesis_hash: B256,
     pub(super) in_force: InForce,
     /// How long view 0 may last, as the consensus was told last.
@@ -144,6 +145,9 @@ impl Core {
             return self.halt(why);
         }
         loop {
+            let status = self.consensus.status();
+            self.block_debts.set_view(status.view);
+            self.parts.status.store(Arc::new(status));
             let event = match self.wait(events, inbox) {
                 Ok(Some(CoreEvent::Stop)) | Err(()) => return,
                 Ok(event) => event,
@@ -161,9 +165,6 @@ impl Core {
             if self.parts.halt.reason().is_some() {
                 return;
             }
-            let status = self.consensus.status();
-            self.block_debts.set_view(status.view);
-            self.parts.status.store(Arc::new(status));
         }
     }
 

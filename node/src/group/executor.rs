@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
-use althing_consensus::{Candidate, Domains, Fresh, Head, Outcome, Recovered as Decided, Slot, verify_certificate};
+use althing_consensus::{Candidate, Domains, Fresh, Head, Outcome, Protocol, Recovered as Decided, Slot};
 use althing_crypto::Suite;
 use althing_ledger::{Committed, Ledger};
 use althing_rpc::backend::GroupEvent;
@@ -85,6 +85,7 @@ impl UnderWay {
 /// Dependencies of the executor.
 pub(super) struct ExecutorParts {
     pub(super) own: NodeId,
+    pub(super) protocol: &'static dyn Protocol,
     pub(super) genesis_hash: B256,
     pub(super) suite: Arc<dyn Suite>,
     pub(super) assembler: Arc<Assembler>,
@@ -484,7 +485,9 @@ impl Executor {
         let height = block.height();
         let recovered = recovery.map(|digest| Decided { height, digest });
         let domains = Domains::new(self.parts.genesis_hash, recovered);
-        verify_certificate(certificate, suite.as_ref(), domains, &sealers)
+        self.parts
+            .protocol
+            .verify_certificate(certificate, suite.as_ref(), domains, &sealers)
             .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
         let sealed = match self.candidates.remove(&hash) {
             Some(sealed) => sealed,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 
-use althing_consensus::{ConsensusStatus, Head, Limits as MessageLimits, Pbft, Record, Settings};
+use althing_consensus::{ConsensusStatus, Head, Limits as MessageLimits, Record, Settings};
 use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::{NetworkHandle, ServedGroup};
@@ -82,6 +82,7 @@ impl Group {
     ) -> std::io::Result<Arc<Self>> {
         let OpenGroup {
             spec,
+            protocol,
             ledger,
             vote_log,
             records,
@@ -145,7 +146,7 @@ impl Group {
             account.clone(),
         );
         let taken = Taken::in_log(&records, ledger.head().height, &*suite);
-        let consensus = Pbft::new(key, suite.hash_fn(), ledger.genesis_hash(), settings);
+        let consensus = protocol.create(key, suite.hash_fn(), ledger.genesis_hash(), settings);
         let consensus_status = Arc::new(ArcSwap::from_pointee(starting_status(&ledger, &spec.own)));
         let sync_view = Arc::new(ArcSwap::from_pointee(SyncView::default()));
         let voted = Arc::new(AtomicBool::new(records.iter().any(Record::is_signed)));
@@ -165,6 +166,7 @@ impl Group {
 
         let executor = Executor::new(ExecutorParts {
             own: spec.own,
+            protocol,
             genesis_hash: ledger.genesis_hash(),
             suite: Arc::clone(&suite),
             assembler: Arc::clone(&assembler),
@@ -186,6 +188,7 @@ impl Group {
 
         let core = Core::new(
             CoreParts {
+                protocol,
                 genesis_hash: ledger.genesis_hash(),
                 timeout_ms: in_force.config().timeout_ms,
                 in_force,
@@ -206,7 +209,7 @@ impl Group {
                 metrics: metrics.clone(),
                 clock,
             },
-            Box::new(consensus),
+            consensus,
             vote_log,
             records,
             spec.installed,
@@ -426,7 +429,8 @@ fn starting_status(ledger: &Ledger, own: &NodeId) -> ConsensusStatus {
         },
         height: head.height + 1,
         view: 0,
-        leader: head.next_sealers.leader(head.height + 1, 0).copied(),
+        leader: None,
+        fault_model: ledger.genesis().consensus.kind.fault_model(),
         sealers: head.next_sealers.clone(),
         sealing: head.next_sealers.contains(own),
         connected: Vec::new(),

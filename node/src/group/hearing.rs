@@ -1,17 +1,18 @@
-//! How the consensus thread takes a member's message in: the cheap checks first, then its block, then its signatures.
+//! Admission of a member's message to the consensus: the cheap checks first, then its block, then its signatures.
 
-use althing_consensus::{Input, Message, Undescribed, Verified, read_message, unwrap, verify_message};
-use althing_types::{Bytes, NodeId, SealerSet};
+use std::cell::Cell;
+
+use althing_consensus::{Blocks, Input, MessageRefusal, Verified, open_envelope};
+use althing_types::{Bytes, NodeId};
 use tracing::warn;
 
-use super::block_debts::{Debtor, block_of};
+use super::block_debts::Debtor;
 use super::core::Core;
-use super::unheard::Unheard;
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
 
 /// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
-const STRANGERS_MAX: usize = 4;
+const FOREIGN_SIGNATURES_MAX: usize = 4;
 
 impl Core {
     pub(super) fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
@@ -22,8 +23,8 @@ impl Core {
             Ok(verified) => self.step(Input::Message(verified)),
             Err(refusal) => {
                 self.parts.metrics.message_refused(refusal.name());
-                if let Some(lie) = refusal.lie() {
-                    warn!(peer = %peer.short(), "a consensus message is refused: {lie}");
+                if refusal.is_malice() {
+                    warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
                     self.parts.outlet.punish(peer);
                 }
                 Ok(())
@@ -31,42 +32,40 @@ impl Core {
         }
     }
 
-    /// A message whose signatures hold. Cheap checks come first.
-    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, Unheard> {
+    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, MessageRefusal> {
         let parts = &self.parts;
-        let (recovery, payload) = unwrap(payload);
-        let message = read_message(&payload, parts.limits)?;
-        if !message.is_of(peer) {
-            return Err(Unheard::Relayed);
+        let (recovery, payload) = open_envelope(payload);
+        let message = parts.protocol.read_message(&payload, parts.limits)?;
+        if message.signer().is_some_and(|signer| signer != *peer) {
+            return Err(MessageRefusal::Relayed);
         }
         let sealers = self.next_sealers();
-        if message.strangers(&sealers) > STRANGERS_MAX {
-            return Err(Unheard::Strangers);
+        if message.foreign_signatures(&sealers) > FOREIGN_SIGNATURES_MAX {
+            return Err(MessageRefusal::ForeignSigners);
         }
-        let message = match message.has_block() {
-            true => self.read_block(*peer, message, &sealers)?,
-            false => message.describe(parts.blocks.as_ref())?,
+        let Some(role) = message.block_role() else {
+            return message.verify(recovery, &|_: &Bytes| None, parts.suite.as_ref(), self.domains);
         };
-        if self.domains.recovery_of(message.slot().height) != recovery {
-            return Err(Unheard::OtherRecovery);
+        let (debtor, now_ms) = (Debtor { peer: *peer, role }, parts.clock.monotonic_ms());
+        // Another member may have become a sealer in a block that this node lacks.
+        let may_send = sealers.contains(peer) || self.blocks_of_others.admits(*peer, now_ms);
+        if !may_send || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
+            return Err(MessageRefusal::BlockBudget);
         }
-        Ok(verify_message(message, self.parts.suite.as_ref(), self.domains)?)
-    }
-
-    /// Decodes the block of a message, unless its sender has had its time.
-    fn read_block(&mut self, peer: NodeId, message: Undescribed, sealers: &SealerSet) -> Result<Message, Unheard> {
-        let (proposes, now_ms) = (message.is_proposal(), self.parts.clock.monotonic_ms());
-        let debtor = Debtor { peer, proposes };
-        // It may seal from the block on that this node lacks.
-        let is_its_turn = sealers.contains(&peer) || self.blocks_of_others.admits(peer, now_ms);
-        if !is_its_turn || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
-            return Err(Unheard::Blocks);
-        }
-        let cpu = CpuTimer::start();
-        let message = message.describe(self.parts.blocks.as_ref());
-        let hash = message.as_ref().ok().and_then(block_of);
-        self.block_debts
-            .charge(debtor, hash, (cpu.seconds() * 1e6) as u64, now_ms);
-        Ok(message?)
+        let (hash, micros) = (Cell::new(None), Cell::new(0));
+        let metered = |bytes: &Bytes| {
+            let cpu = CpuTimer::start();
+            let block = parts.blocks.describe(bytes);
+            hash.set(block.map(|block| block.hash));
+            micros.set(micros.get() + (cpu.seconds() * 1e6) as u64);
+            block
+        };
+        let verified = message.verify(recovery, &metered, parts.suite.as_ref(), self.domains);
+        // The debt for a forged message stays even if its block is committed.
+        let hash = hash
+            .get()
+            .filter(|_| !verified.as_ref().is_err_and(MessageRefusal::is_malice));
+        self.block_debts.charge(debtor, hash, micros.get(), now_ms);
+        verified
     }
 }

@@ -33,7 +33,6 @@ mod taking_up;
 #[cfg(test)]
 mod testing;
 mod timers;
-mod unheard;
 mod used_ids;
 
 // The same promises in both editions.

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_consensus::Record;
+use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
 use althing_execution::genesis_changes;
 use althing_ledger::storage::StorageError;
@@ -56,7 +56,7 @@ pub enum OpenGroupError {
         index: usize,
         why: String,
     },
-    /// The genesis asks for what this program does not speak.
+    /// The genesis asks for a feature that this program lacks.
     #[error("group {group}: {what}")]
     Unsupported {
         group: GroupId,
@@ -81,6 +81,7 @@ impl OpenGroupError {
 #[derive(Debug)]
 pub struct OpenGroup {
     pub(super) spec: GroupSpec,
+    pub(super) protocol: &'static dyn Protocol,
     pub(super) ledger: Ledger,
     pub(super) vote_log: VoteLog,
     pub(super) records: Vec<Record>,
@@ -112,7 +113,9 @@ impl OpenGroup {
         if votes.torn_bytes > 0 {
             warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
         }
-        let records = decode_records(&file, &votes.records)?;
+        // Block 0 wins over an edited file.
+        let protocol = protocol(ledger.genesis())?;
+        let records = decode_records(&file, &votes.records, protocol)?;
         // A new log and one that was lost look alike, and a crash may have come before peers told them apart.
         let abstention_open = Record::abstention(&records).is_none_or(|through| through == u64::MAX);
         let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|what| OpenGroupError::Unsupported {
@@ -122,6 +125,7 @@ impl OpenGroup {
         metrics.height(ledger.head().height);
         Ok(Self {
             spec,
+            protocol,
             ledger,
             vote_log: votes.log,
             records,
@@ -154,15 +158,30 @@ pub(crate) fn alarm_of_edits(group: GroupId, differences: &[GenesisDifference], 
     }
 }
 
-fn decode_records(file: &std::path::Path, records: &[vote_log::Record]) -> Result<Vec<Record>, OpenGroupError> {
+fn decode_records(
+    file: &std::path::Path,
+    records: &[vote_log::Record],
+    protocol: &dyn Protocol,
+) -> Result<Vec<Record>, OpenGroupError> {
     let decode = |(index, record): (usize, &vote_log::Record)| {
-        Record::decode(&record.payload).map_err(|e| OpenGroupError::Record {
+        Record::decode(&record.payload, protocol).map_err(|e| OpenGroupError::Record {
             file: file.to_path_buf(),
             index,
             why: e.to_string(),
         })
     };
     records.iter().enumerate().map(decode).collect()
+}
+
+fn protocol(genesis: &Genesis) -> Result<&'static dyn Protocol, OpenGroupError> {
+    let kind = genesis.consensus.kind;
+    protocol_of(kind).ok_or_else(|| OpenGroupError::Unsupported {
+        group: genesis.group_id,
+        what: format!(
+            "consensus_type {kind:?} is not implemented; accepted are {:?}",
+            ConsensusKind::IMPLEMENTED
+        ),
+    })
 }
 
 fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
@@ -179,12 +198,7 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
             genesis.group_id, genesis.chain_id, spec.chain_id
         ));
     }
-    if genesis.consensus.kind != ConsensusKind::Pbft {
-        return refuse(format!(
-            "consensus_type {:?} is not spoken by this program; pbft is",
-            genesis.consensus.kind
-        ));
-    }
+    protocol(genesis)?;
     if genesis.cryptography != spec.cryptography {
         return refuse(format!(
             "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain. A genesis of FISCO names no edition: add [chain] sm_crypto to it on every node",

@@ -133,7 +133,7 @@ fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -
     };
     let abstaining = connected.clone().filter(abstains).count();
     let voting = connected.count() - abstaining + usize::from(consensus.sealing);
-    (abstaining > 0 && voting < consensus.sealers.quorum()).then(|| {
+    (abstaining > 0 && voting < consensus.quorum()).then(|| {
         format!("{abstaining} of its sealers have lost their votes and abstain; the {voting} that vote are no quorum")
     })
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use althing_consensus::{ConsensusStatus, Head};
 use althing_crypto::{NodeKey, SmSuite, StandardSuite, Suite};
 use althing_types::genesis::parse_genesis;
-use althing_types::{B256, Genesis, NodeId, SealerSet};
+use althing_types::{B256, FaultModel, Genesis, NodeId, SealerSet};
 
 /// An edition, as tests see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,6 +64,7 @@ pub(super) fn consensus() -> ConsensusStatus {
         height: 11,
         view: 0,
         leader: None,
+        fault_model: FaultModel::Byzantine,
         sealers: SealerSet::new((1..=4).map(node).collect::<Vec<_>>()),
         sealing: true,
         connected: vec![node(2), node(3)],

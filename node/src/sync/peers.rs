@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::{NodeId, SealerSet};
+use althing_types::{FaultModel, NodeId, SealerSet};
 
 use super::message::{BLOCKS_PER_REQUEST, Request, Status};
 
@@ -21,6 +21,7 @@ struct Pending {
 /// The peers of a group as sync knows them.
 #[derive(Debug, Default)]
 pub struct SyncPeers {
+    fault_model: FaultModel,
     statuses: BTreeMap<NodeId, Status>,
     /// Peers that have reported, since this node started, that they never voted in this group.
     seen_fresh: BTreeSet<NodeId>,
@@ -34,6 +35,13 @@ pub struct SyncPeers {
 }
 
 impl SyncPeers {
+    pub fn new(fault_model: FaultModel) -> Self {
+        Self {
+            fault_model,
+            ..Self::default()
+        }
+    }
+
     /// A peer said where it is, while this node's wall clock said `unix_ms`.
     pub fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
@@ -78,7 +86,7 @@ impl SyncPeers {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
         announced.sort_by_key(|status| std::cmp::Reverse(status.height));
-        announced.get(sealers.faults_tolerable()).copied()
+        announced.get(self.fault_model.faults_tolerated(sealers.len())).copied()
     }
 
     /// The peers that claim more blocks than this node has and did not fail to show them: sealers, and others only where no
@@ -160,6 +168,7 @@ impl SyncPeers {
     pub fn abstain_through(&self, own: &NodeId, own_status: Status, sealers: &SealerSet) -> Option<u64> {
         let believed = |peer: &NodeId| peer != own && sealers.contains(peer) && !self.resting.contains_key(peer);
         let others = || self.statuses.iter().filter(|(peer, _)| believed(peer));
+        let quorum = self.fault_model.quorum(sealers.len());
         let own_vote = sealers.contains(own);
         let fresh = self
             .seen_fresh
@@ -167,7 +176,7 @@ impl SyncPeers {
             .filter(|peer| *peer != own && sealers.contains(peer))
             .count();
         let fresh = fresh + usize::from(own_vote && !own_status.begun);
-        if fresh >= sealers.quorum() {
+        if fresh >= quorum {
             return Some(0);
         }
         let known = others().count() + usize::from(own_vote);
@@ -175,7 +184,7 @@ impl SyncPeers {
             .filter(|(peer, status)| status.begun && !self.seen_fresh.contains(*peer))
             .count();
         let begun = begun + usize::from(own_vote && own_status.begun);
-        if known < sealers.quorum() || sealers.len() - begun >= sealers.quorum() {
+        if known < quorum || sealers.len() - begun >= quorum {
             return None;
         }
         let highest = others()

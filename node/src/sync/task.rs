@@ -123,9 +123,10 @@ pub(crate) struct SyncTask {
 
 impl SyncTask {
     pub(crate) fn new(parts: SyncParts, abstention_open: bool) -> Self {
+        let fault_model = parts.consensus.load().fault_model;
         Self {
             parts,
-            peers: SyncPeers::default(),
+            peers: SyncPeers::new(fault_model),
             requests: Requests::default(),
             abstention_open,
             importing: false,
@@ -203,7 +204,7 @@ impl SyncTask {
             &self.parts.view.load(),
             now_ms,
         );
-        self.parts.pool.expire(height, live.len() >= consensus.sealers.quorum());
+        self.parts.pool.expire(height, live.len() >= consensus.quorum());
     }
 
     /// Those of the next block, as far as this node knows.

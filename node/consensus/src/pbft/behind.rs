@@ -3,9 +3,9 @@
 use althing_types::NodeId;
 use althing_types::codec::SEALERS_MAX;
 
-use super::Pbft;
 use super::future::FUTURE_HEIGHTS;
-use crate::{Committed, Message, Output, Refusal, Timer, To};
+use super::{Committed, Message, Pbft};
+use crate::{Output, Refusal, Timer, To};
 
 /// How long others may be seen ahead before this node asks sync: normally their commits arrive in the meantime.
 const BEHIND_MS: u64 = 200;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use alloy_primitives::B256;
 use althing_types::{CommitCertificate, NodeId, SealerSet};
 
-use super::Pbft;
 use super::candidates::State;
-use crate::{Head, Output, Phase, Recovered, Slot, VoteCertificate};
+use super::{Pbft, Phase, VoteCertificate};
+use crate::{Head, Output, Recovered, Slot};
 
 impl Pbft {
     /// A certificate of the height in flight, relayed because this node showed that it is behind. One that proves nothing

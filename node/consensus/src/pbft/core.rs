@@ -5,16 +5,20 @@ use std::sync::Arc;
 
 use alloy_primitives::B256;
 use althing_crypto::{HashFn, NodeKey};
-use althing_types::{NodeId, SealerSet};
+use althing_types::{FaultModel, NodeId, SealerSet};
 
 use super::faults::Faults;
 use super::future::Future;
 use super::reasons::Reasons;
 use super::round::{Own, OwnChange, Round};
 use super::timers::Timers;
+use super::{
+    Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote, VoteCertificate,
+    encode_message,
+};
 use crate::{
-    Consensus, ConsensusStatus, Domains, Head, Input, Message, Now, Output, PersistId, Phase, PreparedClaim, Record,
-    Refusal, RoundChange, Settings, SignedBy, Slot, Tag, Timer, To, Vote, VoteCertificate, encode_message,
+    Consensus, ConsensusStatus, Domains, Head, Input, Now, Output, PersistId, Record, Refusal, Settings, Slot, Timer,
+    To,
 };
 
 /// A message signed by this node, which counts locally only once it is durable.
@@ -56,7 +60,7 @@ pub struct Pbft {
     /// When a peer was last sent the head's certificate.
     pub(super) helped_at_ms: BTreeMap<NodeId, u64>,
     /// Records of the vote log for heights not reached yet.
-    pub(super) log: Vec<Record>,
+    pub(super) log: Vec<SignedRecord>,
     pub(super) unsaved: BTreeMap<PersistId, Unsaved>,
     pub(super) next_persist: u64,
     pub(super) timers: Timers,
@@ -109,7 +113,11 @@ impl Pbft {
         match input {
             Input::Start(start) => self.on_start(start),
             _ if !self.started => {}
-            Input::Message(verified) => self.on_message(verified.into_message()),
+            Input::Message(verified) => {
+                if let Some(message) = verified.open() {
+                    self.on_message(message);
+                }
+            }
             Input::Persisted(id) => self.on_persisted(id),
             Input::Built { slot, fresh } => self.on_built(slot, fresh),
             Input::Executed { hash, outcome } => self.on_executed(hash, outcome),
@@ -169,12 +177,12 @@ impl Pbft {
     // Queries shared by the rules.
 
     pub(super) fn quorum(&self) -> usize {
-        self.sealers.quorum() - usize::from(self.faults.quorum_too_small)
+        FaultModel::Byzantine.quorum(self.sealers.len()) - usize::from(self.faults.quorum_too_small)
     }
 
     /// f + 1: enough that one of them is honest.
     pub(super) fn one_honest(&self) -> usize {
-        self.sealers.faults_tolerable() + 1
+        FaultModel::Byzantine.faults_tolerated(self.sealers.len()) + 1
     }
 
     pub(super) fn leader(&self) -> Option<NodeId> {
@@ -227,7 +235,8 @@ impl Pbft {
         }
     }
 
-    pub(super) fn persist(&mut self, record: &Record, unsaved: Option<Unsaved>) -> PersistId {
+    pub(super) fn persist(&mut self, record: impl Into<Record>, unsaved: Option<Unsaved>) -> PersistId {
+        let record = record.into();
         let id = PersistId(self.next_persist);
         self.next_persist += 1;
         if let Some(unsaved) = unsaved {
@@ -236,7 +245,7 @@ impl Pbft {
         self.out.push(Output::Persist {
             id,
             height: record.height(),
-            record: record.encode().into(),
+            record: record.encode(),
         });
         id
     }
@@ -318,7 +327,7 @@ impl Pbft {
     /// A round change as it is sent: with proof and block for the leader of its view, the signed core for the others.
     pub(super) fn change_message(&self, own: &OwnChange, for_leader: bool) -> Message {
         let claimed = own.change.claim.filter(|_| for_leader);
-        Message::RoundChange(Box::new(crate::RoundChangeMessage {
+        Message::RoundChange(Box::new(RoundChangeMessage {
             change: own.change,
             certificate: own.proof.clone().filter(|_| for_leader),
             candidate: claimed.and_then(|claim| self.round.candidates.get(&claim.block).cloned()),
@@ -347,6 +356,7 @@ impl Consensus for Pbft {
             view,
             leader: self.leader(),
             sealers: self.sealers.clone(),
+            fault_model: FaultModel::Byzantine,
             sealing: self.sealers.contains(&self.me),
             connected: self.connected.iter().copied().collect(),
             abstaining_through: self.abstain_through.filter(|through| height <= *through),

@@ -1,5 +1,5 @@
 //! Mistakes that the simulator plants to see that it finds them. No node can be made to have them: its only constructor,
-//! [`crate::Pbft::new`], plants none.
+//! [`super::Pbft::new`], plants none.
 
 /// Which mistakes a core makes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

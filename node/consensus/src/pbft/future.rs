@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use althing_types::{NodeId, SealerSet};
 
-use crate::Message;
+use super::Message;
 
 /// How many heights ahead a message may be and is kept, without harm to its sender: others commit a moment earlier.
 pub const FUTURE_HEIGHTS: u64 = 2;
@@ -69,7 +69,8 @@ mod tests {
     use alloy_primitives::B256;
 
     use super::*;
-    use crate::{Phase, SignedBy, Slot, Vote};
+    use crate::Slot;
+    use crate::pbft::{Phase, SignedBy, Vote};
 
     fn vote(sealer: NodeId, height: u64, view: u64) -> Message {
         let by = SignedBy {

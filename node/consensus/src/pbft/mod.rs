@@ -14,22 +14,36 @@
 
 mod behind;
 mod candidates;
+mod certificate;
 mod commit;
 mod core;
 mod faults;
 mod future;
+mod message;
 mod proposal;
+mod protocol;
 mod reasons;
+mod record;
 mod round;
 mod round_change;
 mod round_changes;
 mod start;
+mod tag;
 mod timers;
+mod verify;
 mod votes;
 mod voting;
+mod wire;
 
 pub use self::core::Pbft;
+pub use certificate::{VoteCertificate, verify_certificate};
 #[doc(hidden)]
 pub use faults::Faults;
 pub use future::{FUTURE_HEIGHTS, FUTURE_MESSAGES_MAX};
+pub use message::{Committed, Message, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Vote};
+pub use protocol::PbftProtocol;
 pub use reasons::{FRUITLESS_ROUNDS_MAX, WAITING_MAX};
+pub use record::{RecordError, SignedRecord};
+pub use tag::{Phase, Tag};
+pub use verify::{Refused, verify_message};
+pub use wire::{WireError, decode_message, encode_message, message_bytes_max};

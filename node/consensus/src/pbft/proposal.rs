@@ -2,12 +2,10 @@
 
 use alloy_primitives::B256;
 
-use super::Pbft;
 use super::candidates::State;
 use super::round::Build;
-use crate::{
-    Evidence, Fresh, Message, Outcome, Output, Phase, Proposal, Reason, Record, Refusal, SignedTag, Slot, Timer,
-};
+use super::{Message, Pbft, Phase, Proposal, SignedRecord};
+use crate::{Evidence, Fresh, Outcome, Output, Reason, Refusal, SignedTag, Slot, Timer};
 
 impl Pbft {
     pub(super) fn on_work(&mut self, reason: Reason, on: bool) {
@@ -109,8 +107,8 @@ impl Pbft {
     fn propose(
         &mut self,
         block: B256,
-        round_changes: Vec<crate::RoundChange>,
-        certificate: Option<std::sync::Arc<crate::VoteCertificate>>,
+        round_changes: Vec<super::RoundChange>,
+        certificate: Option<std::sync::Arc<super::VoteCertificate>>,
     ) -> bool {
         let slot @ Slot { view, .. } = self.round.slot;
         let Some(candidate) = self.round.candidates.get(&block).cloned() else {
@@ -124,7 +122,7 @@ impl Pbft {
             round_changes,
             certificate,
         };
-        let id = self.persist(&Record::Proposed(Box::new(proposal.clone())), None);
+        let id = self.persist(SignedRecord::Proposed(Box::new(proposal.clone())), None);
         self.round.logged.push(block);
         self.send_own(Phase::Propose, view, Message::Proposal(Box::new(proposal)), id);
         self.round.proposed = Some((view, block, by));
@@ -181,7 +179,7 @@ impl Pbft {
                     self.out.push(Output::Evidence(Box::new(Evidence {
                         offender: by.sealer,
                         slot: proposal.slot(),
-                        phase: Phase::Propose,
+                        phase: Phase::Propose.name(),
                         first: SignedTag {
                             subject: first,
                             signature: by.signature,
@@ -238,7 +236,7 @@ impl Pbft {
     }
 
     /// Whether a certificate, its signatures verified, is of a quorum of this height's sealers.
-    pub(super) fn is_quorum_certificate(&self, certificate: &crate::VoteCertificate, phase: Phase) -> bool {
+    pub(super) fn is_quorum_certificate(&self, certificate: &super::VoteCertificate, phase: Phase) -> bool {
         certificate.phase == phase
             && certificate.slot.height == self.round.slot.height
             && certificate.is_ordered()

@@ -8,7 +8,8 @@ use alloy_primitives::B256;
 use super::candidates::Candidates;
 use super::round_changes::RoundChanges;
 use super::votes::Votes;
-use crate::{Message, PersistId, Phase, RoundChange, SignedBy, Slot, VoteCertificate};
+use super::{Message, Phase, RoundChange, SignedBy, VoteCertificate};
+use crate::{PersistId, Slot};
 
 /// A message this node signed, re-sent as it is.
 #[derive(Debug)]

@@ -1,13 +1,11 @@
 //! Leaving a view: round changes given and taken.
 
-use super::Pbft;
 use super::core::Unsaved;
 use super::round::Build;
 use super::round::OwnChange;
 use super::round_changes::Added;
-use crate::{
-    Evidence, Output, Phase, PreparedClaim, Record, Refusal, RoundChange, RoundChangeMessage, SignedTag, Slot, To,
-};
+use super::{Pbft, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedRecord};
+use crate::{Evidence, Output, Refusal, SignedTag, Slot, To};
 
 impl Pbft {
     pub(super) fn on_round_change(&mut self, message: RoundChangeMessage) {
@@ -47,7 +45,7 @@ impl Pbft {
         Evidence {
             offender: first.by.sealer,
             slot: first.slot,
-            phase: Phase::RoundChange,
+            phase: Phase::RoundChange.name(),
             first: tag(first),
             second: tag(second),
         }
@@ -104,7 +102,7 @@ impl Pbft {
         });
         let change = self.sign_change(slot, claim);
         let unsaved = Unsaved::RoundChange(change, lock.clone());
-        let id = self.persist(&Record::RoundChange(change), Some(unsaved));
+        let id = self.persist(SignedRecord::RoundChange(change), Some(unsaved));
         self.round.own_change = Some(OwnChange {
             change,
             proof: lock,

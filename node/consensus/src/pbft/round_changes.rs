@@ -7,7 +7,7 @@ use alloy_primitives::B256;
 use althing_types::NodeId;
 
 use super::candidates::Candidates;
-use crate::{PreparedClaim, RoundChange, VoteCertificate};
+use super::{PreparedClaim, RoundChange, VoteCertificate};
 
 /// The result of adding a round change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,7 +107,8 @@ impl RoundChanges {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{SignedBy, Slot};
+    use crate::Slot;
+    use crate::pbft::SignedBy;
 
     fn change(sealer: u8, view: u64) -> RoundChange {
         let by = SignedBy {

@@ -1,15 +1,15 @@
-//! Starting, entering a height, and taking up what the vote log says.
+//! Starting, entering a height, and restoring the state from the vote log.
 
 use std::sync::Arc;
 
 use alloy_primitives::B256;
 use althing_types::SealerSet;
 
-use super::Pbft;
 use super::candidates::State;
 use super::core::Unsaved;
 use super::round::{Own, OwnChange, Round};
-use crate::{Candidate, Head, Message, Output, Phase, Proposal, Record, RoundChange, Start, Vote, VoteCertificate};
+use super::{Message, Pbft, Phase, Proposal, RoundChange, SignedRecord, Vote, VoteCertificate};
+use crate::{Candidate, Head, Output, Record, Start};
 
 impl Pbft {
     pub(super) fn on_start(&mut self, start: Start) {
@@ -31,17 +31,22 @@ impl Pbft {
         self.now = now;
         self.domains = domains;
         self.started = true;
-        self.take_up_abstention(&start);
-        self.log = Record::in_force(start.log);
+        self.restore_abstention(&start);
+        for record in Record::in_force(start.log) {
+            // Skipping a record could make this node sign twice, and `Record::decode` has validated it.
+            #[allow(clippy::expect_used, reason = "the panic halts the group")]
+            self.log
+                .push(SignedRecord::decode(&record.encode()).expect("a record of PBFT"));
+        }
         self.enter_height(start.head, start.sealers);
     }
 
     /// An abstention outlives the process: it is written to the new log before anything else, and read from it again.
-    fn take_up_abstention(&mut self, start: &Start) {
+    fn restore_abstention(&mut self, start: &Start) {
         let logged = Record::abstention(&start.log);
         self.abstain_through = start.abstain_through.or(logged);
         if let Some(through) = start.abstain_through.filter(|through| logged != Some(*through)) {
-            self.persist(&Record::Abstain { through }, None);
+            self.persist(Record::Abstain { through }, None);
         }
     }
 
@@ -65,31 +70,30 @@ impl Pbft {
         self.log = later;
         for record in due {
             if record.height() == height {
-                self.take_up(record);
+                self.restore(record);
             }
         }
-        self.finish_taking_up();
+        self.finish_restoring();
     }
 
     /// Restores a logged record. This node signed it, so it remains binding and is resent verbatim when a peer connects.
-    fn take_up(&mut self, record: Record) {
+    fn restore(&mut self, record: SignedRecord) {
         match record {
-            Record::Proposed(proposal) => self.take_up_proposal(*proposal),
-            Record::Prepare(vote) => self.take_up_vote(vote),
-            Record::Commit {
+            SignedRecord::Proposed(proposal) => self.restore_proposal(*proposal),
+            SignedRecord::Prepare(vote) => self.restore_vote(vote),
+            SignedRecord::Commit {
                 vote,
                 certificate,
                 candidate,
             } => {
-                self.take_up_vote(vote);
-                self.take_up_lock(vote, certificate, candidate);
+                self.restore_vote(vote);
+                self.restore_lock(vote, certificate, candidate);
             }
-            Record::RoundChange(change) => self.take_up_change(change),
-            Record::Abstain { .. } | Record::Recovered(_) => {}
+            SignedRecord::RoundChange(change) => self.restore_change(change),
         }
     }
 
-    fn take_up_proposal(&mut self, proposal: Proposal) {
+    fn restore_proposal(&mut self, proposal: Proposal) {
         let view = proposal.view;
         self.reach(view);
         self.hold(&proposal.candidate, view);
@@ -106,7 +110,7 @@ impl Pbft {
         );
     }
 
-    fn take_up_vote(&mut self, vote: Vote) {
+    fn restore_vote(&mut self, vote: Vote) {
         self.reach(vote.slot.view);
         self.count_own(Unsaved::Vote(vote));
         self.round.own.insert(
@@ -119,7 +123,7 @@ impl Pbft {
         );
     }
 
-    fn take_up_lock(&mut self, vote: Vote, certificate: Arc<VoteCertificate>, candidate: Option<Candidate>) {
+    fn restore_lock(&mut self, vote: Vote, certificate: Arc<VoteCertificate>, candidate: Option<Candidate>) {
         if let Some(candidate) = candidate {
             self.hold(&candidate, vote.slot.view);
             self.round.logged.push(candidate.hash);
@@ -128,7 +132,7 @@ impl Pbft {
         self.round.lock = Some(certificate);
     }
 
-    fn take_up_change(&mut self, change: RoundChange) {
+    fn restore_change(&mut self, change: RoundChange) {
         self.reach(change.slot.view);
         let proof = self.round.lock.clone().filter(|lock| {
             change
@@ -159,7 +163,7 @@ impl Pbft {
         }
     }
 
-    fn finish_taking_up(&mut self) {
+    fn finish_restoring(&mut self) {
         self.round.proposal_seen = self.round.candidates.len() > 0;
         let wanted: Vec<B256> = self.round.needed();
         for block in wanted {

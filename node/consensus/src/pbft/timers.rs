@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use althing_types::NodeId;
 
-use super::Pbft;
-use crate::{Message, Now, Output, PersistId, Phase, Settings, Timer, To};
+use super::{Message, Pbft, Phase};
+use crate::{Now, Output, PersistId, Settings, Timer, To};
 
 /// One timer, with the moment it was set to. A wake that comes early (rounding) or late (overtaken) is known as such.
 #[derive(Debug, Default)]

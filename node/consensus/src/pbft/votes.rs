@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use alloy_primitives::B256;
 use althing_types::NodeId;
 
-use crate::{Phase, SignedBy, SignedTag, Slot, VoteCertificate};
+use super::{Phase, SignedBy, VoteCertificate};
+use crate::{SignedTag, Slot};
 
 /// Votes kept of one sealer: those of its highest views. An honest sealer votes in one view at a time, and a late node
 /// needs its latest; a liar pushes out nothing but its own.

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use alloy_primitives::B256;
 
-use super::Pbft;
 use super::candidates::State;
 use super::core::Unsaved;
 use super::votes::Added;
-use crate::{Evidence, Message, Output, Phase, Record, Refusal, SignedTag, Slot, Vote};
+use super::{Message, Pbft, Phase, SignedRecord, Vote};
+use crate::{Evidence, Output, Refusal, SignedTag, Slot};
 
 impl Pbft {
     pub(super) fn on_vote(&mut self, vote: Vote) {
@@ -32,7 +32,7 @@ impl Pbft {
             let evidence = Evidence {
                 offender: vote.by.sealer,
                 slot: vote.slot,
-                phase: vote.phase,
+                phase: vote.phase.name(),
                 first,
                 second,
             };
@@ -84,7 +84,7 @@ impl Pbft {
     /// Durable before PREPARE leaves: the vote.
     fn cast_prepare(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Prepare, view, block);
-        let id = self.persist(&Record::Prepare(vote), Some(Unsaved::Vote(vote)));
+        let id = self.persist(SignedRecord::Prepare(vote), Some(Unsaved::Vote(vote)));
         self.send_own(Phase::Prepare, view, Message::Vote(vote), id);
     }
 
@@ -98,12 +98,12 @@ impl Pbft {
         let certificate = Arc::new(self.round.prepares.certificate(slot, Phase::Prepare, block));
         let logged = self.round.logged.contains(&block);
         let candidate = self.round.candidates.get(&block).filter(|_| !logged).cloned();
-        let record = Record::Commit {
+        let record = SignedRecord::Commit {
             vote,
             certificate: certificate.clone(),
             candidate,
         };
-        let id = self.persist(&record, Some(Unsaved::Vote(vote)));
+        let id = self.persist(record, Some(Unsaved::Vote(vote)));
         self.round.lock = Some(certificate);
         if !logged {
             self.round.logged.push(block);

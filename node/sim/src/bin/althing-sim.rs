@@ -123,6 +123,8 @@ struct Sum {
     blocks: u64,
     counts: Counts,
     slowest_ms: u64,
+    /// The wrapping sum of the trace hashes, which a refactoring must leave equal.
+    traces: u64,
     /// The seeds that broke a promise.
     violations: BTreeSet<u64>,
 }
@@ -175,6 +177,7 @@ fn summary(out: &mut impl Write, sum: &Sum, threads: usize, seconds: f64) -> std
     {
         writeln!(out, "{count:>12}  {what}")?;
     }
+    writeln!(out, "sum of trace hashes: {:016x}", sum.traces)?;
     writeln!(out, "slowest healing: {slowest:.1} s of simulated time")?;
     match sum.violations.first() {
         None => writeln!(out, "no violation"),
@@ -189,6 +192,7 @@ fn summary(out: &mut impl Write, sum: &Sum, threads: usize, seconds: f64) -> std
 fn add(sum: &Mutex<Sum>, report: &Report, arguments: &Arguments) {
     let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
     sum.runs += 1;
+    sum.traces = sum.traces.wrapping_add(report.trace_hash);
     sum.events += report.events;
     sum.blocks += report.height;
     sum.counts.add(&report.counts);

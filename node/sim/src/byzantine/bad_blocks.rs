@@ -1,7 +1,7 @@
 //! Proposes blocks that no voter may vote for.
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::Message;
+use althing_consensus::pbft::Message;
 
 use super::{Liar, Said, Whom, World};
 use crate::block::Block;

@@ -2,7 +2,7 @@
 //! something else there.
 
 use alloy_primitives::Bytes;
-use althing_consensus::{Message, encode_message};
+use althing_consensus::pbft::{Message, encode_message};
 
 use super::{Liar, Said, Whom, World};
 use crate::block::Block;

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Message, Phase, Slot};
+use althing_consensus::Slot;
+use althing_consensus::pbft::{Message, Phase};
 
 use super::{Liar, Said, Whom, World};
 use crate::block::Block;

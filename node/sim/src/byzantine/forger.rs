@@ -3,7 +3,8 @@
 use std::collections::VecDeque;
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Message, Phase, PreparedClaim, RoundChange, Slot, Vote, VoteCertificate, encode_message};
+use althing_consensus::Slot;
+use althing_consensus::pbft::{Message, Phase, PreparedClaim, RoundChange, Vote, VoteCertificate, encode_message};
 
 use super::{Liar, Said, Whom, World};
 

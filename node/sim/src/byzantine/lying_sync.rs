@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Committed, Message, Phase, Slot, VoteCertificate, encode_message};
+use althing_consensus::Slot;
+use althing_consensus::pbft::{Committed, Message, Phase, VoteCertificate, encode_message};
 
 use super::{Liar, Said, Whom, World};
 use crate::abstention::Status;

@@ -21,7 +21,7 @@ pub use usurper::Usurper;
 pub use world::World;
 
 use alloy_primitives::Bytes;
-use althing_consensus::Message;
+use althing_consensus::pbft::Message;
 
 use crate::abstention::Status;
 use crate::dice::Dice;

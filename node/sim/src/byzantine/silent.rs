@@ -1,7 +1,7 @@
 //! Says nothing: to anybody, or to some.
 
 use alloy_primitives::Bytes;
-use althing_consensus::Message;
+use althing_consensus::pbft::Message;
 
 use super::{Liar, Said, Whom, World};
 use crate::dice::Dice;

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Message, Phase, RoundChange, Slot};
+use althing_consensus::Slot;
+use althing_consensus::pbft::{Message, Phase, RoundChange};
 
 use super::{Liar, Said, Whom, World};
 

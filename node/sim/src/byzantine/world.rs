@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{
-    Candidate, Head, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Slot, Tag,
-    Vote, VoteCertificate, encode_message,
+use althing_consensus::pbft::{
+    Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, Vote, VoteCertificate,
+    encode_message,
 };
+use althing_consensus::{Candidate, Head, Slot};
 use althing_crypto::{HashFn, NodeKey};
 use althing_types::{NodeId, SealerSet};
 

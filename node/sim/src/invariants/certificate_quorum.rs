@@ -2,7 +2,7 @@
 //! height's sealers, checked with the true suite (spec/ledger.md 3).
 
 use alloy_primitives::B256;
-use althing_consensus::verify_certificate;
+use althing_consensus::Protocol;
 use althing_types::SealerSet;
 
 use crate::oracle::{Commitment, Verdict, Violation};
@@ -25,7 +25,7 @@ impl CertificateQuorum {
     }
 
     /// A block was decided by these sealers.
-    pub fn committed(&self, commitment: &Commitment<'_>, sealers: &SealerSet) -> Verdict {
+    pub fn committed(&self, commitment: &Commitment<'_>, sealers: &SealerSet, protocol: &dyn Protocol) -> Verdict {
         let Commitment {
             node,
             block,
@@ -45,7 +45,7 @@ impl CertificateQuorum {
                 certificate.block, certificate.height
             ));
         }
-        match verify_certificate(certificate, self.crypto.suite.as_ref(), self.genesis, sealers) {
+        match protocol.verify_certificate(certificate, self.crypto.suite.as_ref(), self.genesis.into(), sealers) {
             Ok(()) => Ok(()),
             Err(error) => broken(error.to_string()),
         }

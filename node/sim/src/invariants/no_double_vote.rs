@@ -4,7 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
-use althing_consensus::{Message, Phase, PreparedClaim, Slot};
+use althing_consensus::Slot;
+use althing_consensus::pbft::{Message, Phase, PreparedClaim};
 
 use crate::oracle::{Verdict, Violation};
 

@@ -1,6 +1,7 @@
 //! Certificates and votes.
 
 use alloy_primitives::B256;
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_types::SealerSet;
 

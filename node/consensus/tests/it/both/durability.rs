@@ -1,6 +1,7 @@
 //! Durable before it leaves.
 
 use alloy_primitives::B256;
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_types::{GroupId, Recovery};
 
@@ -22,7 +23,7 @@ fn before_prepare_leaves_the_vote_is_durable() {
     let out = house.executed(candidate.hash);
     let (vote, after) = votes(&out, Phase::Prepare)[0];
     let (id, record) = records(&out)[0].clone();
-    assert_eq!((record, after), (Record::Prepare(vote), Some(id)));
+    assert_eq!((record, after), (SignedRecord::Prepare(vote).into(), Some(id)));
 }
 
 #[test]
@@ -32,11 +33,11 @@ fn block_and_prepared_certificate_are_durable_before_commit() {
     let out = house.up_to_commit(&candidate);
     let (vote, after) = votes(&out, Phase::Commit)[0];
     let (id, record) = records(&out).pop().unwrap();
-    let Record::Commit {
+    let SignedRecord::Commit {
         vote: logged,
         certificate,
         candidate: block,
-    } = record
+    } = SignedRecord::decode(&record.encode()).unwrap()
     else {
         panic!("{record:?}")
     };
@@ -53,7 +54,7 @@ fn before_round_change_leaves_the_new_view_is_durable() {
     house.message(proposal);
     let out = house.wake(Timer::Round, 3_000);
     let (id, record) = records(&out)[0].clone();
-    let Record::RoundChange(change) = record else {
+    let SignedRecord::RoundChange(change) = SignedRecord::decode(&record.encode()).unwrap() else {
         panic!("{record:?}")
     };
     assert_eq!(change.slot, Slot { height: 1, view: 1 });
@@ -253,30 +254,33 @@ fn every_record_is_read_back_as_it_was_written() {
         certificate: Some(certificate.clone()),
     };
     for record in [
-        Record::Proposed(Box::new(proposal)),
-        Record::Prepare(Vote {
+        SignedRecord::Proposed(Box::new(proposal)),
+        SignedRecord::Prepare(Vote {
             phase: Phase::Prepare,
             ..vote
         }),
-        Record::Commit {
+        SignedRecord::Commit {
             vote,
             certificate: certificate.clone(),
             candidate: Some(candidate),
         },
-        Record::Commit {
+        SignedRecord::Commit {
             vote,
             certificate,
             candidate: None,
         },
-        Record::RoundChange(change),
-        Record::RoundChange(RoundChange { claim: None, ..change }),
-        Record::Abstain { through: u64::MAX },
+        SignedRecord::RoundChange(change),
+        SignedRecord::RoundChange(RoundChange { claim: None, ..change }),
     ] {
-        assert_eq!(Record::decode(&record.encode()), Ok(record));
+        assert_eq!(SignedRecord::decode(&record.encode()), Ok(record.clone()));
+        assert_eq!(Record::decode(&record.encode(), &PbftProtocol), Ok(record.into()));
     }
-    assert_eq!(Record::decode(&[]), Err(RecordError::Kind(None)));
-    assert_eq!(Record::decode(&[9, 1]), Err(RecordError::Kind(Some(9))));
-    assert!(matches!(Record::decode(&[2, 0xC0]), Err(RecordError::Decode(_))));
+    let abstention = Record::Abstain { through: u64::MAX };
+    assert_eq!(Record::decode(&abstention.encode(), &PbftProtocol), Ok(abstention));
+    assert!(Record::decode(&[2, 0xC0], &PbftProtocol).is_err());
+    assert_eq!(SignedRecord::decode(&[]), Err(RecordError::Kind(None)));
+    assert_eq!(SignedRecord::decode(&[9, 1]), Err(RecordError::Kind(Some(9))));
+    assert!(matches!(SignedRecord::decode(&[2, 0xC0]), Err(RecordError::Decode(_))));
 }
 
 /// A recovery from block 0.
@@ -297,7 +301,7 @@ fn prepare(house: &House, height: u64, block: B256) -> Record {
     let Message::Vote(vote) = house.vote(house.me, slot, Phase::Prepare, block) else {
         panic!("a vote is a vote")
     };
-    Record::Prepare(vote)
+    SignedRecord::Prepare(vote).into()
 }
 
 #[test]
@@ -309,7 +313,7 @@ fn recovery_voids_only_earlier_votes_of_its_height() {
     );
     let above = prepare(&house, 2, B256::repeat_byte(3));
     let taken = Record::Recovered(Box::new(recovery(&house)));
-    assert_eq!(Record::decode(&taken.encode()), Ok(taken.clone()));
+    assert_eq!(Record::decode(&taken.encode(), &PbftProtocol), Ok(taken.clone()));
     let log = vec![before.clone(), above.clone(), taken.clone(), since.clone()];
     assert_eq!(Record::recovery(&log, 1), Some(&recovery(&house)));
     assert_eq!(Record::recovery(&log, 2), None);
@@ -338,7 +342,7 @@ fn old_sealer_votes_again_under_the_recovery_domain() {
     house.message(proposal);
     let out = house.executed(candidate.hash);
     let sent = out.iter().find_map(|output| match output {
-        Output::Send { message, .. } => Some(unwrap(message)),
+        Output::Send { message, .. } => Some(open_envelope(message)),
         _ => None,
     });
     let (named, bytes) = sent.unwrap();

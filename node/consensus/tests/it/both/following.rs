@@ -1,6 +1,7 @@
 //! Those who are behind, ahead, removed, or only watching.
 
 use alloy_primitives::B256;
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_types::SealerSet;
 

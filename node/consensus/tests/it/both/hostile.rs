@@ -1,5 +1,6 @@
 //! Bytes from outside.
 
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 
 use super::house::*;
@@ -73,7 +74,7 @@ fn mutilated_messages_never_cause_a_panic() {
 
 #[test]
 fn a_message_is_bounded_before_anything_is_allocated() {
-    let long = vec![1; LIMITS.message_bytes() + 1];
+    let long = vec![1; message_bytes_max(LIMITS) + 1];
     assert!(matches!(
         decode_message(&long, LIMITS, &describe),
         Err(WireError::Decode(_))

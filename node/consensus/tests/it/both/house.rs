@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes, keccak256};
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_crypto::NodeKey;
 use althing_types::{NodeId, SealerSet};
@@ -328,7 +329,7 @@ pub(crate) fn proposals(outputs: &[Output]) -> Vec<Proposal> {
 
 pub(crate) fn records(outputs: &[Output]) -> Vec<(PersistId, Record)> {
     let one = |output: &Output| match output {
-        Output::Persist { id, record, .. } => Some((*id, Record::decode(record).unwrap())),
+        Output::Persist { id, record, .. } => Some((*id, Record::decode(record, &PbftProtocol).unwrap())),
         _ => None,
     };
     outputs.iter().filter_map(one).collect()

@@ -1,6 +1,7 @@
 //! Views: when one is left, and what a later one may propose.
 
 use alloy_primitives::B256;
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 
 use super::house::*;
@@ -335,7 +336,7 @@ fn signing_two_things_of_one_round_is_evidence() {
         .collect();
     assert_eq!(
         evidence.iter().map(|e| e.phase).collect::<Vec<_>>(),
-        [Phase::Propose, Phase::Prepare, Phase::Commit]
+        ["propose", "prepare", "commit"]
     );
     for evidence in evidence {
         assert_eq!((evidence.offender, evidence.slot), (house.ids[leader], at(0)));

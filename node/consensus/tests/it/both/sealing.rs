@@ -1,5 +1,6 @@
 //! When the leader seals.
 
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 
 use super::house::*;

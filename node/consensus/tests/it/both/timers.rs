@@ -1,6 +1,7 @@
 //! When the round timer runs, and how long.
 
 use alloy_primitives::B256;
+use althing_consensus::pbft::*;
 use althing_consensus::*;
 
 use super::house::*;

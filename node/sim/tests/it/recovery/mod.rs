@@ -27,7 +27,10 @@ struct Seen {
 fn run(seed: u64, seen: &mut Seen) {
     let mut world = World::new(seed);
     let count = world.peers.len();
-    let (quorum, blocks) = (world.old_sealers().quorum(), world.dice.between(1, 4));
+    let (quorum, blocks) = (
+        althing_types::FaultModel::Byzantine.quorum(world.old_sealers().len()),
+        world.dice.between(1, 4),
+    );
     assert!(
         world.run_until(|world| (0..count).any(|node| world.head(node).height >= blocks)),
         "seed {seed}"

@@ -1,9 +1,8 @@
 //! Delivery of messages between nodes, and of blocks to lagging nodes.
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{
-    Domains, Input, Message, Phase, Recovered, To, decode_message, unwrap, verify_certificate, verify_message,
-};
+use althing_consensus::pbft::{Message, Phase, decode_message, verify_certificate, verify_message};
+use althing_consensus::{Domains, Input, Recovered, To, open_envelope};
 use althing_sim::block::Reader;
 
 use super::world::*;
@@ -32,7 +31,7 @@ impl World {
 
     /// Asserts that no node signs conflicting messages for one round in one domain.
     pub(super) fn note(&mut self, node: usize, bytes: &Bytes) {
-        let (digest, bytes) = unwrap(bytes);
+        let (digest, bytes) = open_envelope(bytes);
         let message = decode_message(&bytes, LIMITS, &Reader::new(self.crypto.suite.hash_fn())).unwrap();
         let (phase, what) = match &message {
             Message::Vote(vote) => (vote.phase, vote.block.to_string()),
@@ -56,7 +55,7 @@ impl World {
         if !self.peers[node].up || !self.peers[from].up {
             return;
         }
-        let (digest, bytes) = unwrap(bytes);
+        let (digest, bytes) = open_envelope(bytes);
         let suite = self.crypto.suite.clone();
         let message = decode_message(&bytes, LIMITS, &Reader::new(suite.hash_fn())).unwrap();
         let domains = self.peers[node].domains;

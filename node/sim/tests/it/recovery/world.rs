@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::{B256, Bytes};
+use althing_consensus::pbft::{Pbft, PbftProtocol, Phase};
 use althing_consensus::{
-    Consensus, Domains, Fresh, Head, Input, Limits, Now, Outcome, Output, Pbft, Phase, Reason, Record, Recovered,
-    Settings, Slot, Start, Timer,
+    Consensus, Domains, Fresh, Head, Input, Limits, Now, Outcome, Output, Reason, Record, Recovered, Settings, Slot,
+    Start, Timer,
 };
 use althing_sim::Crypto;
 use althing_sim::block::Block;
@@ -269,7 +270,9 @@ impl World {
     pub(super) fn carry_out(&mut self, node: usize, output: Output) -> Vec<Input> {
         match output {
             Output::Persist { id, record, .. } => {
-                self.peers[node].log.push(Record::decode(&record).unwrap());
+                self.peers[node]
+                    .log
+                    .push(Record::decode(&record, &PbftProtocol).unwrap());
                 return vec![Input::Persisted(id)];
             }
             Output::Send { to, message, .. } => self.send(node, to, &message),

@@ -4,21 +4,8 @@ use alloy_primitives::B256;
 use althing_crypto::Suite;
 use althing_types::NodeId;
 
-use crate::{Domains, Message, Phase, Proposal, RoundChange, RoundChangeMessage, SignedBy, Slot, Tag, VoteCertificate};
-
-/// A message whose signatures hold. Only [`verify_message`] makes one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified(Message);
-
-impl Verified {
-    pub const fn message(&self) -> &Message {
-        &self.0
-    }
-
-    pub(crate) fn into_message(self) -> Message {
-        self.0
-    }
-}
+use super::{Message, Phase, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, VoteCertificate};
+use crate::{Domains, Slot, Verified};
 
 /// Why a message is refused before the consensus sees it. Only a liar sends such a message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -82,7 +69,7 @@ pub fn verify_message(message: Message, suite: &dyn Suite, domains: impl Into<Do
             check.certificate("commit certificate", Phase::Commit, &committed.certificate)?;
         }
     }
-    Ok(Verified(message))
+    Ok(Verified::new(message))
 }
 
 struct Check<'a> {

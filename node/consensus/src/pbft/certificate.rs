@@ -2,9 +2,10 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::Suite;
-use althing_types::{CommitCertificate, NodeId, SealerSet, certificate::SealerSignature};
+use althing_types::{CommitCertificate, FaultModel, SealerSet, certificate::SealerSignature};
 
-use crate::{Domains, Phase, SignedBy, Slot, Tag};
+use super::{Phase, SignedBy, Tag};
+use crate::{CertificateError, Domains, Slot};
 
 /// PREPARE or COMMIT signatures for one block of one round, ascending by sealer and each sealer at most once.
 ///
@@ -70,47 +71,10 @@ impl VoteCertificate {
     }
 }
 
-/// Why a commit certificate proves nothing.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum CertificateError {
-    /// Too few sealers signed.
-    #[error("the certificate of height {height} has {found} signatures, the quorum is {quorum}")]
-    TooFew {
-        height: u64,
-        /// How many there are.
-        found: usize,
-        /// How many there must be.
-        quorum: usize,
-    },
-    /// More signatures than sealers, sealers not ascending, or one twice.
-    #[error("the signatures of the certificate of height {height} must ascend by sealer, at {sealer} they do not")]
-    Unordered {
-        height: u64,
-        /// The first sealer out of order.
-        sealer: u64,
-    },
-    /// A position outside the set of that height.
-    #[error("the certificate of height {height} names sealer {sealer}, there are {sealers}")]
-    NoSuchSealer {
-        height: u64,
-        /// The position.
-        sealer: u64,
-        /// The size of the set.
-        sealers: usize,
-    },
-    /// A signature that does not hold.
-    #[error("sealer {} did not sign the certificate of height {height}", node.short())]
-    Signature {
-        height: u64,
-        /// The claimed signer.
-        node: Box<NodeId>,
-    },
-}
-
 /// Whether a quorum of these sealers committed the block the certificate names. That the block is the one at hand is the
 /// caller's to compare.
 ///
-/// It reads the certificate, the words that the height is signed over and the sealer set of that height, and nothing else: no dates, no lists, no
+/// It reads the certificate, the signing domain and the sealer set of that height, and nothing else: no dates, no lists, no
 /// wall time (spec/ledger.md 3). Every signature given must hold, also beyond quorum.
 pub fn verify_certificate(
     certificate: &CommitCertificate,
@@ -124,7 +88,7 @@ pub fn verify_certificate(
         block,
         ref signatures,
     } = *certificate;
-    let quorum = sealers.quorum();
+    let quorum = FaultModel::Byzantine.quorum(sealers.len());
     if signatures.len() < quorum {
         return Err(CertificateError::TooFew {
             height,

@@ -22,6 +22,15 @@ pub enum Phase {
 }
 
 impl Phase {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Propose => "propose",
+            Self::Prepare => "prepare",
+            Self::Commit => "commit",
+            Self::RoundChange => "round_change",
+        }
+    }
+
     /// The phase of this number.
     pub const fn from_number(number: u8) -> Option<Self> {
         match number {
@@ -42,7 +51,7 @@ pub struct Tag {
     pub height: u64,
     pub view: u64,
     pub phase: Phase,
-    /// The block's hash; for a round change [`crate::RoundChange::subject`].
+    /// The block's hash; for a round change [`super::RoundChange::subject`].
     pub subject: B256,
 }
 

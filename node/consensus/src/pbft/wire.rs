@@ -4,30 +4,23 @@ use std::sync::Arc;
 
 use alloy_primitives::{B256, B512, Bytes};
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use althing_crypto::Suite;
 use althing_types::codec::SEALERS_MAX;
 use althing_types::{DecodeError, NodeId, SealerSet};
 
-use crate::{
-    Blocks, Candidate, Committed, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy,
-    Slot, Vote, VoteCertificate,
+use super::{
+    Committed, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Vote,
+    VoteCertificate, verify_message,
 };
-
-/// The bounds a message is held to before anything is allocated for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
-    /// Bytes of a block (genesis), with room for its envelope.
-    pub block_bytes: usize,
-}
+use crate::{BlockRole, Blocks, Candidate, Domains, Limits, MessageRefusal, Slot, Unverified, Verified};
 
 /// Bytes one signature with its sealer takes, and one round change, rounded up.
 const SIGNED_BY_BYTES: usize = 160;
 const ROUND_CHANGE_BYTES: usize = 256;
 
-impl Limits {
-    /// Bytes the longest acceptable message has: a block, a quorum of round changes and a certificate.
-    pub const fn message_bytes(&self) -> usize {
-        self.block_bytes + SEALERS_MAX * (ROUND_CHANGE_BYTES + SIGNED_BY_BYTES) + 1024
-    }
+/// Bytes of the longest acceptable message: a block, a quorum of round changes and a certificate.
+pub const fn message_bytes_max(limits: Limits) -> usize {
+    limits.block_bytes + SEALERS_MAX * (ROUND_CHANGE_BYTES + SIGNED_BY_BYTES) + 1024
 }
 
 /// Why bytes are no message.
@@ -75,13 +68,13 @@ const KIND_ROUND_CHANGE: u8 = 3;
 const KIND_COMMITTED: u8 = 4;
 
 #[derive(RlpEncodable, RlpDecodable)]
-pub(crate) struct WireSigned {
+pub(super) struct WireSigned {
     sealer: B512,
     signature: B512,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-pub(crate) struct WireVote {
+pub(super) struct WireVote {
     height: u64,
     view: u64,
     phase: u8,
@@ -90,7 +83,7 @@ pub(crate) struct WireVote {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-pub(crate) struct WireCertificate {
+pub(super) struct WireCertificate {
     height: u64,
     view: u64,
     phase: u8,
@@ -100,7 +93,7 @@ pub(crate) struct WireCertificate {
 
 /// Without a claim the block is zero and the view 0; a claimed block is never zero, being a hash.
 #[derive(RlpEncodable, RlpDecodable)]
-pub(crate) struct WireRoundChange {
+pub(super) struct WireRoundChange {
     height: u64,
     view: u64,
     prepared_view: u64,
@@ -281,7 +274,7 @@ fn few(what: &'static str, found: usize) -> Result<(), WireError> {
     }
 }
 
-pub(crate) fn at_most_one(certificates: Vec<WireCertificate>) -> Result<Option<Arc<VoteCertificate>>, WireError> {
+pub(super) fn at_most_one(certificates: Vec<WireCertificate>) -> Result<Option<Arc<VoteCertificate>>, WireError> {
     if certificates.len() > 1 {
         return Err(WireError::TooMany {
             what: "a proof",
@@ -328,7 +321,7 @@ fn tagged(kind: u8, body: &impl Encodable) -> Bytes {
 }
 
 /// A message of outside bytes whose block was not read yet: it can be refused before that costs anything.
-pub struct Undescribed(Wire);
+pub(super) struct ParsedMessage(Wire);
 
 enum Wire {
     Proposal(WireProposal),
@@ -338,10 +331,10 @@ enum Wire {
 }
 
 /// Reads a message as far as its block, bounded first.
-pub fn read_message(bytes: &[u8], limits: Limits) -> Result<Undescribed, WireError> {
-    althing_types::codec::bounded("a consensus message", bytes, limits.message_bytes())?;
+pub(super) fn read_message(bytes: &[u8], limits: Limits) -> Result<ParsedMessage, WireError> {
+    althing_types::codec::bounded("a consensus message", bytes, message_bytes_max(limits))?;
     let (kind, body) = bytes.split_first().ok_or(WireError::Kind(None))?;
-    Ok(Undescribed(match *kind {
+    Ok(ParsedMessage(match *kind {
         KIND_PROPOSAL => Wire::Proposal(exact("a proposal", body)?),
         KIND_VOTE => Wire::Vote(exact("a vote", body)?),
         KIND_ROUND_CHANGE => Wire::RoundChange(exact("a round change", body)?),
@@ -350,34 +343,26 @@ pub fn read_message(bytes: &[u8], limits: Limits) -> Result<Undescribed, WireErr
     }))
 }
 
-impl Undescribed {
-    /// Whether `peer` may send this message: it must be the signer, because only commit certificates are relayed.
-    pub fn is_of(&self, peer: &NodeId) -> bool {
+impl Unverified for ParsedMessage {
+    fn signer(&self) -> Option<NodeId> {
         let by = match &self.0 {
             Wire::Proposal(proposal) => &proposal.by,
             Wire::Vote(vote) => &vote.by,
             Wire::RoundChange(message) => &message.change.by,
-            Wire::Committed(_) => return true,
+            Wire::Committed(_) => return None,
         };
-        by.sealer.as_slice() == peer.as_bytes()
+        Some(NodeId::new(by.sealer.0))
     }
 
-    /// Whether reading it further means to read a block.
-    pub const fn has_block(&self) -> bool {
+    fn block_role(&self) -> Option<BlockRole> {
         match &self.0 {
-            Wire::Proposal(_) => true,
-            Wire::RoundChange(message) => !message.block.0.is_empty(),
-            Wire::Vote(_) | Wire::Committed(_) => false,
+            Wire::Proposal(_) => Some(BlockRole::Proposal),
+            Wire::RoundChange(message) => (!message.block.is_empty()).then_some(BlockRole::Handover),
+            Wire::Vote(_) | Wire::Committed(_) => None,
         }
     }
 
-    /// Whether it is a proposal.
-    pub const fn is_proposal(&self) -> bool {
-        matches!(self.0, Wire::Proposal(_))
-    }
-
-    /// How many signatures of others than these sealers are to be verified.
-    pub fn strangers(&self, sealers: &SealerSet) -> usize {
+    fn foreign_signatures(&self, sealers: &SealerSet) -> usize {
         let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {
             Wire::Proposal(proposal) => (&proposal.round_changes, &proposal.certificate),
             Wire::Vote(_) => (&[], &[]),
@@ -389,9 +374,34 @@ impl Undescribed {
         signed.filter(|by| !sealers.contains(&NodeId::new(by.sealer.0))).count()
     }
 
-    /// The message, its block described by the shell and compared with what the message says. Signatures are not checked here but by
-    /// [`crate::verify_message`].
-    pub fn describe(self, blocks: &dyn Blocks) -> Result<Message, WireError> {
+    fn verify(
+        self: Box<Self>,
+        recovery: Option<B256>,
+        blocks: &dyn Blocks,
+        suite: &dyn Suite,
+        domains: Domains,
+    ) -> Result<Verified, MessageRefusal> {
+        let message = self.describe(blocks)?;
+        // Before the signatures: under another recovery those of an honest sender would look forged.
+        if domains.recovery_of(message.slot().height) != recovery {
+            return Err(MessageRefusal::OtherRecovery);
+        }
+        verify_message(message, suite, domains).map_err(|error| MessageRefusal::Invalid {
+            name: error.name(),
+            error: error.into(),
+        })
+    }
+}
+
+impl From<WireError> for MessageRefusal {
+    fn from(error: WireError) -> Self {
+        Self::Malformed(error.into())
+    }
+}
+
+impl ParsedMessage {
+    /// Decodes the block and compares it with the hash in the message.
+    fn describe(self, blocks: &dyn Blocks) -> Result<Message, WireError> {
         match self.0 {
             Wire::Proposal(wire) => {
                 few("a proposal", wire.round_changes.len())?;
@@ -423,11 +433,11 @@ impl Undescribed {
     }
 }
 
-/// Reads a message at once, whoever sent it.
+/// Decodes a whole message without verifying it.
 pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn Blocks) -> Result<Message, WireError> {
     read_message(bytes, limits)?.describe(blocks)
 }
 
-pub(crate) fn exact<T: Decodable>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError> {
+pub(super) fn exact<T: Decodable>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError> {
     alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed(what, e))
 }

@@ -1,0 +1,164 @@
+//! PBFT's records in the vote log: everything a node signed, and its lock. Each is durable before its message is sent (spec/ledger.md 3).
+
+use std::sync::Arc;
+
+use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
+use althing_types::DecodeError;
+
+use super::wire::{WireCertificate, WireRoundChange, WireSigned, WireVote, at_most_one, exact};
+use super::{Proposal, RoundChange, Vote, VoteCertificate, WireError};
+use crate::{Candidate, Record};
+
+/// One record of the vote log. It holds the signatures themselves, and encoding is canonical, so what is re-sent after a
+/// restart is byte for byte what was sent before.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum SignedRecord {
+    /// Before a proposal leaves its leader: the proposal, which a restart must not contradict.
+    Proposed(Box<Proposal>),
+    /// Before PREPARE: the vote.
+    Prepare(Vote),
+    /// Before COMMIT: the vote, the prepared certificate it stands on, and the full block.
+    Commit {
+        vote: Vote,
+        /// The lock.
+        certificate: Arc<VoteCertificate>,
+        /// The block; none when an earlier record of this height holds it.
+        candidate: Option<Candidate>,
+    },
+    /// Before ROUND-CHANGE: the new view, signed. Its claim is proven by the Commit record of that view.
+    RoundChange(RoundChange),
+}
+
+/// Why bytes are no record. The vote log is this node's own, so this is damage: the node abstains.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RecordError {
+    /// No kind byte, or one nobody writes.
+    #[error("records of the vote log are of kind 1 to 6, found {0:?}")]
+    Kind(Option<u8>),
+    /// Not RLP of that kind.
+    #[error(transparent)]
+    Decode(#[from] DecodeError),
+    /// A part that is no part of a message.
+    #[error("a record of the vote log holds what is no message: {0}")]
+    Message(#[from] WireError),
+}
+
+const KIND_PROPOSED: u8 = 1;
+const KIND_PREPARE: u8 = 2;
+const KIND_COMMIT: u8 = 3;
+const KIND_ROUND_CHANGE: u8 = 4;
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct StoredProposal {
+    candidate: Candidate,
+    view: u64,
+    by: WireSigned,
+    round_changes: Vec<WireRoundChange>,
+    certificate: Vec<WireCertificate>,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct StoredCommit {
+    vote: WireVote,
+    certificate: WireCertificate,
+    candidate: Vec<Candidate>,
+}
+
+impl SignedRecord {
+    /// The height the record belongs to: it may be dropped once the ledger has reached that height.
+    pub const fn height(&self) -> u64 {
+        match self {
+            Self::Proposed(proposal) => proposal.candidate.height,
+            Self::Prepare(vote) | Self::Commit { vote, .. } => vote.slot.height,
+            Self::RoundChange(change) => change.slot.height,
+        }
+    }
+
+    /// The record's bytes.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::with_capacity(256);
+        match self {
+            Self::Proposed(proposal) => {
+                out.push(KIND_PROPOSED);
+                let Proposal {
+                    view,
+                    candidate,
+                    by,
+                    round_changes,
+                    certificate,
+                } = proposal.as_ref();
+                let stored = StoredProposal {
+                    candidate: candidate.clone(),
+                    view: *view,
+                    by: by.into(),
+                    round_changes: round_changes.iter().map(Into::into).collect(),
+                    certificate: certificate.iter().map(|c| c.as_ref().into()).collect(),
+                };
+                stored.encode(&mut out);
+            }
+            Self::Prepare(vote) => {
+                out.push(KIND_PREPARE);
+                WireVote::from(vote).encode(&mut out);
+            }
+            Self::Commit {
+                vote,
+                certificate,
+                candidate,
+            } => {
+                out.push(KIND_COMMIT);
+                let candidate = candidate.iter().cloned().collect();
+                let certificate = certificate.as_ref().into();
+                StoredCommit {
+                    vote: vote.into(),
+                    certificate,
+                    candidate,
+                }
+                .encode(&mut out);
+            }
+            Self::RoundChange(change) => {
+                out.push(KIND_ROUND_CHANGE);
+                WireRoundChange::from(change).encode(&mut out);
+            }
+        }
+        out
+    }
+
+    /// Reads a record back.
+    pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
+        let (kind, body) = bytes.split_first().ok_or(RecordError::Kind(None))?;
+        match *kind {
+            KIND_PROPOSED => {
+                let stored: StoredProposal = exact("a proposal record", body)?;
+                Ok(Self::Proposed(Box::new(Proposal {
+                    view: stored.view,
+                    candidate: stored.candidate,
+                    by: stored.by.into(),
+                    round_changes: stored.round_changes.into_iter().map(Into::into).collect(),
+                    certificate: at_most_one(stored.certificate)?,
+                })))
+            }
+            KIND_PREPARE => Ok(Self::Prepare(exact::<WireVote>("a prepare record", body)?.try_into()?)),
+            KIND_COMMIT => {
+                let stored: StoredCommit = exact("a commit record", body)?;
+                Ok(Self::Commit {
+                    vote: stored.vote.try_into()?,
+                    certificate: Arc::new(stored.certificate.try_into()?),
+                    candidate: stored.candidate.into_iter().next(),
+                })
+            }
+            KIND_ROUND_CHANGE => Ok(Self::RoundChange(
+                exact::<WireRoundChange>("a round change record", body)?.into(),
+            )),
+            kind => Err(RecordError::Kind(Some(kind))),
+        }
+    }
+}
+
+impl From<SignedRecord> for Record {
+    fn from(record: SignedRecord) -> Self {
+        Self::Signed {
+            height: record.height(),
+            bytes: record.encode().into(),
+        }
+    }
+}

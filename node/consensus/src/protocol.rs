@@ -1,0 +1,87 @@
+//! The interface between a consensus protocol and its hosts, the node and the simulator.
+
+use std::fmt::Debug;
+use std::sync::Arc;
+
+use alloy_primitives::B256;
+use althing_crypto::{HashFn, NodeKey, Suite};
+use althing_types::genesis::ConsensusKind;
+use althing_types::{CommitCertificate, DecodeError, FaultModel, NodeId, SealerSet};
+
+use crate::{ConsensusStatus, Domains, Input, Limits, MessageRefusal, Now, Output, Settings, Unverified};
+
+/// The stateless part of a protocol: its formats, its checks and the constructor of its state machine.
+pub trait Protocol: Debug + Sync {
+    fn kind(&self) -> ConsensusKind;
+
+    /// Follows from the kind, because operator and governance need it without linking this crate.
+    fn fault_model(&self) -> FaultModel {
+        self.kind().fault_model()
+    }
+
+    /// Creates the state machine for the ledger with this genesis hash. It does nothing before [`Input::Start`].
+    fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus>;
+
+    /// Parses a peer's bytes within `limits`, without decoding a block or verifying a signature.
+    fn read_message(&self, bytes: &[u8], limits: Limits) -> Result<Box<dyn Unverified>, MessageRefusal>;
+
+    /// Validates the bytes of a [`crate::Record::Signed`] and returns its height.
+    fn record_height(&self, bytes: &[u8]) -> Result<u64, DecodeError>;
+
+    /// Verifies that `sealers` committed the block that the certificate names. The caller compares that block with its own.
+    fn verify_certificate(
+        &self,
+        certificate: &CommitCertificate,
+        suite: &dyn Suite,
+        domains: Domains,
+        sealers: &SealerSet,
+    ) -> Result<(), CertificateError>;
+}
+
+/// The state machine of one group on one node.
+///
+/// The host feeds inputs one at a time and starts the outputs in the order given. It may complete them later and in parallel where an
+/// output's description allows it.
+pub trait Consensus: Debug + Send {
+    fn step(&mut self, now: Now, input: Input) -> Vec<Output>;
+
+    /// For RPC, metrics and readiness.
+    fn status(&self) -> ConsensusStatus;
+}
+
+/// Why a commit certificate proves nothing.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum CertificateError {
+    /// Too few sealers signed.
+    #[error("the certificate of height {height} has {found} signatures, the quorum is {quorum}")]
+    TooFew {
+        height: u64,
+        /// How many there are.
+        found: usize,
+        /// How many there must be.
+        quorum: usize,
+    },
+    /// More signatures than sealers, sealers not ascending, or one twice.
+    #[error("the signatures of the certificate of height {height} must ascend by sealer, at {sealer} they do not")]
+    Unordered {
+        height: u64,
+        /// The first sealer out of order.
+        sealer: u64,
+    },
+    /// A position outside the set of that height.
+    #[error("the certificate of height {height} names sealer {sealer}, there are {sealers}")]
+    NoSuchSealer {
+        height: u64,
+        /// The position.
+        sealer: u64,
+        /// The size of the set.
+        sealers: usize,
+    },
+    /// A signature that does not hold.
+    #[error("sealer {} did not sign the certificate of height {height}", node.short())]
+    Signature {
+        height: u64,
+        /// The claimed signer.
+        node: Box<NodeId>,
+    },
+}
