@@ -286,7 +286,7 @@ tests:
         values: 0+5x60
       - series: althing_genesis_differs{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
         values: 1x60
-      - series: althing_reconcile_errors_total{kind="Node", reason="Conflict", namespace="althing-system"}
+      - series: althing_reconcile_errors_total{kind="Status", reason="Conflict", namespace="althing-system"}
         values: 0+1x60
     alert_rule_test:
       - eval_time: 20m
@@ -334,9 +334,9 @@ tests:
       - eval_time: 50m
         alertname: AlthingReconcileErrors
         exp_alerts:
-          - exp_labels: {kind: Node, reason: Conflict, severity: warning}
+          - exp_labels: {kind: Status, reason: Conflict, severity: warning}
             exp_annotations:
-              summary: "The operator keeps failing on Node: Conflict"
+              summary: "The operator keeps failing on Status: Conflict"
               description: "`kubectl althing why -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/operations/alerts.md#althingreconcileerrors"
 
   - name: a node without a pod, one that was voted out, and a namespace that is too large

@@ -13,6 +13,10 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
+use crate::apply::WriteError;
+use crate::child::ChildKind;
+use crate::world::Kind;
+
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct ObjectLabels {
     namespace: String,
@@ -59,6 +63,38 @@ struct BlockedLabels {
 struct ErrorLabels {
     kind: String,
     reason: String,
+}
+
+/// A failure that `althing_reconcile_errors_total` counts.
+#[derive(Clone, Copy, Debug)]
+pub enum Failure<'a> {
+    Namespace(&'a WriteError),
+    Step(&'a WriteError),
+    Child(ChildKind, &'a WriteError),
+    Pod(&'a WriteError),
+    Status(&'a WriteError),
+    ForbiddenNamespace,
+    UnreadableManifest(Kind),
+    UnsentVote,
+}
+
+impl Failure<'_> {
+    fn labels(self) -> ErrorLabels {
+        let labels = |kind: &str, reason: &str| ErrorLabels {
+            kind: kind.to_owned(),
+            reason: reason.to_owned(),
+        };
+        match self {
+            Self::Namespace(error) => labels("Namespace", error.reason()),
+            Self::Step(error) => labels("Step", error.reason()),
+            Self::Child(kind, error) => labels(kind.kind(), error.reason()),
+            Self::Pod(error) => labels("Pod", error.reason()),
+            Self::Status(error) => labels("Status", error.reason()),
+            Self::ForbiddenNamespace => labels("Namespace", "Forbidden"),
+            Self::UnreadableManifest(kind) => labels(&format!("{kind:?}"), "Unreadable"),
+            Self::UnsentVote => labels("Vote", "Unsent"),
+        }
+    }
 }
 
 /// Everything the operator counts.
@@ -187,12 +223,8 @@ impl Metrics {
     }
 
     /// A write failed.
-    pub fn failed(&self, kind: &str, reason: &str) {
-        let labels = ErrorLabels {
-            kind: kind.to_owned(),
-            reason: reason.to_owned(),
-        };
-        self.errors.get_or_create(&labels).inc();
+    pub fn failed(&self, failure: Failure<'_>) {
+        self.errors.get_or_create(&failure.labels()).inc();
     }
 
     /// Shows what a plan says of a namespace, and nothing else of it.
@@ -215,7 +247,7 @@ impl Metrics {
                     namespace: namespace.to_owned(),
                     kind: kind.to_owned(),
                     name: name.to_owned(),
-                    r#type: format!("{:?}", condition.kind),
+                    r#type: condition_label(condition.kind),
                 };
                 self.conditions
                     .get_or_create(&labels)
@@ -286,6 +318,10 @@ impl Metrics {
     }
 }
 
+fn condition_label(kind: ConditionType) -> String {
+    format!("{kind:?}")
+}
+
 fn blocked(namespace: &str, disruption: &Disruption) -> Option<BlockedLabels> {
     match &disruption.verdict {
         Verdict::Blocked { rule, .. } => Some(BlockedLabels {
@@ -305,20 +341,73 @@ mod tests {
 
     use super::*;
 
+    const ALERT_TESTS: [&str; 2] = [
+        include_str!("../../../deploy/monitoring/tests/alerts.yaml"),
+        include_str!("../../../deploy/monitoring/tests/certificates.yaml"),
+    ];
+
+    /// The labels of each input series of a metric.
+    fn input_series(metric: &str) -> Vec<HashMap<&'static str, &'static str>> {
+        let start = format!("althing_{metric}{{");
+        let series = ALERT_TESTS.into_iter().flat_map(|file| file.split(&start).skip(1));
+        let series = series.map(|rest| {
+            let pairs = rest.split_once('}').unwrap().0.split(',');
+            let pairs = pairs.map(|pair| pair.split_once('=').unwrap());
+            pairs
+                .map(|(key, value)| (key.trim(), value.trim_matches('"')))
+                .collect()
+        });
+        let series: Vec<_> = series.collect();
+        assert!(!series.is_empty(), "{metric}");
+        series
+    }
+
     #[test]
-    fn alert_tests_use_the_label_that_is_emitted() {
-        let disruption = Disruption {
-            node: NodeName::new("node-3").unwrap(),
-            reason: DisruptionReason::MachineDrained,
-            verdict: Verdict::Blocked {
-                rule: Rule::QuorumFirst,
-                why: String::new(),
-            },
+    fn alert_tests_feed_only_emitted_rules() {
+        let emitted = Rule::ALL.map(|rule| {
+            let disruption = Disruption {
+                node: NodeName::new("node-3").unwrap(),
+                reason: DisruptionReason::MachineDrained,
+                verdict: Verdict::Blocked {
+                    rule,
+                    why: String::new(),
+                },
+            };
+            blocked("trade", &disruption).unwrap().rule
+        });
+        for labels in input_series("disruption_blocked") {
+            assert!(emitted.iter().any(|rule| rule == labels["rule"]), "{labels:?}");
+        }
+    }
+
+    #[test]
+    fn alert_tests_feed_only_emitted_kinds_and_conditions() {
+        let conditions = input_series("object_condition");
+        for labels in &conditions {
+            let kind = serde_json::from_value(labels["type"].into()).unwrap();
+            assert_eq!(condition_label(kind), labels["type"]);
+        }
+        let mut certificates = input_series("certificate_not_after_seconds");
+        // Nodes emit a metric of the same name, with the label `use`.
+        certificates.retain(|labels| !labels.contains_key("use"));
+        for labels in conditions.iter().chain(&certificates) {
+            let object = ObjectRef::new(labels["kind"], labels["name"]).unwrap();
+            assert_eq!(object.kind(), labels["kind"]);
+        }
+    }
+
+    #[test]
+    fn alert_tests_feed_only_emitted_failures() {
+        let conflict = WriteError::Conflict {
+            what: String::new(),
+            why: String::new(),
         };
-        let label = format!("rule={:?}", blocked("trade", &disruption).unwrap().rule);
-        assert!(
-            include_str!("../../../deploy/monitoring/tests/alerts.yaml").contains(&label),
-            "{label}"
-        );
+        let emitted = Failure::Status(&conflict).labels();
+        for labels in input_series("reconcile_errors_total") {
+            assert_eq!(
+                [labels["kind"], labels["reason"]],
+                [emitted.kind.as_str(), emitted.reason.as_str()]
+            );
+        }
     }
 }

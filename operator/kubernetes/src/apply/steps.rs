@@ -35,8 +35,7 @@ const SIDE_BY_SIDE: usize = 16;
 pub struct StepFailure {
     /// The object whose step it was.
     pub object: ObjectRef,
-    /// The step, in words.
-    pub step: String,
+    pub step: Step,
     pub error: WriteError,
 }
 
@@ -70,7 +69,7 @@ impl Steps<'_> {
                     Ok(()) => done += 1,
                     Err(error) => failures.push(StepFailure {
                         object,
-                        step: step.to_string(),
+                        step: step.clone(),
                         error,
                     }),
                 }

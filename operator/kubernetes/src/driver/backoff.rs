@@ -7,6 +7,8 @@ use alloy_primitives::{B256, keccak256};
 use althing_operator::status::{ObjectRef, Progress};
 use jiff::Timestamp;
 
+use super::backoff_key::BackoffKey;
+
 /// The first pause.
 const FIRST: Duration = Duration::from_secs(1);
 /// The longest pause.
@@ -14,7 +16,7 @@ const LONGEST: Duration = Duration::from_secs(300);
 
 /// The failures of the objects of one namespace.
 #[derive(Clone, Debug, Default)]
-pub struct Backoff(BTreeMap<String, Failures>);
+pub struct Backoff(BTreeMap<BackoffKey, Failures>);
 
 #[derive(Clone, Debug)]
 struct Failures {
@@ -28,15 +30,21 @@ struct Failures {
 impl Backoff {
     /// Whether the object may be tried now with this content. A pause belongs to the content that was refused: what was corrected is
     /// tried at once.
-    pub fn is_open(&self, object: &str, content: &str, now: Timestamp) -> bool {
-        let failures = self.0.get(object);
+    pub(super) fn is_open(&self, key: &BackoffKey, content: &str, now: Timestamp) -> bool {
+        let failures = self.0.get(key);
         failures.is_none_or(|failures| now >= failures.until || failures.content != keccak256(content))
     }
 
     /// It failed; and what people are told of it, on which object, until it succeeds.
-    pub fn failed(&mut self, object: &str, content: &str, now: Timestamp, told: Option<(ObjectRef, Progress)>) {
+    pub(super) fn failed(
+        &mut self,
+        key: BackoffKey,
+        content: &str,
+        now: Timestamp,
+        told: Option<(ObjectRef, Progress)>,
+    ) {
         let content = keccak256(content);
-        let before = self.0.get(object).filter(|failures| failures.content == content);
+        let before = self.0.get(&key).filter(|failures| failures.content == content);
         let count = before.map_or(0, |failures| failures.count);
         let pause = FIRST.saturating_mul(1 << count.min(16)).min(LONGEST);
         let failures = Failures {
@@ -45,26 +53,26 @@ impl Backoff {
             until: now + pause,
             told,
         };
-        self.0.insert(object.to_owned(), failures);
+        self.0.insert(key, failures);
     }
 
     /// The user-facing status of each failure, by object.
-    pub fn told(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
+    pub(super) fn told(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
         self.0.values().filter_map(|failures| failures.told.as_ref())
     }
 
     /// Whether nothing has failed lately.
-    pub fn is_empty(&self) -> bool {
+    pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Forgets objects that are not wanted any more.
-    pub fn retain(&mut self, is_wanted: impl Fn(&str) -> bool) {
-        self.0.retain(|object, _| is_wanted(object));
+    pub(super) fn retain(&mut self, is_wanted: impl Fn(&BackoffKey) -> bool) {
+        self.0.retain(|key, _| is_wanted(key));
     }
 
     /// How long until the first object may be tried again.
-    pub fn next(&self, now: Timestamp) -> Option<Duration> {
+    pub(super) fn next(&self, now: Timestamp) -> Option<Duration> {
         let first = self.0.values().map(|failures| failures.until).min()?;
         Some(Duration::try_from(first.duration_since(now)).unwrap_or_default())
     }
@@ -77,23 +85,30 @@ mod tests {
 
     use super::*;
 
+    fn key(name: &str) -> BackoffKey {
+        BackoffKey::Child {
+            kind: "Service",
+            name: name.to_owned(),
+        }
+    }
+
     #[test]
     fn pauses_double_up_to_five_minutes_and_success_forgets_them() {
         let now = Timestamp::UNIX_EPOCH;
         let mut backoff = Backoff::default();
         let mut pauses = vec![];
         for _ in 0..11 {
-            backoff.failed("x", "", now, None);
+            backoff.failed(key("x"), "", now, None);
             pauses.push(backoff.next(now).unwrap().as_secs());
         }
         assert_eq!(pauses, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
-        assert!(!backoff.is_open("x", "", now) && backoff.is_open("y", "", now));
+        assert!(!backoff.is_open(&key("x"), "", now) && backoff.is_open(&key("y"), "", now));
         assert!(
-            backoff.is_open("x", "corrected", now),
+            backoff.is_open(&key("x"), "corrected", now),
             "another content is tried at once"
         );
         backoff.retain(|_| false);
-        assert!(backoff.is_open("x", "", now) && backoff.next(now).is_none());
+        assert!(backoff.is_open(&key("x"), "", now) && backoff.next(now).is_none());
     }
 
     #[test]
@@ -103,10 +118,10 @@ mod tests {
             (ObjectRef::Node(NodeName::new("n").unwrap()), progress)
         };
         let mut backoff = Backoff::default();
-        backoff.failed("x", "", Timestamp::UNIX_EPOCH, Some(told("first")));
-        backoff.failed("x", "", Timestamp::UNIX_EPOCH, Some(told("second")));
+        backoff.failed(key("x"), "", Timestamp::UNIX_EPOCH, Some(told("first")));
+        backoff.failed(key("x"), "", Timestamp::UNIX_EPOCH, Some(told("second")));
         assert_eq!(backoff.told().collect::<Vec<_>>(), [&told("second")]);
-        backoff.retain(|object| object != "x");
+        backoff.retain(|found| *found != key("x"));
         assert_eq!(backoff.told().count(), 0);
     }
 }

@@ -10,9 +10,10 @@ use tracing::warn;
 
 use super::Context;
 use crate::apply::{Made, Target, WriteError};
-use crate::child::Family;
+use crate::child::{ChildKind, Family};
 use crate::diff::metadata_patch;
 use crate::mark::{self, KIND, NAME};
+use crate::metrics::Failure;
 use crate::world::Shelf;
 
 /// The namespaces that had another operator's mark when they were last looked at, each with that operator's namespace.
@@ -87,7 +88,7 @@ async fn write_mark(
         // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
         Err(error @ (WriteError::Refused { .. } | WriteError::Forbidden { .. })) => {
             warn!(%namespace, "{error}");
-            context.metrics.failed("ConfigMap", error.reason());
+            context.metrics.failed(Failure::Child(ChildKind::ConfigMap, &error));
             return Ok(mark::last_writer(shelf).filter(|holder| found.is_none() && holder != own));
         }
         Err(error) => return Err(error),

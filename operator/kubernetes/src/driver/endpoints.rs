@@ -13,6 +13,7 @@ use tracing::warn;
 
 use super::look::{Look, Picture};
 use crate::apply::Target;
+use crate::metrics::Failure;
 use crate::names;
 use crate::placement::{GROUP_NAMES_BYTES, group_names};
 use crate::world::{Item, Kind};
@@ -49,7 +50,7 @@ pub(super) async fn label(look: &Look<'_>, picture: &Picture) {
             Ok(()) => context.metrics.wrote(),
             Err(error) => {
                 warn!(%namespace, %node, "{error}");
-                context.metrics.failed("Pod", error.reason());
+                context.metrics.failed(Failure::Pod(&error));
                 context.queue.push_after(namespace, RETRY);
             }
         }

@@ -11,8 +11,10 @@ use tracing::{info, warn};
 
 use super::look::{Look, Picture};
 use crate::apply::Target;
+use crate::child::ChildKind;
 use crate::diff::metadata_patch;
 use crate::lower::Lowering;
+use crate::metrics::Failure;
 use crate::names::{self, label};
 use crate::world::{Entry, Item, Kind};
 
@@ -42,7 +44,7 @@ pub(super) async fn settle(look: &Look<'_>, picture: &Picture, lowering: &Loweri
             }
             Err(error) => {
                 warn!(%namespace, %object, "{error}");
-                context.metrics.failed("Secret", error.reason());
+                context.metrics.failed(Failure::Child(ChildKind::Secret, &error));
                 context.queue.push_after(namespace, RETRY);
             }
         }

@@ -16,6 +16,7 @@ use jiff::Timestamp;
 use tracing::{debug, info, warn};
 
 use super::admission::DryRuns;
+use super::backoff_key::BackoffKey;
 use super::claim::claim;
 use super::context::Remembered;
 use super::failures::{Failures, told};
@@ -27,6 +28,7 @@ use crate::ask::Pace;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Withheld, Writes};
 use crate::lower::{LiveFacts, Lowering, lower};
+use crate::metrics::Failure;
 use crate::names;
 use crate::observe::{Gathered, Seen, gather, live_children, observe, proven_images};
 use crate::placement::placement;
@@ -79,7 +81,7 @@ pub async fn look(context: &Context, namespace: &str) -> Option<Duration> {
     };
     if context.world.is_forbidden(namespace) {
         warn!(%namespace, "not reconciled: the operator may not list its objects; install the operator's Role there again");
-        context.metrics.failed("Namespace", "Forbidden");
+        context.metrics.failed(Failure::ForbiddenNamespace);
         // The absence of its series fires AlthingNamespaceWithoutOperator.
         context.metrics.forget(namespace);
         return Some(WAITING);
@@ -176,9 +178,9 @@ impl Look<'_> {
     /// The API server cannot be read: nothing is planned on half a picture.
     fn unseen(&mut self, error: &WriteError) -> Duration {
         warn!(namespace = %self.namespace, "{error}");
-        self.context.metrics.failed("Namespace", error.reason());
+        self.context.metrics.failed(Failure::Namespace(error));
         let now = Timestamp::now();
-        self.backoff.failed("the picture", "", now, None);
+        self.backoff.failed(BackoffKey::ReadNamespace, "", now, None);
         self.backoff.next(now).unwrap_or(UNWATCHED)
     }
 
@@ -297,7 +299,9 @@ impl Look<'_> {
             .iter()
             .filter_map(|status| picture.gathered.manifests.metadata(&status.object));
         let generations = format!("{:?}", manifests.map(|it| it.generation).collect::<Vec<_>>());
-        let open = |step: &&Step| self.backoff.is_open(&step.to_string(), &generations, picture.now);
+        let open = |step: &&Step| {
+            BackoffKey::of_step(step).is_none_or(|key| self.backoff.is_open(&key, &generations, picture.now))
+        };
         let mut steps: Vec<Step> = picture.plan.steps.iter().filter(open).cloned().collect();
         let is_dated = |step: &Step| matches!(step, Step::IssueCertificate(_));
         if steps.iter().any(is_dated)
@@ -308,7 +312,9 @@ impl Look<'_> {
             for step in steps.extract_if(.., |step| is_dated(step)) {
                 let held = Progress::Reconciling(Obstacle::new(Reason::DependencyNotReady, text.clone()));
                 let told = object_of(&step).map(|object| (object, held));
-                self.backoff.failed(&step.to_string(), &generations, picture.now, told);
+                if let Some(key) = BackoffKey::of_step(&step) {
+                    self.backoff.failed(key, &generations, picture.now, told);
+                }
             }
         }
         let carrier = Steps {
@@ -325,9 +331,11 @@ impl Look<'_> {
         }
         for failure in failed {
             warn!(namespace = %self.namespace, object = %failure.object, "{}", failure.error);
-            self.context.metrics.failed("Step", failure.error.reason());
+            self.context.metrics.failed(Failure::Step(&failure.error));
             let told = told(&failure.object, &failure.error);
-            self.backoff.failed(&failure.step, &generations, picture.now, told);
+            if let Some(key) = BackoffKey::of_step(&failure.step) {
+                self.backoff.failed(key, &generations, picture.now, told);
+            }
         }
         done
     }
@@ -368,10 +376,10 @@ impl Look<'_> {
                     }
                     Err(error) => {
                         warn!(%namespace, %object, "{error}");
-                        context.metrics.failed(kind.kind(), error.reason());
+                        context.metrics.failed(Failure::Child(kind, &error));
                         let content = apply.child.body.to_string();
                         self.backoff
-                            .failed(&key(&apply.child), &content, now, told(object, &error));
+                            .failed(BackoffKey::of_child(&apply.child), &content, now, told(object, &error));
                         lacking.insert(object.clone());
                     }
                 }
@@ -391,15 +399,15 @@ impl Look<'_> {
                         .remove(namespace, Kind::Child(delete.kind), &delete.name, Some(&delete.uid));
                     written += 1;
                 }
-                Err(error) => self.context.metrics.failed(delete.kind.kind(), error.reason()),
+                Err(error) => self.context.metrics.failed(Failure::Child(delete.kind, &error)),
             }
         }
         if written == 0 {
-            let wanted: BTreeSet<String> = writes.apply.iter().map(|apply| key(&apply.child)).collect();
-            let steps: BTreeSet<String> = picture.plan.steps.iter().map(ToString::to_string).collect();
-            let acts: BTreeSet<String> = picture.plan.acts.iter().map(ToString::to_string).collect();
-            self.backoff
-                .retain(|object| wanted.contains(object) || steps.contains(object) || acts.contains(object));
+            let children = writes.apply.iter().map(|apply| BackoffKey::of_child(&apply.child));
+            let steps = picture.plan.steps.iter().filter_map(BackoffKey::of_step);
+            let acts = picture.plan.acts.iter().map(BackoffKey::of_act);
+            let pending: BTreeSet<_> = children.chain(steps).chain(acts).collect();
+            self.backoff.retain(|key| pending.contains(key));
         }
         written
     }
@@ -420,14 +428,17 @@ impl Look<'_> {
             warn!(namespace = %self.namespace, %object, "{text}");
             let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
             self.backoff.failed(
-                &key(child),
+                BackoffKey::of_child(child),
                 &child.body.to_string(),
                 now,
                 Some((object.clone(), progress)),
             );
             return false;
         }
-        if !self.backoff.is_open(&key(child), &child.body.to_string(), now) {
+        if !self
+            .backoff
+            .is_open(&BackoffKey::of_child(child), &child.body.to_string(), now)
+        {
             lacking.insert(object.clone());
             return false;
         }
@@ -445,7 +456,7 @@ impl Look<'_> {
         for unreadable in &picture.gathered.unreadable {
             let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
             warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is passed over: {why}");
-            self.context.metrics.failed(&format!("{kind:?}"), "Unreadable");
+            self.context.metrics.failed(Failure::UnreadableManifest(kind));
         }
         if !picture.is_unasked {
             statuses::write(self, picture, &plan.statuses).await;
@@ -494,10 +505,6 @@ fn what_differed(apply: &Apply) -> String {
         [] => "it was missing".to_owned(),
         fields => fields.join(", "),
     }
-}
-
-fn key(child: &Child) -> String {
-    format!("{}/{}", child.kind, child.name)
 }
 
 /// The nodes whose eviction is allowed now.

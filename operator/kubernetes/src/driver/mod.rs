@@ -2,6 +2,7 @@
 
 mod admission;
 mod backoff;
+mod backoff_key;
 mod claim;
 mod context;
 mod endpoints;

@@ -14,6 +14,7 @@ use super::rounds;
 use crate::apply::{Target, WriteError};
 use crate::child::ChildKind;
 use crate::lower::PodProcess;
+use crate::metrics::Failure;
 use crate::names::{self, annotation};
 use crate::world::{Entry, Item, Kind, PodFacts, StatefulSetFacts};
 
@@ -160,7 +161,7 @@ async fn delete(look: &mut Look<'_>, picture: &Picture, pod: &Outdated<'_>) {
                 .await;
         }
         Err(error) => {
-            look.context.metrics.failed("Pod", error.reason());
+            look.context.metrics.failed(Failure::Pod(&error));
             if matches!(error, WriteError::Refused { .. } | WriteError::Forbidden { .. }) {
                 warn!(%namespace, %node, "{error}");
                 look.dry_runs.refuse(node, &error);

@@ -9,6 +9,7 @@ use tracing::warn;
 
 use super::look::{Look, Picture};
 use crate::apply::Target;
+use crate::metrics::Failure;
 use crate::world::Kind;
 
 /// Statuses on their way at the same time.
@@ -32,7 +33,7 @@ async fn one(look: &Look<'_>, picture: &Picture, statuses: &[ObjectStatus], writ
     let name = write.object.name();
     if let Err(error) = look.context.writer.status(namespace, &target, name, &write.body).await {
         warn!(%namespace, object = %write.object, "{error}");
-        look.context.metrics.failed("Status", error.reason());
+        look.context.metrics.failed(Failure::Status(&error));
         look.context.queue.push_after(namespace, RETRY);
         return;
     }

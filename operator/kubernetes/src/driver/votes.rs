@@ -5,9 +5,11 @@ use althing_operator::name::AgencyName;
 use althing_operator::plan::Identity;
 use tracing::{info, warn};
 
+use super::backoff_key::BackoffKey;
 use super::look::{Look, Picture};
 use super::rounds::{Asking, Doors, doors};
 use crate::ask::{AskError, send};
+use crate::metrics::Failure;
 use crate::names;
 
 /// Brings what the plan has an agency do. It is done when a chain shows it, which the next round of questions tells; until then it is
@@ -18,7 +20,7 @@ pub(super) async fn cast(look: &mut Look<'_>, picture: &Picture) {
     }
     let doors = doors(&picture.gathered.manifests, &picture.shelf);
     for ((_, agency), acts) in by_account(&picture.plan.acts) {
-        let due = |act: &&Act| look.backoff.is_open(&act.to_string(), "", picture.now);
+        let due = |act: &&Act| look.backoff.is_open(&BackoffKey::of_act(act), "", picture.now);
         let Some(first) = acts.first().filter(due) else {
             continue;
         };
@@ -28,8 +30,8 @@ pub(super) async fn cast(look: &mut Look<'_>, picture: &Picture) {
                 .for_each(|act| info!(namespace = %look.namespace, "sent: {act}")),
             Err(error) => {
                 warn!(namespace = %look.namespace, "{first} is not sent yet: {error}");
-                look.context.metrics.failed("Vote", "Unsent");
-                look.backoff.failed(&first.to_string(), "", picture.now, None);
+                look.context.metrics.failed(Failure::UnsentVote);
+                look.backoff.failed(BackoffKey::of_act(first), "", picture.now, None);
             }
         }
     }

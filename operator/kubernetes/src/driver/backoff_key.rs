@@ -1,0 +1,77 @@
+//! Identifies a failed operation across reconciliations.
+
+use alloy_primitives::B256;
+use althing_governance::{ChangeId, Subject};
+use althing_operator::governance::{Act, Call};
+use althing_operator::name::{AgencyName, GroupName};
+use althing_operator::plan::{Identity, Step};
+use althing_types::NodeId;
+
+use crate::child::Child;
+
+/// Of several failures of one object, its status shows the first in this order.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum BackoffKey {
+    Child { kind: &'static str, name: String },
+    Attest(Identity),
+    IssueCertificate { subject: Identity, issuer: Identity },
+    StoreCertificate(Identity),
+    CreateRequest(Identity),
+    CreateKey(Identity),
+    RecordGenesis(GroupName, B256),
+    Call(GroupName, AgencyName, CallKey),
+    ReadNamespace,
+}
+
+/// A governance call without its heights and deadlines, which change from plan to plan and would reset the back-off.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum CallKey {
+    Vote { subject: Subject, number: u64 },
+    Withdraw(Subject),
+    Advance(ChangeId),
+    RequestLease(NodeId),
+    ReturnLease(NodeId),
+}
+
+impl BackoffKey {
+    pub(super) fn of_child(child: &Child) -> Self {
+        Self::Child {
+            kind: child.kind.kind(),
+            name: child.name.clone(),
+        }
+    }
+
+    /// `None` for the steps of files and processes, which are lowered to children.
+    pub(super) fn of_step(step: &Step) -> Option<Self> {
+        Some(match step {
+            Step::MakeKey(order) => Self::CreateKey(order.identity.clone()),
+            Step::MakeRequest(order) => Self::CreateRequest(order.identity.clone()),
+            Step::IssueCertificate(order) => Self::IssueCertificate {
+                subject: order.subject.clone(),
+                issuer: order.issuer.clone(),
+            },
+            Step::KeepCertificate { subject, .. } => Self::StoreCertificate(subject.clone()),
+            Step::Attest(order) => Self::Attest(order.signer.clone()),
+            Step::RecordGenesis(record) => Self::RecordGenesis(record.group.clone(), record.hash),
+            Step::WriteFile(_)
+            | Step::StartProcess(_)
+            | Step::RestartProcess(_)
+            | Step::AmendProcess(_)
+            | Step::StopProcess(_) => return None,
+        })
+    }
+
+    pub(super) fn of_act(act: &Act) -> Self {
+        let call = match &act.call {
+            Call::Vote { ballot, .. } => CallKey::Vote {
+                subject: ballot.wish.subject(),
+                number: ballot.number,
+            },
+            Call::Withdraw { subject, .. } => CallKey::Withdraw(subject.clone()),
+            Call::Advance(id) => CallKey::Advance(*id),
+            Call::AskLease(request) => CallKey::RequestLease(request.node),
+            Call::ReturnLease { node, .. } => CallKey::ReturnLease(*node),
+        };
+        Self::Call(act.group.clone(), act.agency.clone(), call)
+    }
+}
