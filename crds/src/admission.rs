@@ -15,16 +15,16 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 
 use crate::{ALLOW_DELETE_ANNOTATION, GROUP, KEEP_LABEL, VERSION};
 
-/// Kubernetes' own users that delete what is gone already: the namespace, or the owner. The last one is who both are where the
+/// The controllers that clean up after a deleted namespace or owner. Both act as the last user where the
 /// controller manager runs without service accounts of their own.
-const KUBERNETES: [&str; 3] = [
+const SYSTEM_USERS: [&str; 3] = [
     "system:serviceaccount:kube-system:namespace-controller",
     "system:serviceaccount:kube-system:generic-garbage-collector",
     "system:kube-controller-manager",
 ];
 
 /// A kind that is protected from deletion, and the message of the refusal.
-struct Kept {
+struct DeletionGuard {
     /// Of policy and binding, before the group.
     name: &'static str,
     api_group: &'static str,
@@ -35,13 +35,13 @@ struct Kept {
     is_labelled: bool,
     /// CEL: whether `oldObject` is needed, as by taking part in a live group.
     is_live: &'static str,
-    /// Said when the expression below cannot be computed.
+    /// The fallback for when `message_expression` cannot be evaluated.
     message: &'static str,
-    /// CEL: what is said, in one line.
+    /// CEL: the message, in one line.
     message_expression: &'static str,
 }
 
-const NODES: Kept = Kept {
+const NODES: DeletionGuard = DeletionGuard {
     name: "live-ledgernodes",
     api_group: GROUP,
     api_version: VERSION,
@@ -53,11 +53,11 @@ const NODES: Kept = Kept {
     message: "the node takes part in live groups: make it a free node of them first, or annotate it althing.dev/allow-delete=true",
     message_expression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') \
         + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, \
-        role: Free). If it is to go all the same: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' \
+        role: Free). To delete it anyway: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' \
         + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const GROUPS: Kept = Kept {
+const GROUPS: DeletionGuard = DeletionGuard {
     name: "live-ledgergroups",
     api_group: GROUP,
     api_version: VERSION,
@@ -68,12 +68,12 @@ const GROUPS: Kept = Kept {
     message: "the group is live: without its manifest the operator no longer changes its nodes; annotate it althing.dev/allow-delete=true",
     message_expression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash \
         + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when \
-        the record of its genesis says that it has ended (docs/operations/install.md). If it is to go: \
+        the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: \
         kubectl annotate ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const DEFINITIONS: Kept = Kept {
+const DEFINITIONS: DeletionGuard = DeletionGuard {
     name: "definitions",
     api_group: "apiextensions.k8s.io",
     api_version: "v1",
@@ -81,13 +81,13 @@ const DEFINITIONS: Kept = Kept {
     scope: "Cluster",
     is_labelled: false,
     is_live: "oldObject.spec.group == 'althing.dev'",
-    message: "with the definition every object of its kind goes, in every namespace; annotate it althing.dev/allow-delete=true",
-    message_expression: "'with the definition of ' + oldObject.spec.names.kind + ' every ' + oldObject.spec.names.kind \
-        + ' of this cluster goes, and every node that it runs stops. If that is wanted: kubectl annotate crd ' \
+    message: "deleting the definition deletes every object of its kind, in every namespace; annotate it althing.dev/allow-delete=true",
+    message_expression: "'deleting the definition of ' + oldObject.spec.names.kind + ' deletes every ' + oldObject.spec.names.kind \
+        + ' of this cluster and stops their nodes. To delete it anyway: kubectl annotate crd ' \
         + oldObject.metadata.name + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const KEYS: Kept = Kept {
+const KEYS: DeletionGuard = DeletionGuard {
     name: "kept-secrets",
     api_group: "",
     api_version: "v1",
@@ -97,11 +97,11 @@ const KEYS: Kept = Kept {
     is_live: "true",
     message: "the private key in it is never made again; annotate it althing.dev/allow-delete=true",
     message_expression: "'Secret ' + oldObject.metadata.name + ' holds a private key that is never made again: without a backup \
-        whoever it belongs to is lost. If it is to go all the same: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' \
+        its identity is lost. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' \
         + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const LEDGERS: Kept = Kept {
+const LEDGERS: DeletionGuard = DeletionGuard {
     name: "kept-persistentvolumeclaims",
     api_group: "",
     api_version: "v1",
@@ -111,14 +111,14 @@ const LEDGERS: Kept = Kept {
     // One without a volume holds nothing, and is made again when its class was wrong.
     is_live: "!has(oldObject.metadata.deletionTimestamp) \
         && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')",
-    message: "with it goes a node's ledger, and what the node has voted for; annotate it althing.dev/allow-delete=true",
-    message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and what its node has voted for. Without it a \
+    message: "the claim holds a node's ledger and vote log; annotate it althing.dev/allow-delete=true",
+    message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a \
         group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. \
-        Read docs/operations/lost.md first. If it is to go all the same: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
+        Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const GENESIS: Kept = Kept {
+const GENESIS: DeletionGuard = DeletionGuard {
     name: "kept-configmaps",
     api_group: "",
     api_version: "v1",
@@ -128,11 +128,11 @@ const GENESIS: Kept = Kept {
     is_live: "true",
     message: "it is the record of a group's genesis, and no node starts without it; annotate it althing.dev/allow-delete=true",
     message_expression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. \
-        If it is to go all the same: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace \
+        To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
-const NAMESPACES: Kept = Kept {
+const NAMESPACES: DeletionGuard = DeletionGuard {
     name: "kept-namespaces",
     api_group: "",
     api_version: "v1",
@@ -140,9 +140,9 @@ const NAMESPACES: Kept = Kept {
     scope: "Cluster",
     is_labelled: true,
     is_live: "!has(oldObject.metadata.deletionTimestamp)",
-    message: "with the namespace every key and every ledger in it goes; annotate it althing.dev/allow-delete=true",
-    message_expression: "'with the namespace ' + oldObject.metadata.name + ' every key and every ledger in it goes. To stop what runs there, \
-        delete its ledgernodes and ledgergroups. If everything is to go: kubectl annotate namespace ' + oldObject.metadata.name \
+    message: "deleting the namespace deletes every key and every ledger in it; annotate it althing.dev/allow-delete=true",
+    message_expression: "'deleting the namespace ' + oldObject.metadata.name + ' deletes every key and every ledger in it. To stop its nodes, \
+        delete its ledgernodes and ledgergroups. To delete everything: kubectl annotate namespace ' + oldObject.metadata.name \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
@@ -150,20 +150,20 @@ const NAMESPACES: Kept = Kept {
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
     [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES]
         .iter()
-        .map(|kept| (policy(kept), binding(kept.full_name())))
+        .map(|guard| (policy(guard), binding(guard.full_name())))
         .collect()
 }
 
-impl Kept {
+impl DeletionGuard {
     fn full_name(&self) -> String {
         format!("{}.{GROUP}", self.name)
     }
 }
 
-fn selector(kept: &Kept) -> LabelSelector {
+fn selector(guard: &DeletionGuard) -> LabelSelector {
     let label = || BTreeMap::from([(KEEP_LABEL.to_owned(), "true".to_owned())]);
     LabelSelector {
-        match_labels: kept.is_labelled.then(label),
+        match_labels: guard.is_labelled.then(label),
         match_expressions: None,
     }
 }
@@ -175,17 +175,25 @@ pub(crate) fn metadata(name: String) -> ObjectMeta {
     }
 }
 
-fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
+fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
     // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
-    let exempt = if kept.api_group == GROUP { 1 } else { KUBERNETES.len() };
-    let users: Vec<_> = KUBERNETES.iter().take(exempt).map(|user| format!("'{user}'")).collect();
+    let exempt = if guard.api_group == GROUP {
+        1
+    } else {
+        SYSTEM_USERS.len()
+    };
+    let users: Vec<_> = SYSTEM_USERS
+        .iter()
+        .take(exempt)
+        .map(|user| format!("'{user}'"))
+        .collect();
     let one = |text: &str| Some(vec![text.to_owned()]);
     let rule = NamedRuleWithOperations {
-        api_groups: one(kept.api_group),
-        api_versions: one(kept.api_version),
+        api_groups: one(guard.api_group),
+        api_versions: one(guard.api_version),
         operations: one("DELETE"),
-        resources: one(kept.plural),
-        scope: Some(kept.scope.to_owned()),
+        resources: one(guard.plural),
+        scope: Some(guard.scope.to_owned()),
         ..NamedRuleWithOperations::default()
     };
     let spec = ValidatingAdmissionPolicySpec {
@@ -195,7 +203,7 @@ fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
             // would be told that they differ.
             match_policy: Some("Equivalent".to_owned()),
             namespace_selector: Some(LabelSelector::default()),
-            object_selector: Some(selector(kept)),
+            object_selector: Some(selector(guard)),
             resource_rules: Some(vec![rule]),
             ..MatchResources::default()
         }),
@@ -206,7 +214,7 @@ fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
         variables: Some(vec![
             Variable {
                 name: "isLive".to_owned(),
-                expression: kept.is_live.to_owned(),
+                expression: guard.is_live.to_owned(),
             },
             Variable {
                 name: "isAllowed".to_owned(),
@@ -223,14 +231,14 @@ fn policy(kept: &Kept) -> ValidatingAdmissionPolicy {
         ]),
         validations: Some(vec![Validation {
             expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes".to_owned(),
-            message: Some(kept.message.to_owned()),
-            message_expression: Some(kept.message_expression.to_owned()),
+            message: Some(guard.message.to_owned()),
+            message_expression: Some(guard.message_expression.to_owned()),
             reason: Some("Forbidden".to_owned()),
         }]),
         ..ValidatingAdmissionPolicySpec::default()
     };
     ValidatingAdmissionPolicy {
-        metadata: metadata(kept.full_name()),
+        metadata: metadata(guard.full_name()),
         spec: Some(spec),
         status: None,
     }

@@ -33,7 +33,7 @@ pub fn consortium() -> Consortium {
     Consortium::new("trade", spec)
 }
 
-/// An own agency.
+/// A local agency.
 pub fn agency() -> Agency {
     let spec = AgencySpec {
         consortium: "trade".into(),
@@ -45,7 +45,6 @@ pub fn agency() -> Agency {
     Agency::new("agency-a", spec)
 }
 
-/// Somebody else's agency.
 pub fn external_agency() -> Agency {
     let external = ExternalAgency {
         certificate: Some(CERTIFICATE.to_owned()),
@@ -66,7 +65,7 @@ pub fn external_agency() -> Agency {
     Agency::new("agency-b", spec)
 }
 
-/// An own node.
+/// A local node.
 pub fn node() -> Node {
     let spec = NodeSpec {
         storage: Some(NodeStorage {
@@ -87,7 +86,6 @@ pub fn node() -> Node {
     Node::new("node-0", spec)
 }
 
-/// Somebody else's node.
 pub fn external_node() -> Node {
     let external = ExternalNode {
         node_id: Some("6b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c2964fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5".into()),

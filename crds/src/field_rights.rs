@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use crate::admission::{binding, metadata};
 use crate::{GROUP, VERSION};
 
-struct Guard {
+struct FieldGuard {
     name: &'static str,
     plurals: &'static [&'static str],
     /// Below `spec`.
@@ -21,34 +21,34 @@ struct Guard {
 }
 
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
-const DECIDES: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
+const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [Guard; 4] = [
-    Guard {
+const GUARDS: [FieldGuard; 4] = [
+    FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
         fields: &["registrar", "trust", "revocations"],
         right: GOVERNANCE,
-        reason: DECIDES,
+        reason: GOVERNANCE_REASON,
     },
     // `consortium` is required, so that it guards creation: an Agency that is made again without `approval` votes by manifest.
-    Guard {
+    FieldGuard {
         name: "governed-agencies",
         plurals: &["agencies"],
         fields: &["approval", "certificate", "external", "consortium"],
         right: GOVERNANCE,
-        reason: DECIDES,
+        reason: GOVERNANCE_REASON,
     },
     // Groups name their members by Node, and clients trust a name in a certificate.
-    Guard {
+    FieldGuard {
         name: "governed-ledgernodes",
         plurals: &["ledgernodes"],
         fields: &["external", "rpc.dnsNames"],
         right: GOVERNANCE,
-        reason: DECIDES,
+        reason: GOVERNANCE_REASON,
     },
     // An annotation can have a sidecar injected, or a Secret copied elsewhere.
-    Guard {
+    FieldGuard {
         name: "pod-templates",
         plurals: &["consortiums", "agencies", "ledgernodes"],
         fields: &["template"],
@@ -70,7 +70,7 @@ pub(crate) fn policies() -> impl Iterator<Item = (ValidatingAdmissionPolicy, Val
     })
 }
 
-impl Guard {
+impl FieldGuard {
     fn spec(&self) -> ValidatingAdmissionPolicySpec {
         let list = |texts: &[&str]| Some(texts.iter().map(|text| (*text).to_owned()).collect());
         let rule = NamedRuleWithOperations {

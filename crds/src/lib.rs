@@ -39,10 +39,10 @@ pub const NAME_BYTES_MAX: usize = 40;
 /// The largest chain id: `chainId · 32768 + groupId` stays below 2^53 for every group, as `althing_types` demands too.
 pub const CHAIN_ID_MAX: u64 = (1 << 38) - 2;
 
-/// The label of what cannot be made again, as `true`: the API server refuses its deletion until a person allows it.
+/// `true` on irreplaceable objects: the API server refuses their deletion until a person allows it.
 pub const KEEP_LABEL: &str = "althing.dev/keep";
 
-/// The annotation that lets something live, or something that cannot be made again, be deleted.
+/// The annotation that allows the deletion of a live or irreplaceable object.
 pub const ALLOW_DELETE_ANNOTATION: &str = "althing.dev/allow-delete";
 /// On a Consortium: its keys exist, so that an empty namespace waits for their restore instead of making new ones.
 pub const HAS_BACKUP_ANNOTATION: &str = "althing.dev/has-backup";

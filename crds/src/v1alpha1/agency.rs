@@ -12,7 +12,7 @@ use super::group::AgreedMember;
 use super::template::Template;
 
 /// An accepted value is fixed; one that was never accepted can be corrected.
-const ACCOUNT_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
+const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
     || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) \
     || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() \
     || (has(self.spec.external.governanceAccount) \
@@ -34,41 +34,42 @@ const ACCOUNT_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.ext
     doc = "A member organisation: holds an agency certificate, issues its own node and sdk certificates, owns one governance account.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
-    validation = Rule::new(ACCOUNT_IS_KEPT)
+    validation = Rule::new(ACCOUNT_IS_IMMUTABLE)
         .message("spec.external.governanceAccount is written once: it is part of every genesis that names the agency"),
-    printcolumn(name = "Consortium", type_ = "string", json_path = ".spec.consortium", description = "Its consortium"),
-    printcolumn(name = "Account", type_ = "string", json_path = ".status.governanceAccount", description = "Its governance account"),
-    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether this namespace's part is done"),
-    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "Why it is or is not"),
-    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "First end of its certificates", priority = "1"),
-    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "What is done, waited for or wrong", priority = "1"),
-    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since it was made")
+    printcolumn(name = "Consortium", type_ = "string", json_path = ".spec.consortium", description = "The consortium of the agency"),
+    printcolumn(name = "Account", type_ = "string", json_path = ".status.governanceAccount", description = "The governance account of the agency"),
+    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The earliest expiry of the agency's certificates", priority = "1"),
+    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
+    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
 )]
 #[x_kube(
     validation = Rule::new("self.consortium == oldSelf.consortium").message("spec.consortium is immutable"),
     validation = Rule::new("has(self.external) == has(oldSelf.external)")
-        .message("spec.external: an own agency cannot become somebody else's, nor the other way round"),
+        .message("spec.external: an agency cannot change between local and external"),
     validation = Rule::new("!has(self.external) || (!has(self.certificate) && !has(self.approval))")
-        .message("spec.external excludes spec.certificate and spec.approval: they belong to an own agency"),
+        .message("spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct AgencySpec {
-    /// The Consortium of this namespace. Immutable.
+    /// The name of the Consortium in this namespace. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub consortium: String,
-    /// Own agency whose chain key is elsewhere: the signed answer to `status.certificateSigningRequest`, in PEM.
+    /// The agency certificate in PEM, as the registrar issued it for `status.certificateSigningRequest`. Only for a local agency of a
+    /// consortium whose chain key is elsewhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// Somebody else's agency: public facts only.
+    /// Marks the agency as managed outside this namespace, and holds its public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalAgency>,
     /// Selects the changes that the agency votes for automatically. Defaults to `Manifest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approval: Option<Approval>,
-    /// Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn.
-    /// Ignored by `althing up`.
+    /// Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
+    /// at a time. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
@@ -78,34 +79,34 @@ pub struct AgencySpec {
 pub enum Approval {
     /// Vote for the changes that the agency's manifests declare.
     Manifest,
-    /// Only changes whose ids a person approved.
+    /// Vote only for changes that a person has approved by id.
     Manual,
 }
 
-/// The public facts of somebody else's agency.
+/// The public data of an agency that is managed outside this namespace.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[x_kube(cel, validation = Rule::new("has(self.certificate) || has(self.certificateSigningRequest)").message("certificate or certificateSigningRequest must be given"))]
 #[serde(rename_all = "camelCase")]
 pub struct ExternalAgency {
-    /// Its agency certificate in PEM.
+    /// The agency certificate in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// Its certificate signing request in PEM, before it has a certificate.
+    /// The agency's certificate signing request in PEM, until it has a certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate_signing_request: Option<String>,
-    /// Its account on the chain, `0x` and 40 hex digits.
+    /// The agency's account on the chain, `0x` and 40 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
     /// The chain certificates that all of the agency's nodes trust and present. Used during a rollover of the chain certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// Its signature over these facts. Needed beside a certificate; a request is confirmed by its fingerprint.
+    /// The agency's signature over this data. Required with `certificate`; a signing request is confirmed by its fingerprint instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
-    /// The genesis documents it computed, of the groups it shares with this namespace, each signed by itself.
+    /// The genesis documents that the agency computed for the groups it shares with this namespace, each with its own signature.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["group".to_string()]))]
@@ -121,10 +122,10 @@ pub struct ExternalAgency {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyTrust {
-    /// SHA-256 over the set of chain certificates they trust, `0x` and 64 hex digits.
+    /// SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub certificates: String,
-    /// SHA-256 of the agency certificate (DER) that issued those they show, `0x` and 64 hex digits.
+    /// SHA-256 of the agency certificate (DER) that issued the nodes' certificates, `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub issuer: String,
 }
@@ -136,26 +137,26 @@ pub struct SignedWishes {
     /// The name of the Group.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub group: String,
-    /// Roles of its nodes, as `spec.agreed.members` has them.
+    /// The requested roles of the agency's nodes, in the format of `spec.agreed.members`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["node".to_string()]))]
     pub members: Vec<AgreedMember>,
-    /// The weight of its seat, as `spec.agreed.committee` has it.
+    /// The requested committee seat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seat: Option<WishedSeat>,
-    /// The agency's signature over all of it.
+    /// The agency's signature over these requests.
     pub attestation: Attestation,
 }
 
-/// The seat an agency asks for.
+/// The committee seat that an agency requests.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct WishedSeat {
     /// Voting weight of the requested committee seat.
     #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
-    /// The number of this change of this subject.
+    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -170,7 +171,7 @@ pub struct SignedGenesis {
     /// The hash of the canonical document, `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: String,
-    /// The canonical document, so that a difference can be named by its field.
+    /// The canonical genesis document, used to report which field differs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub document: Option<String>,
@@ -185,12 +186,13 @@ pub struct AgencyStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Ready, Reconciling, Stalled, CertificatesValid.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// Of a partner: the newest accepted attestation sequence of each of its Nodes. It outlives the Node, so that an older bundle stays refused.
+    /// For an external agency: the highest accepted attestation sequence of each of its Nodes. An entry outlives its Node, so that an older
+    /// bundle stays refused.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
@@ -198,7 +200,7 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate_signing_request: Option<String>,
-    /// SHA-256 of the request (DER), 64 hex digits: what the registrar's `admit` names.
+    /// SHA-256 of the signing request (DER), 64 hex digits. The registrar lists it in `spec.registrar.admit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub csr_fingerprint: Option<String>,
@@ -206,8 +208,8 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
-    /// Own agency where `cryptography` is SM: the certificate of its client authority in PEM. Applications, browsers and scrapers trust
-    /// its nodes' listeners by it; its sdk and admin certificates are under it.
+    /// For a local agency in the SM edition: the certificate of its client authority in PEM. Clients verify the agency's nodes against it,
+    /// and it issues the sdk and admin certificates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub client_authority: Option<String>,
@@ -215,13 +217,13 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
-    /// The last moment of the agency certificate, or of the client authority's where that is sooner.
+    /// The expiry time of the agency certificate or of the client authority's, whichever is earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// Own agency: what all of its running nodes trust and show.
+    /// For a local agency: the certificates that all of its running nodes trust and present.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
-    /// Own agency: its signature over its public facts. Somebody else's: the newest that was accepted.
+    /// The agency's signature over its public data. For an external agency, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
 }

@@ -3,11 +3,11 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Proof that an agency stands behind a public fact: its agency key's signature over the object, domain-separated.
+/// A domain-separated signature of an agency key over public data.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Attestation {
-    /// Grows with every change the agency signs; a lower number than one already seen is refused.
+    /// Increases with every change that the agency signs. A number below the last accepted one is refused.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
     /// r and s of the agency key's signature, 128 hex digits.
@@ -18,9 +18,9 @@ pub struct Attestation {
 /// Whether keys and data are retained or deleted when their manifest is deleted.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DeletionPolicy {
-    /// They stay.
+    /// Keep keys and data.
     #[default]
     Retain,
-    /// They go with it.
+    /// Delete keys and data with the manifest.
     Delete,
 }

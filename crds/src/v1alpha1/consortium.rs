@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::template::Template;
 
-/// One chain identity: chain id, cryptography, and the chain certificate everybody trusts.
+/// The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "althing.dev",
@@ -20,16 +20,16 @@ use super::template::Template;
     status = "ConsortiumStatus",
     derive = "PartialEq",
     cel,
-    doc = "One chain identity: chain id, cryptography, and the chain certificate everybody trusts.",
+    doc = "The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
     printcolumn(name = "Chain ID", type_ = "integer", json_path = ".spec.chainId", description = "The chain id"),
-    printcolumn(name = "Cryptography", type_ = "string", json_path = ".spec.cryptography", description = "The edition"),
-    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether this namespace's part is done"),
-    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "Why it is or is not"),
-    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "End of the chain certificate", priority = "1"),
-    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "What is done, waited for or wrong", priority = "1"),
-    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since it was made")
+    printcolumn(name = "Cryptography", type_ = "string", json_path = ".spec.cryptography", description = "The cryptographic edition"),
+    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the chain certificate", priority = "1"),
+    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
+    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
 )]
 #[x_kube(
     validation = Rule::new("self.chainId == oldSelf.chainId").message("spec.chainId is immutable: it is part of every genesis"),
@@ -50,21 +50,21 @@ pub struct ConsortiumSpec {
     /// The chain id, 1 to 274877906942, so that `chainId · 32768 + groupId` stays below 2^53 for every group. Immutable.
     #[schemars(range(min = 1, max = 274_877_906_942_i64))]
     pub chain_id: i64,
-    /// The edition. Immutable. With SM, clients' TLS stays standard: each agency has a second set of certificates for it, on P-256, under a
-    /// key of its own, its client authority.
+    /// The cryptographic edition. Immutable. With SM, clients still use standard TLS: each agency issues a second set of P-256 certificates
+    /// from its client authority.
     #[serde(default)]
     pub cryptography: Cryptography,
-    /// Present only where the chain key is kept: signs agency certificates.
+    /// The signer of agency certificates. Set only in the namespace that holds the chain key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registrar: Option<Registrar>,
     /// The chain certificates this namespace trusts. A managed registrar's own certificate is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
-    /// The registrar's signed, growing list of what is no longer trusted.
+    /// The registrar's signed list of revoked nodes, agencies and certificates. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn.
-    /// Ignored by `althing up`.
+    /// Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
+    /// a time. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
 }
@@ -84,11 +84,11 @@ pub enum Cryptography {
 #[x_kube(cel, validation = Rule::new("has(self.managed) != has(self.secretName)").message("exactly one of managed and secretName must be given"))]
 #[serde(rename_all = "camelCase")]
 pub struct Registrar {
-    /// The operator makes the chain key, once.
+    /// Have the operator generate the chain key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub managed: Option<ManagedRegistrar>,
-    /// A Secret of this namespace with `tls.key` and `tls.crt`, bought from a certificate authority. Naming another one rolls the
-    /// chain certificate over: list the new certificate in `spec.trust.certificates` before, and the old one after.
+    /// A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. Changing the name rolls the chain
+    /// certificate over: list the new certificate in `spec.trust.certificates` before the change, and the old one after it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub secret_name: Option<String>,
@@ -99,16 +99,16 @@ pub struct Registrar {
     pub admit: Vec<Admission>,
 }
 
-/// How the operator makes the chain key.
+/// Settings of a chain key that the operator generates.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ManagedRegistrar {
-    /// How long a chain certificate holds, such as `87600h` (ten years).
+    /// The validity period of a chain certificate, such as `87600h` (ten years).
     #[serde(default = "chain_validity")]
     #[schemars(length(min = 2, max = 32), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub validity: String,
-    /// The numbers of the chain keys that are trusted, ascending. `[1]` at first; `[1, 2]` makes the second key, which signs as soon as
-    /// every node trusts it; `[2]` takes the first out once nobody is under it any more. Keys are kept for ever.
+    /// The numbers of the trusted chain keys, ascending; initially `[1]`. `[1, 2]` generates a second key, which signs once every node
+    /// trusts it. `[2]` ends trust in the first key once no node presents a certificate under it. Keys are never deleted.
     #[serde(default = "first_key")]
     #[schemars(length(min = 1, max = 8), inner(range(min = 1, max = 999)))]
     #[x_kube(validation = Rule::new("self.isSorted() && self.all(k, self.exists_one(other, other == k))").message("keys: ascending, each once"))]
@@ -127,10 +127,10 @@ fn first_key() -> Vec<i64> {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Admission {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// SHA-256 of its certificate signing request (DER), 64 hex digits.
+    /// SHA-256 of the agency's certificate signing request (DER), 64 hex digits.
     #[schemars(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))]
     pub csr_fingerprint: String,
 }
@@ -139,38 +139,39 @@ pub struct Admission {
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct Trust {
-    /// Chain certificates in PEM, beside the registrar's own; several while the chain certificate rolls over.
+    /// Chain certificates in PEM, in addition to the registrar's own. There are several during a rollover.
     #[serde(default)]
     #[schemars(length(max = 8), inner(length(min = 64, max = 8192)))]
     pub certificates: Vec<String>,
-    /// SHA-256 fingerprint (DER), 64 hex digits, of the certificate that signs now. Needed when there are several.
+    /// SHA-256 fingerprint (DER) of the current issuing certificate, 64 hex digits. Required when there are several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))]
     pub issuing: Option<String>,
-    /// The agencies that a rollover does not wait for, each until a deadline: whose nodes are silent, or do not follow.
+    /// Agencies that a rollover does not wait for, each until a deadline. Use it when an agency's nodes do not report or do not adopt the
+    /// new certificate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub waivers: Vec<TrustWaiver>,
 }
 
-/// An agency that a rollover of the chain certificate does not wait for: its nodes may be left behind as strangers.
+/// An agency that a rollover of the chain certificate does not wait for. Its nodes may be disconnected.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct TrustWaiver {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
     /// The time at which the waiver expires and a rollover waits for the agency again.
-    #[serde(deserialize_with = "super::moment::required")]
+    #[serde(deserialize_with = "super::timestamp::required")]
     pub until: Time,
 }
 
-/// The registrar's list of what is no longer trusted.
+/// The registrar's list of revoked nodes, agencies and certificates.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Revocations {
-    /// Grows with every change.
+    /// The version of the list. Increase it with every change.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
     /// Revoked nodeIDs, 128 hex digits each.
@@ -185,11 +186,11 @@ pub struct Revocations {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024), inner(length(min = 1, max = 40), regex(pattern = "^[0-9a-f]+$")))]
     pub serials: Vec<String>,
-    /// Cuts sealers off before a vote has removed them: each of them counts as down at once, and a group that cannot spare it stands
-    /// still. For emergencies.
+    /// Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
+    /// For emergencies only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
-    /// r and s of the chain key's signature over the list, 128 hex digits. Absent where the registrar is: it signs.
+    /// r and s of the chain key's signature over the list, 128 hex digits. Omit it in the registrar's namespace, where the operator signs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: Option<String>,
@@ -202,28 +203,27 @@ pub struct ConsortiumStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The chain certificate that signs now, in PEM.
+    /// The current issuing chain certificate in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 8192))]
     pub certificate: Option<String>,
-    /// Its SHA-256 fingerprint (DER), 64 hex digits.
+    /// The SHA-256 fingerprint (DER) of `certificate`, 64 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub fingerprint: Option<String>,
-    /// Every chain certificate that is trusted now, in PEM, the one that signs first: what goes into other namespaces'
-    /// `spec.trust.certificates`.
+    /// All trusted chain certificates in PEM, the issuing one first. Other namespaces copy them into `spec.trust.certificates`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(max = 8192)))]
     pub trusted: Vec<String>,
-    /// Where the registrar is: its list with the chain key's signature, for other namespaces' `spec.revocations`.
+    /// In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
-    /// Its last moment.
+    /// The expiry time of the chain certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
 }

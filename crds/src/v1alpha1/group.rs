@@ -45,16 +45,16 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     doc = "One ledger, with its own genesis, members, consensus, state and storage.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
-    validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: block 0 holds it for ever; only its own hash (status.genesisHash) may be added"),
+    validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: it is stored in block 0; only its own hash (status.genesisHash) may be added"),
     printcolumn(name = "Group ID", type_ = "integer", json_path = ".spec.groupId", description = "The group's number"),
-    printcolumn(name = "Consensus", type_ = "string", json_path = ".spec.genesis.consensus.type", description = "How blocks are agreed on"),
-    printcolumn(name = "Faults", type_ = "integer", json_path = ".status.faultsTolerable", description = "How many sealers may fail"),
-    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether this namespace's part is done"),
+    printcolumn(name = "Consensus", type_ = "string", json_path = ".spec.genesis.consensus.type", description = "The consensus protocol"),
+    printcolumn(name = "Faults tolerated", type_ = "integer", json_path = ".status.faultsTolerable", description = "The number of sealers that can fail without stopping the group"),
+    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the chain agrees with the manifests"),
-    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "Why it is or is not ready"),
-    printcolumn(name = "Genesis", type_ = "string", json_path = ".status.genesisHash", description = "The hash of its genesis", priority = "1"),
-    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "What is done, waited for or wrong", priority = "1"),
-    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since it was made")
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Genesis", type_ = "string", json_path = ".status.genesisHash", description = "The hash of the genesis document", priority = "1"),
+    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
+    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
 )]
 #[x_kube(
     validation = Rule::new("self.consortium == oldSelf.consortium").message("spec.consortium is immutable"),
@@ -62,24 +62,24 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
 )]
 #[serde(rename_all = "camelCase")]
 pub struct GroupSpec {
-    /// The Consortium of this namespace. Immutable.
+    /// The name of the Consortium in this namespace. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub consortium: String,
     /// The group's number, 1 to 32767, unique in its consortium. Immutable.
     #[schemars(range(min = 1, max = 32767))]
     pub group_id: i32,
-    /// The fixed config, rendered once into a canonical document. From then on immutable as a whole, but for a hash that is added.
+    /// The configuration of block 0. Once the operator has recorded it, it is immutable, except that `hash` may be added.
     pub genesis: GroupGenesis,
     /// The on-chain state that this namespace votes for. Every entry is explicit and numbered; a missing entry never causes a vote, a
     /// withdrawal or a removal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<Agreed>,
-    /// The document by which this group goes on that lost its quorum for ever, as `althing recover` makes it and the committee signed
-    /// it. The nodes follow it when it names their newest block; once the chain holds it, it can be taken out.
+    /// The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
+    /// Nodes apply it if it names their latest block. It can be removed once it is on the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 131_072))]
     pub recovery: Option<String>,
-    /// This namespace's own business; never travels to others.
+    /// Settings of this namespace only; not exported in bundles.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub local: Option<GroupLocal>,
 }
@@ -91,39 +91,39 @@ impl GroupSpec {
     }
 }
 
-/// The fixed config of a group.
+/// The configuration of a group's block 0.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupGenesis {
     /// The time of block 0.
-    #[serde(deserialize_with = "super::moment::required")]
+    #[serde(deserialize_with = "super::timestamp::required")]
     pub timestamp: Time,
-    /// The first sealers, by the names of their Nodes in this namespace; at least one.
+    /// The initial sealers, as names of Nodes in this namespace; at least one.
     #[schemars(
         length(min = 1, max = 256),
         inner(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))
     )]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub sealers: Vec<String>,
-    /// How blocks are agreed on.
+    /// The consensus protocol and its parameters.
     #[serde(default)]
     pub consensus: GenesisConsensus,
     /// How the state root is computed: as a chained digest of changes (`Storage`) or from the Ethereum trie (`MPT`).
     #[serde(default)]
     pub state: StateType,
-    /// The chain id Ethereum clients see; `chainId · 32768 + groupId` unless given.
+    /// The chain id Ethereum clients see. Defaults to `chainId · 32768 + groupId`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub evm_chain_id: Option<i64>,
-    /// Gas a transaction may be given and a block may use.
+    /// The maximum gas of a transaction and of a block.
     #[serde(default = "gas_limit")]
     #[schemars(range(min = 100_000, max = 9_007_199_254_740_991_i64))]
     pub gas_limit: i64,
-    /// Bytes a block may have; 4 MiB unless given.
+    /// The maximum size of a block in bytes. Defaults to 4 MiB.
     #[serde(default = "block_bytes")]
     #[schemars(range(min = 65_536, max = 33_554_432))]
     pub block_bytes: i64,
-    /// The hash inside the EVM.
+    /// The hash function that the EVM uses.
     #[serde(default)]
     pub evm_hash: EvmHash,
     /// The committee that votes on changes. Without one, any account may propose changes, as in FISCO.
@@ -134,8 +134,8 @@ pub struct GroupGenesis {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub predeploys: Vec<Predeploy>,
-    /// The hash the canonical document must have, `0x` and 64 hex digits; may be added later, once. Nothing starts when it
-    /// differs. Needed when sealers are other agencies', to say that everybody computed the same document.
+    /// The expected hash of the canonical genesis document, `0x` and 64 hex digits; may be added later, once. The group does not start if
+    /// it differs. Required when external agencies have sealers, to confirm that all computed the same document.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: Option<String>,
@@ -149,15 +149,15 @@ const fn block_bytes() -> i64 {
     4 * 1024 * 1024
 }
 
-/// How blocks are agreed on.
+/// The consensus protocol and its parameters.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[x_kube(cel, validation = Rule::new("self.type != 'Aura' || has(self.heartbeat)").message("Aura needs heartbeat: its blocks are made by the clock"))]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisConsensus {
-    /// The protocol.
+    /// The consensus protocol. Only `PBFT` is implemented so far.
     #[serde(default, rename = "type")]
     pub kind: ConsensusType,
-    /// Transactions a block may have.
+    /// The maximum number of transactions in a block.
     #[serde(default = "max_transactions")]
     #[schemars(range(min = 1, max = 100_000))]
     pub max_transactions: i32,
@@ -165,7 +165,7 @@ pub struct GenesisConsensus {
     #[serde(default = "timeout")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub timeout: String,
-    /// Seal an empty block after this much idleness, such as `10s`; blocks only on demand unless given. Aura needs it.
+    /// The idle time after which an empty block is sealed, such as `10s`. If unset, blocks are sealed only on demand. Required for Aura.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
     pub heartbeat: Option<String>,
@@ -193,12 +193,12 @@ impl Default for GenesisConsensus {
 /// The consensus protocols.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ConsensusType {
-    /// Practical Byzantine fault tolerance: up to a third of the sealers may lie.
+    /// Practical Byzantine fault tolerance: fewer than a third of the sealers may be faulty or malicious.
     #[default]
     PBFT,
-    /// Crash faults only.
+    /// Tolerates crash faults only.
     Raft,
-    /// Authority round, final by two thirds.
+    /// Authority round; a block is final once two thirds of the sealers confirm it.
     Aura,
 }
 
@@ -212,7 +212,7 @@ pub enum StateType {
     MPT,
 }
 
-/// The hash inside the EVM.
+/// The hash function that the EVM uses.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EvmHash {
     /// Keccak-256, as Ethereum's contracts expect.
@@ -234,7 +234,7 @@ pub enum Predeploy {
     Erc1820,
 }
 
-/// The first committee.
+/// The initial committee.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisCommittee {
@@ -242,7 +242,7 @@ pub struct GenesisCommittee {
     #[schemars(length(min = 1, max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub seats: Vec<GenesisSeat>,
-    /// A change passes strictly above this percentage of the weight; at least 50.
+    /// A change passes when its votes exceed this percentage of the total weight; at least 50.
     #[serde(default = "threshold")]
     #[schemars(range(min = 50, max = 99))]
     pub threshold: i32,
@@ -252,14 +252,14 @@ const fn threshold() -> i32 {
     50
 }
 
-/// One agency's voice.
+/// The committee seat of one agency.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisSeat {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The weight of its vote.
+    /// The voting weight of the seat.
     #[serde(default = "weight")]
     #[schemars(range(min = 1, max = 1_000_000))]
     pub weight: i32,
@@ -294,15 +294,15 @@ pub struct Agreed {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedMember {
-    /// The Node of this namespace.
+    /// The name of the Node in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub node: String,
     /// The desired role of the node in the group.
     pub role: MemberRole,
-    /// The number of this change of this subject: one more than the chain has counted.
+    /// The sequence number of this change: one more than the chain's count of changes to this node.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
-    /// Passes without the liveness checks; always needs a person's approval.
+    /// Skips the liveness checks. Always requires a person's approval.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub force: bool,
 }
@@ -312,9 +312,9 @@ pub struct AgreedMember {
 pub enum MemberRole {
     /// Takes part in consensus.
     Sealer,
-    /// Follows.
+    /// Replicates the ledger without sealing.
     Observer,
-    /// Neither.
+    /// Not a member of the group.
     Free,
 }
 
@@ -322,13 +322,13 @@ pub enum MemberRole {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedSeat {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The weight; 0 takes the seat away.
+    /// The voting weight; 0 removes the seat.
     #[schemars(range(min = 0, max = 1_000_000))]
     pub weight: i32,
-    /// The number of this change of this subject.
+    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
@@ -343,24 +343,24 @@ pub struct AgreedSetting {
     /// The desired value of the setting, as a string.
     #[schemars(length(min = 1, max = 64))]
     pub value: String,
-    /// The number of this change of this subject.
+    /// The sequence number of this change: one more than the chain's count of changes to the same subject.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub change: i64,
 }
 
-/// This namespace's own business.
+/// Settings of this namespace only.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupLocal {
-    /// Settings of `group.N.ini` of every own node, as `section.key: value`, such as `tx_pool.limit: "150000"`.
+    /// Settings of `group.N.ini` for every local node, as `section.key: value`, such as `tx_pool.limit: "150000"`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,
-    /// Until this moment own nodes may be restarted although the group stands still meanwhile.
+    /// Until this time, local nodes may be restarted even if the group produces no blocks during the restart.
     #[serde(
         default,
         skip_serializing_if = "Option::is_none",
-        deserialize_with = "super::moment::optional"
+        deserialize_with = "super::timestamp::optional"
     )]
     pub pause_until: Option<Time>,
     /// One address for clients: the Service `GROUP-rpc` over the nodes that serve the group. Ignored by `althing up`.
@@ -372,7 +372,7 @@ pub struct GroupLocal {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GroupService {
-    /// The type of the Service; `ClusterIP` unless given.
+    /// The type of the Service. Defaults to `ClusterIP`.
     #[serde(default, rename = "type", skip_serializing_if = "Option::is_none")]
     pub type_: Option<ServiceType>,
     /// Further names or IPv4 addresses of the Service, for the certificates of the nodes.
@@ -413,7 +413,7 @@ pub struct GroupStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while an own node is removed against this manifest.
+    /// The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while `votedOut` is not empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -430,23 +430,23 @@ pub struct GroupStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub observers: Vec<String>,
-    /// The own Nodes that the group has removed although `spec.agreed.members` does not give them the role Free.
+    /// The local Nodes that the group has removed although `spec.agreed.members` does not give them the role Free.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out: Vec<String>,
-    /// The agencies that voted for those removals; an account stands for an agency without a manifest here.
+    /// The agencies that voted for the removals in `votedOut`. An agency without a manifest here is listed by its account.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub voted_out_by: Vec<String>,
-    /// How many sealers may fail.
+    /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerable: Option<i32>,
-    /// Changes that are open.
+    /// Proposed changes that have not taken effect yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["id".to_string()]))]
     pub changes: Vec<ChangeStatus>,
-    /// The own agencies' signatures over the genesis hash.
+    /// The local agencies' signatures over the genesis hash.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -462,21 +462,21 @@ pub struct GroupStatus {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgencyWishes {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
     /// The requested roles and seat, signed by the agency.
     pub wishes: SignedWishes,
 }
 
-/// One own agency's signature over a group's genesis hash.
+/// A local agency's signature over a group's genesis hash.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisAttestation {
-    /// The Agency of this namespace.
+    /// The name of the Agency in this namespace.
     #[schemars(length(max = 40))]
     pub agency: String,
-    /// Its signature.
+    /// The agency's signature over the genesis hash.
     pub attestation: Attestation,
 }
 
@@ -487,7 +487,7 @@ pub struct ChangeStatus {
     /// The identifier of the proposed change.
     #[schemars(length(max = 66))]
     pub id: String,
-    /// The nodeID, seat or key it changes.
+    /// The nodeID, seat or configuration key to be changed.
     #[schemars(length(max = 160))]
     pub subject: String,
     /// The current value on the chain.
@@ -496,11 +496,11 @@ pub struct ChangeStatus {
     /// The proposed value.
     #[schemars(length(max = 64))]
     pub to: String,
-    /// The weight that voted for it.
+    /// The total weight of the votes in favour.
     pub votes: i64,
-    /// The weight it needs.
+    /// The weight required for the change to pass.
     pub needed: i64,
-    /// Where it stands.
+    /// The current stage of the change.
     #[schemars(length(max = 32))]
     pub state: String,
     /// The reason why the change cannot proceed yet.

@@ -8,9 +8,9 @@ mod agency;
 mod common;
 mod consortium;
 mod group;
-mod moment;
 mod node;
 mod template;
+mod timestamp;
 
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, SignedGenesis, SignedWishes, WishedSeat,
@@ -25,9 +25,9 @@ pub use group::{
     GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupService,
     GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
-pub use moment::moment;
 pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, NodeStorage,
     ServiceType, StorageEngine,
 };
 pub use template::{PullSecret, Template, Toleration};
+pub use timestamp::parse_timestamp;

@@ -20,17 +20,17 @@ macro_rules! ports {
 const PORTS_DIFFER: &str = concat!(ports!(), ".all(one, ", ports!(), ".exists_one(other, other == one))");
 
 /// Kubernetes' type has no bounds, and many small entries take ten times their text in the operator's memory.
-const RESOURCES_ARE_FEW: &str = "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) \
+const RESOURCES_ARE_BOUNDED: &str = "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) \
     && (!has(self.resources.requests) || size(self.resources.requests) <= 16) \
     && (!has(self.resources.claims) || size(self.resources.claims) <= 16))";
 
 /// An accepted value is fixed; one that was never accepted can be corrected.
-const IDENTITY_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.nodeId) \
+const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.nodeId) \
     || !has(oldSelf.status) || !has(oldSelf.status.nodeId) \
     || oldSelf.spec.external.nodeId.lowerAscii() != oldSelf.status.nodeId.lowerAscii() \
     || (has(self.spec.external.nodeId) && self.spec.external.nodeId.lowerAscii() == oldSelf.spec.external.nodeId.lowerAscii())";
 
-/// One running ledger process with one identity.
+/// A ledger node: one process with its own key and certificate.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
     group = "althing.dev",
@@ -44,58 +44,59 @@ const IDENTITY_IS_KEPT: &str = "!has(self.spec.external) || !has(oldSelf.spec.ex
     status = "NodeStatus",
     derive = "PartialEq",
     cel,
-    doc = "One running ledger process with one identity.",
+    doc = "A ledger node: one process with its own key and certificate.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
-    validation = Rule::new(IDENTITY_IS_KEPT).message("spec.external.nodeId is written once: another key is another node"),
-    printcolumn(name = "Agency", type_ = "string", json_path = ".spec.agency", description = "Its agency"),
-    printcolumn(name = "Groups", type_ = "string", json_path = ".status.groups", description = "The groups it takes part in"),
-    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether this namespace's part is done"),
-    printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether it is in sync and connected"),
-    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "Why it is or is not ready"),
-    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "End of its certificate", priority = "1"),
-    printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "Its public key", priority = "1"),
-    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "What is done, waited for or wrong", priority = "1"),
-    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since it was made")
+    validation = Rule::new(IDENTITY_IS_IMMUTABLE).message("spec.external.nodeId is written once: another key is another node"),
+    printcolumn(name = "Agency", type_ = "string", json_path = ".spec.agency", description = "The agency that owns the node"),
+    printcolumn(name = "Groups", type_ = "string", json_path = ".status.groups", description = "The groups that the node takes part in"),
+    printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
+    printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the node is in sync and connected"),
+    printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
+    printcolumn(name = "Expires", type_ = "string", json_path = ".status.certificateNotAfter", description = "The expiry of the node's certificate", priority = "1"),
+    printcolumn(name = "Node ID", type_ = "string", json_path = ".status.nodeId", description = "The public key of the node", priority = "1"),
+    printcolumn(name = "Message", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].message", description = "The message of the Ready condition", priority = "1"),
+    printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp", description = "Time since creation")
 )]
 #[x_kube(
     validation = Rule::new("self.agency == oldSelf.agency").message("spec.agency is immutable: the node's certificate is the agency's"),
     validation = Rule::new("has(self.external) == has(oldSelf.external)")
-        .message("spec.external: an own node cannot become somebody else's, nor the other way round"),
+        .message("spec.external: a node cannot change between local and external"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))")
-        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they belong to an own node"),
+        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
-    validation = Rule::new(RESOURCES_ARE_FEW).message("spec.resources: at most 16 entries each in limits, requests and claims"),
+    validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct NodeSpec {
-    /// The Agency of this namespace whose node it is. Immutable.
+    /// The name of the Agency in this namespace that owns the node. Immutable.
     #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
     pub agency: String,
-    /// The container image; the operator's own version unless given. Ignored by `althing up`.
+    /// The container image. Defaults to the operator's own version. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
     /// Resource requests and limits of the node's container. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
-    /// Metadata and placement of the objects made for it, over the Agency's. A change restarts nodes in turn. Ignored by `althing up`.
+    /// Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
+    /// by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
-    /// Where the ledger's data lies.
+    /// The volume that holds the node's ledgers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
-    /// Node to node.
+    /// Settings of the connections to other nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub p2p: Option<NodeP2p>,
-    /// JSON-RPC over HTTP and WebSocket.
+    /// The listener for JSON-RPC over HTTP and WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rpc: Option<NodeRpc>,
-    /// FISCO's channel protocol.
+    /// The port for FISCO's channel protocol.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<NodeListener>,
-    /// Metrics and health.
+    /// The listener for metrics and health probes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<NodeListener>,
     /// Logging settings of the node.
@@ -104,7 +105,7 @@ pub struct NodeSpec {
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
-    /// Somebody else's node: public facts only.
+    /// Marks the node as managed outside this namespace, and holds its public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external: Option<ExternalNode>,
 }
@@ -129,22 +130,22 @@ impl NodeSpec {
     }
 }
 
-/// Where the ledger's data lies.
+/// The volume that holds the node's ledgers.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {
-    /// The size of the volume, such as `20Gi`; it can grow.
+    /// The size of the volume, such as `20Gi`. It can be increased but not decreased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
         regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
     )]
     pub size: Option<String>,
-    /// The storage class of the volume; the cluster's default unless given. A volume that is there keeps its class.
+    /// The storage class of the volume. Defaults to the cluster's default class. An existing volume keeps its class.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
-    /// The engine; `RocksDB` unless given. Written once.
+    /// The storage engine. `RocksDB` is the only value and the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<StorageEngine>,
 }
@@ -156,34 +157,35 @@ pub enum StorageEngine {
     RocksDB,
 }
 
-/// Node to node.
+/// Settings of the connections to other nodes.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeP2p {
-    /// The port; 30300 unless given (on one machine 30300 plus the node's place).
+    /// The port for peers. Defaults to 30300; `althing up` adds an offset for each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// On one machine: the IP address at which it accepts peers, such as 0.0.0.0; 127.0.0.1 unless given. A pod listens on all of its addresses.
+    /// For `althing up`: the IP address on which the node accepts peers, such as 0.0.0.0. Defaults to 127.0.0.1. A pod listens on all of
+    /// its addresses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 45))]
     pub listen: Option<String>,
-    /// The type of the Service other agencies reach it through.
+    /// The type of the Service through which other agencies reach the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceType>,
-    /// The `host:port` other agencies dial; the Service's own address unless given.
+    /// The `host:port` other agencies dial. Defaults to the Service's own address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 3, max = 261),
         regex(pattern = "^(\\[[0-9a-fA-F:.]+\\]|[A-Za-z0-9.-]+):[0-9]{1,5}$")
     )]
     pub advertise: Option<String>,
-    /// NodeIDs that are never let in.
+    /// The nodeIDs of peers that are refused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub deny: Vec<String>,
-    /// When not empty: the only nodeIDs that are let in. `deny` goes first.
+    /// If not empty, only peers with these nodeIDs are accepted. `deny` takes precedence.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$")))]
     #[x_kube(merge_strategy = ListMerge::Set)]
@@ -193,23 +195,23 @@ pub struct NodeP2p {
 /// The type of a Service.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceType {
-    /// Inside the cluster.
+    /// Reachable only inside the cluster.
     ClusterIP,
-    /// A port of every machine.
+    /// Reachable on a port of every machine.
     NodePort,
     /// Reachable through an external load balancer.
     LoadBalancer,
 }
 
-/// JSON-RPC.
+/// The listener for JSON-RPC.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeRpc {
-    /// The port; 8545 unless given (on one machine plus the node's place).
+    /// The JSON-RPC port. Defaults to 8545; `althing up` adds an offset for each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// Further names or IPv4 addresses in its certificate, such as that of a load balancer. Ignored by `althing up`.
+    /// Additional DNS names or IPv4 addresses for the node's certificate, such as a load balancer's. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 16),
@@ -232,7 +234,7 @@ pub struct NodeRpc {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeListener {
-    /// The port; channel 20200, metrics 9545 unless given (on one machine plus the node's place).
+    /// The port number. Defaults to 20200 for channel and 9545 for metrics; `althing up` adds an offset for each node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
@@ -242,21 +244,21 @@ pub struct NodeListener {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeLog {
-    /// The least important level written; `Info` unless given.
+    /// The minimum log level. Defaults to `Info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<LogLevel>,
-    /// Megabytes of one log file before the next is begun; 200 unless given.
+    /// The size in megabytes at which the log file is rotated. Defaults to 200.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 4096))]
     pub max_file_size_mb: Option<i32>,
 }
 
-/// How much is written.
+/// The minimum severity of logged messages.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogLevel {
-    /// Everything.
+    /// All messages.
     Trace,
-    /// For finding faults.
+    /// Details for troubleshooting.
     Debug,
     /// Informational messages about normal operation.
     Info,
@@ -266,26 +268,26 @@ pub enum LogLevel {
     Error,
 }
 
-/// The public facts of somebody else's node.
+/// The public data of a node that is managed outside this namespace.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ExternalNode {
-    /// Its public key, 128 hex digits. Written once.
+    /// The node's public key, 128 hex digits. Immutable once accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-fA-F]{128}$"))]
     pub node_id: Option<String>,
-    /// The `host:port` it is dialled at.
+    /// The `host:port` at which peers reach the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 3, max = 261),
         regex(pattern = "^(\\[[0-9a-fA-F:.]+\\]|[A-Za-z0-9.-]+):[0-9]{1,5}$")
     )]
     pub address: Option<String>,
-    /// Its certificate in PEM.
+    /// The node's certificate in PEM.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// Its agency's signature over these facts.
+    /// The agency's signature over this data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
 }
@@ -297,16 +299,16 @@ pub struct NodeStatus {
     /// The generation this status was computed from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending.
+    /// The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// Its public key, 128 hex digits.
+    /// The node's public key, 128 hex digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 128))]
     pub node_id: Option<String>,
-    /// The names of the groups it takes part in.
+    /// The names of the groups that the node takes part in.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub groups: Vec<String>,
@@ -314,18 +316,18 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 63))]
     pub blocked_by: Option<String>,
-    /// The last moment of its certificate, or of its listener's where that is sooner.
+    /// The expiry time of the node's certificate or of its listener's, whichever is earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// The `host:port` at which others dial it; of somebody else's node the one that was accepted last.
+    /// The `host:port` at which peers reach the node. For an external node, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 261))]
     pub address: Option<String>,
-    /// Its certificate in PEM; of somebody else's node the one that was accepted last.
+    /// The node's certificate in PEM. For an external node, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
-    /// Own node: its agency's signature over its public facts. Somebody else's: the newest that was accepted.
+    /// The agency's signature over the node's public data. For an external node, the latest accepted one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attestation: Option<Attestation>,
 }

@@ -9,11 +9,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Template {
-    /// Labels of every object that is made, pods included.
+    /// Labels of every created object, including pods.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub labels: BTreeMap<String, String>,
-    /// Annotations of the same objects, of 1,024 bytes each at most.
+    /// Annotations of every created object, each at most 1,024 bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub annotations: BTreeMap<String, String>,
@@ -38,15 +38,15 @@ pub struct Template {
     pub image_pull_secrets: Option<Vec<PullSecret>>,
 }
 
-/// A toleration as a pod has it, with bounds.
+/// A pod toleration, with limits on its values.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Toleration {
-    /// The key of the taint; every key unless given, which needs the operator `Exists`.
+    /// The key of the taint. If unset, every key matches and `operator` must be `Exists`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 317))]
     pub key: Option<String>,
-    /// `Equal` unless given, or `Exists`, which takes no value.
+    /// `Equal` (the default) or `Exists`, which takes no value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 6), regex(pattern = "^(Equal|Exists)$"))]
     pub operator: Option<String>,
@@ -54,11 +54,11 @@ pub struct Toleration {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub value: Option<String>,
-    /// `NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given.
+    /// `NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16), regex(pattern = "^(NoSchedule|PreferNoSchedule|NoExecute)$"))]
     pub effect: Option<String>,
-    /// With `NoExecute`: seconds until the pod is evicted; never unless given.
+    /// With `NoExecute`: seconds until the pod is evicted. If unset, it is never evicted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 31_536_000))]
     pub toleration_seconds: Option<i64>,

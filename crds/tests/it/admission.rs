@@ -225,7 +225,7 @@ fn policy_protects_only_althing_definitions() {
         assert!(!said.passed);
         let message = said.message.unwrap();
         let name = text(&definition, "/metadata/name");
-        for word in [&name, "every node that it runs stops", "althing.dev/allow-delete=true"] {
+        for word in [&name, "stops their nodes", "althing.dev/allow-delete=true"] {
             assert!(message.contains(word), "{word} in {message}");
         }
         definition["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});

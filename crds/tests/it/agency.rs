@@ -39,11 +39,11 @@ fn an_own_agency_never_becomes_somebody_elses_nor_back() {
     );
     refused(
         examples::external_agency().validate_cel_update(&own),
-        "cannot become somebody else's",
+        "cannot change between local and external",
     );
     refused(
         own.validate_cel_update(&examples::external_agency()),
-        "cannot become somebody else's",
+        "cannot change between local and external",
     );
 }
 

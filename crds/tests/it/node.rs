@@ -36,11 +36,11 @@ fn an_own_node_never_becomes_somebody_elses_nor_back() {
     let own = with(&examples::external_node(), &[("/spec/external", json!(null))]);
     refused(
         examples::external_node().validate_cel_update(&own),
-        "cannot become somebody else's",
+        "cannot change between local and external",
     );
     refused(
         own.validate_cel_update(&examples::external_node()),
-        "cannot become somebody else's",
+        "cannot change between local and external",
     );
 }
 

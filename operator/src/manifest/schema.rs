@@ -198,7 +198,7 @@ impl Walk {
             );
         }
         if schema.get("format").and_then(Value::as_str) == Some("date-time")
-            && althing_crds::v1alpha1::moment(text).is_err()
+            && althing_crds::v1alpha1::parse_timestamp(text).is_err()
         {
             self.refuse(
                 field,

@@ -72,7 +72,10 @@ async fn definitions_are_kept_when_their_folder_is_deleted(case: &Case) -> anyho
     ensure!(objects.lines().count() == 4, "{objects}");
     for object in objects.lines() {
         let refusal = refused_delete(case, object).await?;
-        ensure!(refusal.contains("of this cluster goes"), "{object}: {refusal}");
+        ensure!(
+            refusal.contains("of this cluster and stops their nodes"),
+            "{object}: {refusal}"
+        );
     }
     Ok(())
 }

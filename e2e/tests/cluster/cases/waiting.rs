@@ -309,7 +309,7 @@ fn refused() -> Vec<(String, &'static str)> {
         ),
         (
             document("Node", "node-0", &external("")),
-            "an own node cannot become somebody else's",
+            "a node cannot change between local and external",
         ),
         (
             document("Node", "node-0", "{agency: agency-b}"),
