@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks Rust sources against the rules of docs/glossary.md, "Writing": scripts/prose.py [PATH…]."""
+"""Checks Rust sources and Markdown pages against the rules of docs/glossary.md, "Writing": scripts/prose.py [PATH…]."""
 
 import re
 import subprocess
@@ -20,6 +20,9 @@ FILLERS = set("a an the its it is of one which why where when that this these th
 TEST = re.compile(
     r"#\[(?:tokio::)?test\b.*\n(?:\s*#\[.*\n)*\s*(?:async )?fn (\w+)|async fn (\w+)\(\s*\w+: (?:Case|&Site),?\s*\)"
 )
+# Markdown that is not prose: code blocks and code spans, which may quote a program.
+CODE = re.compile(r"^ *```(?s:.*?)^ *```|`(?:[^`\n]|\n(?!\n))+`", re.M)
+HEADING = re.compile(r"^#+ +(?:\d+\. +)?(How|When|Where|Which|Why)\b", re.M)
 
 
 def repeats(comment, name):
@@ -51,13 +54,42 @@ def violations(text):
             yield test.start(test.lastindex), f"{name} has more than {TEST_NAME_MAX} characters"
 
 
+def page_violations(text):
+    r"""Yields the offset and the message of each, for Markdown.
+
+    >>> [offset for offset, _ in page_violations("# What it is\nA list. Nobody votes.\n## 2. How it ends\n")]
+    [2, 21, 35]
+    >>> list(page_violations("# Votes\nWhen asked who votes, it prints `Who\nelse`.\n```\n# Why\nWhat\n```\n"))
+    []
+    """
+    prose = CODE.sub(lambda code: "_" * len(code[0]), text)
+    for word in OPENING.finditer(prose):
+        yield word.start(), f'a sentence or heading begins with "{word[1]}": name the thing first'
+    for heading in HEADING.finditer(prose):
+        yield heading.start(), f'a heading begins with "{heading[1]}": name its subject or task'
+
+
+def file_violations(path, text):
+    r"""Skips ARCHITECTURE.md and the historical records: the changelog and the bodies of ADRs.
+
+    >>> names = "README.md", "docs/adr/0001-node-packages.md", "CHANGELOG.md"
+    >>> [len(list(file_violations(Path(name), "# Who votes\nNobody.\n"))) for name in names]
+    [2, 1, 0]
+    """
+    if path.suffix == ".rs":
+        return violations(text)
+    if path.name in ("ARCHITECTURE.md", "CHANGELOG.md"):
+        return ()
+    return page_violations(text.partition("\n")[0] if path.match("adr/[0-9]*") else text)
+
+
 def main():
     listed = subprocess.check_output(["git", "ls-files", "--cached", "--others", "--exclude-standard", *sys.argv[1:]], text=True)
     count = 0
     for path in map(Path, listed.splitlines()):
-        if path.suffix == ".rs" and path.is_file():
+        if path.suffix in (".rs", ".md") and path.is_file():
             text = path.read_text()
-            for offset, message in violations(text):
+            for offset, message in file_violations(path, text):
                 line = text.count("\n", 0, offset) + 1
                 print(f"{path}:{line}: {message}")
                 count += 1

@@ -43,7 +43,7 @@ step 'what compiling needs' scripts/setup.sh packages build
 begin 'clients, programs of the cluster and of its checks' 19 scripts/setup.sh clients cluster kube-checks
 step 'checks of dependencies' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
-step 'comments and names of tests' scripts/prose.py
+step 'comments, pages and names of tests' scripts/prose.py
 step 'references to pages' scripts/references.py
 step 'import cycles' scripts/cycles.py
 step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
