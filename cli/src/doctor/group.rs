@@ -1,5 +1,7 @@
 //! Groups: quorum, halted ledgers.
 
+use althing_types::HaltCause;
+
 use super::{Finding, Patient, genesis, log, undeclared};
 use crate::facts::{Facts, GroupFacts, MemberFacts};
 use crate::metrics::{HALTED, Sample, named};
@@ -14,15 +16,6 @@ const CLOCK_OFF_MS: f64 = 5_000.0;
 const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 /// Further than any leader may be ahead of the other sealers.
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
-/// Log messages that indicate a disk problem rather than corrupt data.
-const DISK_WORDS: [&str; 6] = [
-    "No space left",
-    "Disk quota exceeded",
-    "disk is full",
-    "Read-only file system",
-    "cannot be written",
-    "Permission denied",
-];
 
 /// Finds problems that show only across several nodes.
 pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
@@ -144,9 +137,9 @@ fn halted(patient: &Patient<'_>) -> Vec<Finding> {
             Some(pid) => format!("stop the node (kill {pid}) and run althing up"),
             None => "run althing up".to_owned(),
         };
-        let advice = match DISK_WORDS.iter().any(|words| why.contains(words)) {
-            true => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
-            false => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node fetches the ledger again and abstains until it is safe"),
+        let advice = match log::field(&why, "cause").and_then(|cause| cause.parse().ok()) {
+            Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
+            _ => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node fetches the ledger again and abstains until it is safe"),
         };
         Finding::problem(format!("{}, group {group}", patient.name()), "the group is halted on this node", why, advice)
     });
@@ -155,8 +148,8 @@ fn halted(patient: &Patient<'_>) -> Vec<Finding> {
 
 /// The last line of the node's log with an alarm of a group.
 fn last_words(patient: &Patient<'_>, alarm: &str, group: &str) -> String {
-    let words = [alarm, &format!("group {group} ")];
-    match log::last_lines_with(&patient.node.folder, &patient.node.output, &words, 1) {
+    let fields = [("alarm", alarm), ("group", group)];
+    match log::last_lines_with(&patient.node.folder, &patient.node.output, &fields, 1) {
         none if none.is_empty() => "see its log".to_owned(),
         line => line,
     }
@@ -217,8 +210,11 @@ mod tests {
     use super::*;
     use crate::facts::GroupFacts;
 
-    fn halted_by(cause: &str) -> Finding {
-        let log = format!("2026 ERROR group 1 has halted on this node: {cause} group=1 alarm=\"group_halted\"\n");
+    fn halted_by(cause: HaltCause, message: &str) -> Finding {
+        let log = format!(
+            "2026 ERROR group 1 has halted on this node: {message} group=1 alarm=\"group_halted\" cause={:?}\n",
+            cause.name()
+        );
         let case = Case::new(
             &log,
             &[
@@ -241,10 +237,13 @@ mod tests {
 
     #[test]
     fn advice_keeps_data_on_full_disk_and_moves_damaged_data() {
-        let full = halted_by("append to the vote log: No space left on device (os error 28)");
+        let full = halted_by(
+            HaltCause::DiskFull,
+            "append to the vote log: No space left on device (os error 28)",
+        );
         assert!(full.why.contains("No space left"));
         assert!(full.advice.contains("leave them where they are") && full.advice.contains("kill 4711"));
-        let damaged = halted_by("the data is corrupt: checksum mismatch");
+        let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");
         assert!(damaged.advice.contains("move it away"), "{damaged}");
     }
 

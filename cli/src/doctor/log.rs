@@ -23,17 +23,36 @@ pub(super) fn last_lines(folder: &Path, output: &Path, count: usize) -> String {
     }
 }
 
-/// The last lines of a node's newest log that hold all of these words.
-pub(super) fn last_lines_with(folder: &Path, output: &Path, words: &[&str], count: usize) -> String {
+/// The last lines of a node's newest log that have all of these fields.
+pub(super) fn last_lines_with(folder: &Path, output: &Path, fields: &[(&str, &str)], count: usize) -> String {
     let text = newest(&folder.join("log"), output)
         .map(|file| tail(&file))
         .unwrap_or_default()
         + &tail(output);
-    let found: Vec<&str> = text
-        .lines()
-        .filter(|line| words.iter().all(|word| line.contains(word)))
-        .collect();
+    let found: Vec<&str> = text.lines().filter(|line| has_fields(line, fields)).collect();
     end(&found.join("\n"), count)
+}
+
+pub(super) fn has_fields(line: &str, fields: &[(&str, &str)]) -> bool {
+    fields
+        .iter()
+        .all(|(name, value)| field(line, name).as_deref() == Some(value))
+}
+
+/// The identifier in a field of a log line, which has the text or the JSON format.
+pub(super) fn field(line: &str, name: &str) -> Option<String> {
+    if let Ok(record) = serde_json::from_str::<serde_json::Value>(line) {
+        return record.get(name)?.as_str().map(str::to_owned);
+    }
+    // Fields follow the message, so the line is read from its end. A quoted value may come from a peer and is never split.
+    let unescaped = line.replace("\\\\", "").replace("\\\"", "");
+    let mut is_quoted = false;
+    let mut pairs = unescaped.rsplit(|character: char| {
+        is_quoted ^= character == '"';
+        character == ' ' && !is_quoted
+    });
+    let value = pairs.find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))?;
+    Some(value.trim_matches('"').to_owned())
 }
 
 fn newest(folder: &Path, except: &Path) -> Option<PathBuf> {
@@ -61,4 +80,20 @@ fn end(text: &str, count: usize) -> String {
         .get(lines.len().saturating_sub(count)..)
         .unwrap_or_default()
         .join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fields_are_read_in_both_formats_and_not_from_values() {
+        for line in [
+            r#"2026 ERROR group=1 has halted group=12 cause="disk_full" detail="a\" cause=storage b\\""#,
+            r#"{"message":"group=1 cause=storage","group":"12","cause":"disk_full"}"#,
+        ] {
+            assert!(has_fields(line, &[("group", "12"), ("cause", "disk_full")]), "{line}");
+            assert!(!has_fields(line, &[("group", "1")]), "{line}");
+        }
+    }
 }

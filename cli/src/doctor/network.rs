@@ -6,7 +6,8 @@ use crate::metrics::{Sample, named};
 const LAST_LINES: usize = 3;
 
 pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
-    let search = |words: &[&str]| log::last_lines_with(&patient.node.folder, &patient.node.output, words, LAST_LINES);
+    let search =
+        |fields: &[(&str, &str)]| log::last_lines_with(&patient.node.folder, &patient.node.output, fields, LAST_LINES);
     let mut findings = refusals(patient.name(), &patient.metrics, search);
     if patient.node.pid.is_some() && patient.facts.peers == Some(0) && !patient.facts.groups.is_empty() {
         findings.push(Finding::problem(
@@ -19,13 +20,13 @@ pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
     findings
 }
 
-/// The refusals by a node and of it. `search` returns the last lines of its log that have all these words.
-pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[&str]) -> String) -> Vec<Finding> {
+/// The refusals by a node and of it. `search` returns the last lines of its log that have all these fields.
+pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[(&str, &str)]) -> String) -> Vec<Finding> {
     let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
     let here = counted.map(|sample| {
         let (reason, count) = (sample.label("reason"), sample.value);
         let (why, advice) = explain(reason);
-        let why = format!("{why}\n{}", search(&["peer refused", reason]));
+        let why = format!("{why}\n{}", search(&[("event", "peer_refused"), ("reason", reason)]));
         Finding::warning(
             node,
             format!("refused peers {count} times since its start ({reason})"),
@@ -36,7 +37,7 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[&str]) 
     // The log outlives the process; the counter does not.
     let was_refused =
         named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
-    let there = Some(search(&["refused by a peer"])).filter(|lines| was_refused && !lines.is_empty());
+    let there = Some(search(&[("event", "refused_by_peer")])).filter(|lines| was_refused && !lines.is_empty());
     let advice = "if the line is recent, ask the agency at that address to run doctor, which explains the reason";
     here.chain(there.map(|lines| Finding::warning(node, "was refused by a peer", lines, advice)))
         .collect()
@@ -136,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_refused_peer_is_explained_with_the_line_that_names_it() {
-        let log = "2026 WARN peer refused peer=\"8da0ab3c\" reason=expired detail=\"it ended\"\n2026 INFO other\n";
+        let log = "2026 WARN peer refused peer=\"8da0ab3c\" reason=expired detail=\"it ended\" event=\"peer_refused\"\n2026 INFO other\n";
         let metrics = [
             "althing_network_refused_total{reason=\"expired\"} 3",
             "althing_network_refused_total{reason=\"limit\"} 0",

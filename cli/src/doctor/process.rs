@@ -59,10 +59,8 @@ fn dead(patient: &Patient<'_>) -> Vec<Finding> {
             node.folder.join("log").display()
         ),
     };
-    let advice = match lines.contains("No space left") || lines.contains("Read-only file system") {
-        true => "make room on the disk or mount it writable, then run althing up again",
-        false => "remove the cause the log names, then run althing up again; keys and data are kept",
-    };
+    // A full or read-only disk has its own finding, from `disk`.
+    let advice = "remove the cause the log names, then run althing up again; keys and data are kept";
     findings.push(Finding::problem(
         patient.name(),
         "the process is not running",

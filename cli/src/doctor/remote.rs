@@ -1,5 +1,6 @@
 //! Findings about a node whose folder cannot be read, such as one in a pod.
 
+use super::log::has_fields;
 use super::{Finding, group, network};
 use crate::metrics::{Sample, named};
 
@@ -8,8 +9,8 @@ const FREE_MIN: f64 = 0.15;
 
 /// Examines the `metrics` of a node for refused peers, a wrong clock and a filling volume. Lines of its `log` name the peers.
 pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
-    let last_line = |words: &[&str]| {
-        let line = log.lines().rfind(|line| words.iter().all(|word| line.contains(word)));
+    let last_line = |fields: &[(&str, &str)]| {
+        let line = log.lines().rfind(|line| has_fields(line, fields));
         // A peer chooses parts of the line, and must not steer the terminal.
         line.unwrap_or_default().replace(char::is_control, " ")
     };
@@ -46,7 +47,8 @@ mod tests {
     fn refusals_name_the_peer_in_both_directions() {
         let metrics =
             "althing_network_refused_total{reason=\"expired\"} 3\nalthing_network_dials_total{result=\"refused\"} 1";
-        let log = "peer refused 192.0.2.1 expired\u{9b}\nrefused by a peer 192.0.2.2 expired\n";
+        let log =
+            "event=peer_refused reason=expired 192.0.2.1 expired\u{9b}\nevent=refused_by_peer 192.0.2.2 expired\n";
         let [here, there] = examine(metrics, log).try_into().unwrap();
         assert!(here.why.ends_with("192.0.2.1 expired "), "{here:?}");
         assert!(there.why.contains("192.0.2.2"), "{there:?}");

@@ -63,7 +63,7 @@ pub(super) async fn converge(
             let mut restless = None;
             let mut small = BTreeMap::new();
             let round = edge::round(edge, manifests, namespace, Timestamp::now(), |step| {
-                match small_step(step) {
+                match CountedStep::of(step) {
                     Some(kind) => *small.entry(kind).or_insert(0_u32) += 1,
                     None => progress.done(&step.to_string()),
                 }
@@ -71,7 +71,7 @@ pub(super) async fn converge(
                 restless = count_start(&mut starts, step).or_else(|| restless.take());
             });
             for (kind, count) in small {
-                progress.done(&format!("{count} {kind}"));
+                progress.done(&format!("{count} {}", kind.label()));
             }
             let plan = round?;
             if let Some(node) = restless {
@@ -182,15 +182,36 @@ fn held(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// The counter label for a step that is too frequent to report individually.
-const fn small_step(step: &Step) -> Option<&'static str> {
-    match step {
-        Step::MakeKey(_) => Some("keys made"),
-        Step::MakeRequest(_) => Some("certificate requests made"),
-        Step::IssueCertificate(_) | Step::KeepCertificate { .. } => Some("certificates issued"),
-        Step::Attest(_) => Some("bundles signed"),
-        Step::WriteFile(_) => Some("files written"),
-        _ => None,
+/// Steps that are too frequent to report individually, in the order of their counts in the output.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum CountedStep {
+    Attestation,
+    Request,
+    Certificate,
+    File,
+    Key,
+}
+
+impl CountedStep {
+    const fn of(step: &Step) -> Option<Self> {
+        match step {
+            Step::MakeKey(_) => Some(Self::Key),
+            Step::MakeRequest(_) => Some(Self::Request),
+            Step::IssueCertificate(_) | Step::KeepCertificate { .. } => Some(Self::Certificate),
+            Step::Attest(_) => Some(Self::Attestation),
+            Step::WriteFile(_) => Some(Self::File),
+            _ => None,
+        }
+    }
+
+    const fn label(self) -> &'static str {
+        match self {
+            Self::Attestation => "bundles signed",
+            Self::Request => "certificate requests made",
+            Self::Certificate => "certificates issued",
+            Self::File => "files written",
+            Self::Key => "keys made",
+        }
     }
 }
 

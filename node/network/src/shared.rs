@@ -188,14 +188,14 @@ impl Shared {
         self.metrics.refused(refusal.reason);
         if self.remember(refusal, address, direction, false) {
             let peer = refusal.node_id.map(|node_id| node_id.short());
-            tracing::warn!(peer, %address, reason = %refusal.reason, detail = refusal.detail, "peer refused");
+            tracing::warn!(peer, %address, reason = %refusal.reason, detail = refusal.detail, event = "peer_refused", "peer refused");
         }
     }
 
     /// Remembers and (at times) logs that a peer does not let us in.
     pub(crate) fn refused_by_peer(&self, refusal: &Refusal, address: IpAddr) {
         if self.remember(refusal, address, Direction::Outbound, true) {
-            tracing::warn!(%address, reason = %refusal.reason, detail = refusal.detail, "refused by a peer");
+            tracing::warn!(%address, reason = %refusal.reason, detail = refusal.detail, event = "refused_by_peer", "refused by a peer");
         }
     }
 
