@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{Described, Limits, PROTOCOLS, Record};
+use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
 use althing_operator::{manifest, pki};
@@ -56,7 +56,7 @@ fn consensus(data: &[u8]) {
     let hash = StandardSuite.hash_fn();
     let describe = |bytes: &Bytes| {
         let block = Block::decode(bytes, hash).ok()?;
-        Some(Described {
+        Some(BlockSummary {
             height: block.height(),
             parent: block.header.parent_hash,
             hash: block.hash(hash),
@@ -67,7 +67,7 @@ fn consensus(data: &[u8]) {
         if let Ok(message) = protocol.read_message(data, Limits { block_bytes: 1 << 20 }) {
             let _ = message.verify(None, &describe, &StandardSuite, hash(&[]).into());
         }
-        let _ = Record::decode(data, *protocol);
+        let _ = protocol.decode_record(data);
     }
 }
 

@@ -18,6 +18,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
+use crate::VERSION;
 use crate::admin::Admin;
 use crate::backend::{NodeFacts, NodeRpc};
 use crate::client_threads::ClientThreads;
@@ -26,14 +27,12 @@ use crate::files::NodeFiles;
 use crate::groups::Groups;
 use crate::lifecycle::GroupLifecycles;
 use crate::metrics::NodeMetrics;
-use crate::reload::{Reloaded, Watcher};
+use crate::reload::{ReloadContext, Watcher};
 use crate::rpc_tls::RpcListenerTls;
 use crate::sampler::Sampler;
 use crate::starter::Starter;
 use crate::{descriptors, token_file};
 
-/// The version of this program.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// How long connections may take to end once the node stops.
 const GRACE: Duration = Duration::from_secs(5);
 
@@ -95,7 +94,7 @@ impl Node {
             metrics: metrics.clone(),
             groups: Arc::clone(&groups),
             runtime: tokio::runtime::Handle::current(),
-            turn: Mutex::default(),
+            change_lock: Mutex::default(),
         };
         let starter = Arc::new(starter);
         starter.start(files.group_ids(&config)?);
@@ -127,7 +126,7 @@ impl Node {
         };
         let address = SocketAddr::new(config.metrics.listen_ip, config.metrics.listen_port);
         let admin = Admin::new(registry, sampler).serve(address, stop.clone()).await?;
-        let reloaded = Reloaded {
+        let reloaded = ReloadContext {
             starter,
             network: network.clone(),
             rpc: Arc::clone(&rpc),

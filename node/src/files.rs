@@ -15,7 +15,7 @@ use althing_types::genesis::{GenesisError, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, Genesis, GroupId, NodeId};
 
-use crate::group::Installed;
+use crate::group::RecoveryFile;
 
 /// Why a node's files cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -251,16 +251,16 @@ impl NodeFiles {
     }
 
     /// Reads a group's recovery file. An unusable file has no effect and is reported by the group.
-    pub fn recovery(&self, config: &NodeConfig, group: GroupId) -> Installed {
+    pub fn recovery(&self, config: &NodeConfig, group: GroupId) -> RecoveryFile {
         let file = self.recovery_path(config, group);
         if !file.exists() {
-            return Installed::None;
+            return RecoveryFile::None;
         }
         let text = read(&file, "make it readable or remove it").map_err(|error| error.to_string());
         let parsed = text.and_then(|text| parse_recovery(&name(&file), &text).map_err(|error| error.to_string()));
         match parsed {
-            Ok(recovery) => Installed::Document(Arc::new(recovery)),
-            Err(why) => Installed::Unusable(why),
+            Ok(recovery) => RecoveryFile::Document(Arc::new(recovery)),
+            Err(why) => RecoveryFile::Unusable(why),
         }
     }
 

@@ -40,7 +40,7 @@ pub(crate) const WELCOME_BYTES: usize = 4 << 20;
 
 /// Transactions of one client, as its node tells peers of them.
 #[derive(RlpEncodable, RlpDecodable)]
-pub(crate) struct OfClient {
+pub(crate) struct ClientBatch {
     client: u64,
     transactions: Vec<Bytes>,
 }
@@ -48,7 +48,7 @@ pub(crate) struct OfClient {
 /// The bytes of a frame of transactions.
 pub(crate) fn encode(transactions: &[(Origin, Recovered)]) -> Bytes {
     let clients = transactions.chunk_by(|(one, _), (other, _)| one == other);
-    let of_client = |all: &[(Origin, Recovered)]| OfClient {
+    let of_client = |all: &[(Origin, Recovered)]| ClientBatch {
         client: all.first().map_or(0, |(origin, _)| origin.number()),
         transactions: all
             .iter()
@@ -59,7 +59,7 @@ pub(crate) fn encode(transactions: &[(Origin, Recovered)]) -> Bytes {
 }
 
 /// Reads a frame of transactions: bounded, nothing after it. The transactions themselves are the pool's to judge.
-pub(crate) fn decode(payload: &[u8]) -> Result<Vec<OfClient>, DecodeError> {
+pub(crate) fn decode(payload: &[u8]) -> Result<Vec<ClientBatch>, DecodeError> {
     bounded("a frame of transactions", payload, FRAME_BYTES_MAX)?;
     let read = check_count(payload).and_then(|()| alloy_rlp::decode_exact(payload));
     read.map_err(|e| DecodeError::malformed("a frame of transactions", e))
@@ -85,7 +85,7 @@ fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
 }
 
 /// Takes the transactions of members into the pool.
-pub(crate) struct Intake {
+pub(crate) struct GossipReceiver {
     pub(crate) ledger: Ledger,
     pub(crate) pool: Arc<TxPool>,
     pub(crate) outlet: Outlet,
@@ -93,7 +93,7 @@ pub(crate) struct Intake {
     pub(crate) stopping: Arc<AtomicBool>,
 }
 
-impl Intake {
+impl GossipReceiver {
     /// Works until the group stops. `woken` tells that something came into the inbox.
     pub(crate) fn run(&self, inbox: &Inbox, woken: &Receiver<()>) {
         while !self.stopping.load(Ordering::Relaxed) {
@@ -114,7 +114,7 @@ impl Intake {
 
     /// Fails for bytes that no node takes into its own pool.
     fn submit(&self, peer: NodeId, payload: &[u8]) -> Result<(), PoolError> {
-        for OfClient {
+        for ClientBatch {
             client,
             mut transactions,
         } in decode(payload)?

@@ -13,7 +13,7 @@ use tracing::info;
 
 use crate::group::Group;
 use crate::halt_reason::HaltReason;
-use crate::lifecycle::Decided;
+use crate::lifecycle::RequestedState;
 
 /// The groups of the node. A group that could not be opened is kept with its reason; the others run. Groups come while the node
 /// runs, and go when a person stops them.
@@ -28,7 +28,7 @@ pub struct Groups {
 struct State {
     running: BTreeMap<GroupId, Arc<Group>>,
     failed: BTreeMap<GroupId, HaltReason>,
-    resting: BTreeMap<GroupId, Decided>,
+    inactive: BTreeMap<GroupId, RequestedState>,
     stopped: bool,
 }
 
@@ -40,7 +40,7 @@ impl Groups {
             return false;
         }
         state.failed.remove(&group.id());
-        state.resting.remove(&group.id());
+        state.inactive.remove(&group.id());
         state.running.insert(group.id(), Arc::clone(group));
         true
     }
@@ -52,16 +52,16 @@ impl Groups {
     }
 
     /// Takes a group from those that run or failed: a person decided that it does not run. It still has to be stopped.
-    pub(crate) fn rest(&self, id: GroupId, decided: Decided) {
+    pub(crate) fn deactivate(&self, id: GroupId, decided: RequestedState) {
         let mut state = self.state.write();
         state.running.remove(&id);
         state.failed.remove(&id);
-        state.resting.insert(id, decided);
+        state.inactive.insert(id, decided);
     }
 
     /// Every group that a person decided not to run.
-    pub(crate) fn resting(&self) -> BTreeMap<GroupId, Decided> {
-        self.state.read().resting.clone()
+    pub(crate) fn inactive(&self) -> BTreeMap<GroupId, RequestedState> {
+        self.state.read().inactive.clone()
     }
 
     /// Notes why a group does not run; whether that is news. One that ran still has to be stopped.
@@ -156,8 +156,8 @@ impl Groups {
             }
             (Some(group), _) => group.readiness(),
             (None, Some(why)) => Err(why),
-            (None, None) => Err(match self.resting().get(&id) {
-                Some(decided) => why_it_rests(id, *decided),
+            (None, None) => Err(match self.inactive().get(&id) {
+                Some(decided) => describe_inactive(id, *decided),
                 None => format!("this node is not in group {id}"),
             }),
         }
@@ -203,10 +203,10 @@ impl Groups {
 }
 
 /// Why a group does not run that a person decided not to.
-pub(crate) fn why_it_rests(id: GroupId, decided: Decided) -> String {
+pub(crate) fn describe_inactive(id: GroupId, decided: RequestedState) -> String {
     match decided {
-        Decided::Deleted => format!("group {id} was removed; recoverGroup and startGroup bring it back"),
-        Decided::Stopped | Decided::Running => format!("group {id} is stopped; startGroup starts it"),
+        RequestedState::Deleted => format!("group {id} was removed; recoverGroup and startGroup bring it back"),
+        RequestedState::Stopped | RequestedState::Running => format!("group {id} is stopped; startGroup starts it"),
     }
 }
 
@@ -215,20 +215,20 @@ pub(crate) fn why_it_rests(id: GroupId, decided: Decided) -> String {
 struct Members(BTreeMap<GroupId, (Weak<Group>, Vec<althing_types::NodeId>)>);
 
 impl Members {
-    fn told(&mut self, group: &Arc<Group>) -> &mut Vec<althing_types::NodeId> {
-        let (known, told) = self.0.entry(group.id()).or_default();
+    fn notified(&mut self, group: &Arc<Group>) -> &mut Vec<althing_types::NodeId> {
+        let (known, notified) = self.0.entry(group.id()).or_default();
         if !std::ptr::eq(known.as_ptr(), Arc::as_ptr(group)) {
             *known = Arc::downgrade(group);
-            told.clear();
+            notified.clear();
         }
-        told
+        notified
     }
 
     /// Tells each group the difference to what the network says now: a peer counts when it serves the same block 0.
     fn refresh(&mut self, groups: &Groups, network: &NetworkHandle) {
         for group in groups.running() {
             let now = network.peers_of(group.id());
-            let before = self.told(&group);
+            let before = self.notified(&group);
             for lost in before.iter().filter(|peer| !now.contains(peer)) {
                 group.peer(*lost, false);
             }
@@ -242,9 +242,9 @@ impl Members {
     /// A peer whose connection was replaced is told as lost and come, so that it hears again where this node is.
     fn down(&mut self, groups: &Groups, peer: &althing_types::NodeId) {
         for group in groups.running() {
-            let told = self.told(&group);
-            if told.contains(peer) {
-                told.retain(|other| other != peer);
+            let notified = self.notified(&group);
+            if notified.contains(peer) {
+                notified.retain(|other| other != peer);
                 group.peer(*peer, false);
             }
         }

@@ -1,4 +1,4 @@
-//! The ledger node: the shell around the pure rooms.
+//! The ledger node: the shell around the pure crates.
 //!
 //! ```text
 //! config.ini, conf/ ──files──▶ app ──▶ network (TLS, peers) ◀──frames──▶ group 1 … group N (threads each)
@@ -37,3 +37,6 @@ pub mod telemetry;
 mod throttle;
 mod token_file;
 pub mod txpool;
+
+/// The version of this program.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -409,7 +409,7 @@ impl Metrics {
     }
 
     /// The group was stopped or removed: nothing that was last measured of it holds any more.
-    pub fn resting(&self) {
+    pub fn inactive(&self) {
         let (f, label) = (&self.families, self.label());
         for family in [
             &f.sealers_live,

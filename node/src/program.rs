@@ -10,10 +10,10 @@ use althing_types::config::{PORTS_VARIABLE, Ports};
 use clap::Parser;
 
 use crate::admin::AdminError;
-use crate::app::{self, VERSION};
 use crate::files::NodeFiles;
 use crate::one_line::one_line;
 use crate::telemetry;
+use crate::{VERSION, app};
 
 /// The ledger node of Althing.
 #[derive(Debug, Parser)]

@@ -38,7 +38,7 @@ pub(crate) enum RpcTlsError {
 }
 
 /// The files of one state.
-struct Material {
+struct PemFiles {
     certificate: PemText,
     key: PemText,
     client_ca: Option<PemText>,
@@ -48,7 +48,7 @@ struct Material {
 
 /// Identifies clients from one snapshot of the node's files.
 #[derive(Debug)]
-struct Judge {
+struct ClientPolicy {
     roots: TrustSet,
     blacklist: Blacklist,
     /// The keys that certificates of ours were signed with: whoever else has one signed with such a key is of our agency.
@@ -58,7 +58,7 @@ struct Judge {
     own_chain: Vec<CertificateDer<'static>>,
 }
 
-impl Judge {
+impl ClientPolicy {
     fn client(&self, chain: &[CertificateDer<'_>], unix_seconds: u64) -> Result<Client, Refusal> {
         let verify = |parts: &[&[CertificateDer<'_>]]| {
             verify_client(&parts.concat(), &self.roots, &self.blacklist, unix_seconds)
@@ -82,25 +82,25 @@ impl Judge {
 
 /// One state of the files, in use.
 #[derive(Debug)]
-struct Current {
+struct LoadedTls {
     config: Arc<ServerConfig>,
-    judge: Option<Arc<Judge>>,
+    policy: Option<Arc<ClientPolicy>>,
     not_after: u64,
 }
 
 /// The listener's TLS, as the files were last found good.
 #[derive(Debug)]
-pub(crate) struct RpcListenerTls(ArcSwap<Current>);
+pub(crate) struct RpcListenerTls(ArcSwap<LoadedTls>);
 
 impl RpcListenerTls {
     /// Reads the files that the configuration names.
     pub(crate) fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<Self, RpcTlsError> {
-        Current::load(files, config, tls).map(|current| Self(ArcSwap::from_pointee(current)))
+        LoadedTls::load(files, config, tls).map(|current| Self(ArcSwap::from_pointee(current)))
     }
 
     /// Reads them again; what cannot be used changes nothing.
     pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<(), RpcTlsError> {
-        self.0.store(Arc::new(Current::load(files, config, tls)?));
+        self.0.store(Arc::new(LoadedTls::load(files, config, tls)?));
         Ok(())
     }
 
@@ -117,16 +117,16 @@ impl ListenerTls for RpcListenerTls {
 
     fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, String> {
         let current = self.0.load();
-        let judge = current.judge.as_ref().ok_or("no client certificates are asked for")?;
-        judge
+        let policy = current.policy.as_ref().ok_or("no client certificates are asked for")?;
+        policy
             .client(chain, unix_seconds())
             .map_err(|refusal| refusal.to_string())
     }
 }
 
-impl Current {
+impl LoadedTls {
     fn load(files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<Self, RpcTlsError> {
-        let material = Material {
+        let material = PemFiles {
             certificate: files.pem(&tls.certificate)?,
             key: files.pem(&tls.key)?,
             client_ca: tls.client_ca.as_ref().map(|file| files.pem(file)).transpose()?,
@@ -136,8 +136,8 @@ impl Current {
     }
 }
 
-impl Material {
-    fn check(self, blacklist: Blacklist, auth: ClientAuth) -> Result<Current, RpcTlsError> {
+impl PemFiles {
+    fn check(self, blacklist: Blacklist, auth: ClientAuth) -> Result<LoadedTls, RpcTlsError> {
         let chain = certificates(&self.certificate)?;
         let key = PrivateKeyDer::from_pem_slice(self.key.bytes()).map_err(|e| {
             content(
@@ -150,12 +150,12 @@ impl Material {
             .with_safe_default_protocol_versions()
             .map_err(|e| content(&self.certificate, e))?;
         let not_after = chain.first().map_or(0, not_after);
-        let (builder, judge) = match &self.client_ca {
+        let (builder, policy) = match &self.client_ca {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
-                let judge = Arc::new(self.judge(file, &chain, blacklist)?);
-                let verifier = ClientVerifier::new(file, Arc::clone(&judge), auth, provider)?;
-                (builder.with_client_cert_verifier(Arc::new(verifier)), Some(judge))
+                let policy = Arc::new(self.policy(file, &chain, blacklist)?);
+                let verifier = ClientVerifier::new(file, Arc::clone(&policy), auth, provider)?;
+                (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
             }
         };
         let mut config = builder
@@ -164,21 +164,21 @@ impl Material {
         // A resumed session shows no certificate: it would skip the lists.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
-        Ok(Current {
+        Ok(LoadedTls {
             config: Arc::new(config),
-            judge,
+            policy,
             not_after,
         })
     }
 
     /// Our agency is whoever signed what we show: the listener's certificate, and the one between peers, as far as clients are under the
     /// same roots. Of the SM edition's two sets that is the listener's; where somebody else issues the listener's, it is the other one.
-    fn judge(
+    fn policy(
         &self,
         client_ca: &PemText,
         listener: &[CertificateDer<'static>],
         blacklist: Blacklist,
-    ) -> Result<Judge, RpcTlsError> {
+    ) -> Result<ClientPolicy, RpcTlsError> {
         let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
             .map_err(|e| content(client_ca, e))?;
         let (mut own_issuers, mut own_chain) = (Vec::new(), Vec::new());
@@ -195,7 +195,7 @@ impl Material {
                 Err(refusal) => tracing::debug!("{} names nobody who administers this node: {refusal}", file.file()),
             }
         }
-        Ok(Judge {
+        Ok(ClientPolicy {
             roots,
             blacklist,
             own_issuers,
@@ -207,7 +207,7 @@ impl Material {
 /// The verifier of client certificates: the chain and the lists by the judge, the handshake's signature by rustls.
 #[derive(Debug)]
 struct ClientVerifier {
-    judge: Arc<Judge>,
+    policy: Arc<ClientPolicy>,
     signatures: Arc<dyn ClientCertVerifier>,
     mandatory: bool,
 }
@@ -215,7 +215,7 @@ struct ClientVerifier {
 impl ClientVerifier {
     fn new(
         client_ca: &PemText,
-        judge: Arc<Judge>,
+        policy: Arc<ClientPolicy>,
         auth: ClientAuth,
         provider: Arc<rustls::crypto::CryptoProvider>,
     ) -> Result<Self, RpcTlsError> {
@@ -227,7 +227,7 @@ impl ClientVerifier {
             .build()
             .map_err(|e| content(client_ca, e))?;
         Ok(Self {
-            judge,
+            policy,
             signatures,
             mandatory: auth == ClientAuth::Required,
         })
@@ -250,7 +250,7 @@ impl ClientCertVerifier for ClientVerifier {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         let chain: Vec<_> = [end_entity].into_iter().chain(intermediates).cloned().collect();
-        match self.judge.client(&chain, now.as_secs()) {
+        match self.policy.client(&chain, now.as_secs()) {
             Ok(_) => Ok(ClientCertVerified::assertion()),
             Err(refusal) => {
                 tracing::debug!("RPC client refused: {refusal}");

@@ -34,8 +34,8 @@ impl Sampler {
             group.metrics().behind(highest.saturating_sub(head.height));
         }
         // A group that a person stopped is not ready, and says nothing more.
-        for id in self.groups.resting().into_keys() {
-            self.metrics.group(id).resting();
+        for id in self.groups.inactive().into_keys() {
+            self.metrics.group(id).inactive();
         }
         self.metrics.certificate_end("p2p", self.network.identity().not_after);
         if let Some(tls) = &self.rpc_tls {

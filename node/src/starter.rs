@@ -15,10 +15,10 @@ use tracing::{error, info};
 
 use crate::clock::Clock;
 use crate::files::NodeFiles;
-use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError};
+use crate::group::{Group, GroupSpec, OpenGroup, OpenGroupError, wait_closed};
 use crate::groups::Groups;
 use crate::halt_reason::HaltReason;
-use crate::lifecycle::{Decided, Record, closes};
+use crate::lifecycle::{RequestedState, StateFile};
 use crate::metrics::NodeMetrics;
 use crate::one_line::one_line;
 
@@ -37,7 +37,7 @@ pub(crate) struct Starter {
     /// Runs the tasks of groups, also of one that a client starts from its own threads.
     pub(crate) runtime: tokio::runtime::Handle,
     /// Held by whoever changes which groups run.
-    pub(crate) turn: Mutex<()>,
+    pub(crate) change_lock: Mutex<()>,
 }
 
 impl std::fmt::Debug for Starter {
@@ -54,14 +54,14 @@ impl Starter {
     ///
     /// Groups that are running, or that an administrator stopped or removed, are left alone.
     pub(crate) fn start(&self, groups: impl IntoIterator<Item = GroupId>) {
-        let _turn = self.turn();
+        let _guard = self.change_lock();
         let mut opened = Vec::new();
         for id in groups.into_iter().filter(|id| self.groups.get(*id).is_none()) {
             match self.record(id).read() {
-                Ok(None | Some(Decided::Running)) => {}
+                Ok(None | Some(RequestedState::Running)) => {}
                 Ok(Some(decided)) => {
                     info!(group = %id, "group {id} is {} and is not started", decided.as_str());
-                    self.groups.rest(id, decided);
+                    self.groups.deactivate(id, decided);
                     continue;
                 }
                 Err(why) => {
@@ -80,23 +80,23 @@ impl Starter {
                 self.fail(id, &why);
             }
         }
-        self.tell_network();
+        self.announce_groups();
     }
 
     /// Closes a group that has halted, and starts it from its files and data as a restart of the node would. If a request holds its
-    /// ledger for longer than `closes` waits, it counts as locked and is tried again.
+    /// ledger for longer than `wait_closed` waits, it counts as locked and is tried again.
     pub(crate) fn reopen(&self, id: GroupId) {
-        let turn = self.turn();
+        let change_lock = self.change_lock();
         if let Some(group) = self.groups.get(id) {
             let Some(why) = group.halted().cloned() else {
                 return;
             };
             self.groups.fail(id, why);
-            self.tell_network();
+            self.announce_groups();
             group.stop();
-            closes(group);
+            wait_closed(group);
         }
-        drop(turn);
+        drop(change_lock);
         self.start([id]);
     }
 
@@ -106,15 +106,15 @@ impl Starter {
         let group = self.open(id).map_err(|why| one_line(&why))?;
         self.run(group).map_err(|why| one_line(&why))?;
         self.metrics.group(id).halted(false);
-        self.tell_network();
+        self.announce_groups();
         Ok(())
     }
 
     /// Takes a group from those that run or failed; the caller has the turn. It still has to be stopped.
-    pub(crate) fn retire(&self, id: GroupId, decided: Decided) {
-        self.groups.rest(id, decided);
+    pub(crate) fn retire(&self, id: GroupId, decided: RequestedState) {
+        self.groups.deactivate(id, decided);
         self.metrics.group(id).halted(false);
-        self.tell_network();
+        self.announce_groups();
     }
 
     /// Forgets a group that could not be started; whether it was one.
@@ -128,13 +128,13 @@ impl Starter {
     }
 
     /// Waits for whoever changes which groups run; nobody else does until it is dropped.
-    pub(crate) fn turn(&self) -> MutexGuard<'_, ()> {
-        self.turn.lock()
+    pub(crate) fn change_lock(&self) -> MutexGuard<'_, ()> {
+        self.change_lock.lock()
     }
 
     /// The record of the state that an administrator requested for a group.
-    pub(crate) fn record(&self, id: GroupId) -> Record {
-        Record::of(&self.data(id))
+    pub(crate) fn record(&self, id: GroupId) -> StateFile {
+        StateFile::of(&self.data(id))
     }
 
     /// The folder of a group's data.
@@ -159,7 +159,7 @@ impl Starter {
         Ok(())
     }
 
-    fn tell_network(&self) {
+    fn announce_groups(&self) {
         self.network.set_groups(self.groups.served());
         self.groups.served_by_network();
     }

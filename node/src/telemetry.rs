@@ -27,7 +27,7 @@ pub enum TelemetryError {
     Folder { folder: PathBuf, source: io::Error },
     /// Logging was set up twice.
     #[error("set up logging: {0}")]
-    Installed(String),
+    RecoveryFile(String),
 }
 
 /// A log file that rotates, shared by all threads.
@@ -83,7 +83,7 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
             .try_init(),
         LogFormat::Text => builder.finish().with(limit).try_init(),
     };
-    installed.map_err(|e| TelemetryError::Installed(e.to_string()))
+    installed.map_err(|e| TelemetryError::RecoveryFile(e.to_string()))
 }
 
 fn open(config: &LogConfig, base: &Path) -> Result<RotatingFile, TelemetryError> {

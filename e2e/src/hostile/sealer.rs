@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, decode_message, encode_message};
-use althing_consensus::{Described, Limits};
+use althing_consensus::{BlockSummary, Limits};
 use althing_crypto::{StandardSuite, Suite};
 use althing_network::{Inbound, NetworkHandle};
 use althing_types::{Block, GroupId};
@@ -118,7 +118,7 @@ fn false_body(bytes: &[u8]) -> Option<Bytes> {
 fn false_proposal(payload: &[u8]) -> Option<Bytes> {
     let describe = |bytes: &Bytes| {
         let block = Block::decode(bytes, StandardSuite.hash_fn()).ok()?;
-        Some(Described {
+        Some(BlockSummary {
             height: block.height(),
             parent: block.header.parent_hash,
             hash: block.hash(StandardSuite.hash_fn()),

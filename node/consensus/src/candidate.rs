@@ -6,7 +6,7 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 /// An encoded block that its leader has already executed (its header is complete, state root included), so its hash is
 /// fixed when it is proposed and stays when a later view proposes it again.
 ///
-/// On the wire only `bytes` travel; the other fields come from [`Blocks::describe`].
+/// On the wire only `bytes` travel; the other fields come from [`BlockDecoder::describe`].
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Candidate {
     /// The block's height.
@@ -23,7 +23,7 @@ pub struct Candidate {
 
 /// Metadata decoded from a block's bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Described {
+pub struct BlockSummary {
     /// The block's height.
     pub height: u64,
     /// The hash of the block before it.
@@ -35,21 +35,21 @@ pub struct Described {
 }
 
 /// The shell's reading of block bytes: the consensus never decodes them itself.
-pub trait Blocks {
+pub trait BlockDecoder {
     /// Decodes a block of outside bytes: bounded, its body bound to its header. None when the bytes are no block.
-    fn describe(&self, bytes: &Bytes) -> Option<Described>;
+    fn describe(&self, bytes: &Bytes) -> Option<BlockSummary>;
 }
 
-impl<F: Fn(&Bytes) -> Option<Described>> Blocks for F {
-    fn describe(&self, bytes: &Bytes) -> Option<Described> {
+impl<F: Fn(&Bytes) -> Option<BlockSummary>> BlockDecoder for F {
+    fn describe(&self, bytes: &Bytes) -> Option<BlockSummary> {
         self(bytes)
     }
 }
 
 impl Candidate {
     /// The candidate these bytes are, if they are a block.
-    pub fn describe(bytes: Bytes, blocks: &dyn Blocks) -> Option<Self> {
-        let Described {
+    pub fn describe(bytes: Bytes, blocks: &dyn BlockDecoder) -> Option<Self> {
+        let BlockSummary {
             height,
             parent,
             hash,

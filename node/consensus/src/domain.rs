@@ -17,7 +17,7 @@ const ENVELOPE_BYTES: usize = 33;
 
 /// A height that is decided under a recovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Recovered {
+pub struct RecoveredHeight {
     pub height: u64,
     /// The digest of the recovery.
     pub digest: B256,
@@ -28,7 +28,7 @@ pub struct Recovered {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Domains {
     genesis: B256,
-    recovered: Option<Recovered>,
+    recovered: Option<RecoveredHeight>,
 }
 
 impl From<B256> for Domains {
@@ -43,18 +43,18 @@ impl From<B256> for Domains {
 
 impl Domains {
     /// Those of a ledger with this genesis hash, where one height may be recovered.
-    pub const fn new(genesis: B256, recovered: Option<Recovered>) -> Self {
+    pub const fn new(genesis: B256, recovered: Option<RecoveredHeight>) -> Self {
         Self { genesis, recovered }
     }
 
     /// The same ledger with another recovered height, or none.
     #[must_use]
-    pub const fn with(self, recovered: Option<Recovered>) -> Self {
+    pub const fn with(self, recovered: Option<RecoveredHeight>) -> Self {
         Self { recovered, ..self }
     }
 
     /// The recovered height that is known.
-    pub const fn recovered(&self) -> Option<Recovered> {
+    pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }
 
@@ -101,7 +101,7 @@ mod tests {
     const DIGEST: B256 = B256::repeat_byte(7);
 
     fn recovered() -> Domains {
-        let recovered = Recovered {
+        let recovered = RecoveredHeight {
             height: 5,
             digest: DIGEST,
         };

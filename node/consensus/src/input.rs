@@ -3,7 +3,7 @@
 use alloy_primitives::B256;
 use althing_types::{CommitCertificate, NodeId, SealerSet};
 
-use crate::{Candidate, Record, Recovered, Verified};
+use crate::{Candidate, Record, RecoveredHeight, Verified};
 
 /// The time of a step, read by the shell just before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub enum Timer {
 
 /// Why there is something to do. The shell turns reasons on and off.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Reason {
+pub enum WorkReason {
     /// The pool holds an executable transaction: this node builds a block when it leads. To be said again (`on: true`)
     /// whenever new transactions come, because a [`Input::Built`] without a candidate is not asked again before.
     Pool,
@@ -85,7 +85,7 @@ pub enum Outcome {
 
 /// A block this node built, and so has executed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fresh {
+pub struct BuiltBlock {
     /// The block.
     pub candidate: Candidate,
     /// The sealers of the height after it.
@@ -109,7 +109,7 @@ pub struct Start {
     /// and the log's word holds; a log without such a word, or whose last word is `u64::MAX`, counts as absent.
     pub abstain_through: Option<u64>,
     /// The height that is decided under a recovery: that of this start, or the one below it, about which peers may still ask.
-    pub recovered: Option<Recovered>,
+    pub recovered: Option<RecoveredHeight>,
 }
 
 /// An event that the shell passes to a consensus.
@@ -127,7 +127,7 @@ pub enum Input {
         /// The slot of the question.
         slot: Slot,
         /// The block.
-        fresh: Option<Fresh>,
+        built: Option<BuiltBlock>,
     },
     /// The answer to [`crate::Output::Execute`].
     Executed {
@@ -151,7 +151,7 @@ pub enum Input {
     },
     /// A reason to do something came or went.
     Work {
-        reason: Reason,
+        reason: WorkReason,
         /// Whether it holds now.
         on: bool,
     },

@@ -26,9 +26,9 @@ mod settings;
 mod status;
 
 use althing_types::genesis::ConsensusKind;
-pub use candidate::{Blocks, Candidate, Described};
-pub use domain::{Domains, Recovered, open_envelope};
-pub use input::{Fresh, Head, Input, Now, Outcome, PersistId, Reason, Slot, Start, Timer};
+pub use candidate::{BlockDecoder, BlockSummary, Candidate};
+pub use domain::{Domains, RecoveredHeight, open_envelope};
+pub use input::{BuiltBlock, Head, Input, Now, Outcome, PersistId, Slot, Start, Timer, WorkReason};
 pub use message::{BlockRole, Limits, MessageRefusal, Unverified, Verified};
 pub use output::{Evidence, Output, Refusal, SignedTag, To};
 pub use protocol::{CertificateError, Consensus, Protocol};

@@ -12,7 +12,7 @@ use alloy_primitives::B256;
 use althing_crypto::Suite;
 use althing_types::{NodeId, SealerSet};
 
-use crate::{Blocks, Domains};
+use crate::{BlockDecoder, Domains};
 
 /// The bounds a message is held to before anything is allocated for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub trait Unverified {
     fn verify(
         self: Box<Self>,
         recovery: Option<B256>,
-        blocks: &dyn Blocks,
+        blocks: &dyn BlockDecoder,
         suite: &dyn Suite,
         domains: Domains,
     ) -> Result<Verified, MessageRefusal>;

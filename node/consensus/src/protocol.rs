@@ -8,7 +8,7 @@ use althing_crypto::{HashFn, NodeKey, Suite};
 use althing_types::genesis::ConsensusKind;
 use althing_types::{CommitCertificate, DecodeError, FaultModel, NodeId, SealerSet};
 
-use crate::{ConsensusStatus, Domains, Input, Limits, MessageRefusal, Now, Output, Settings, Unverified};
+use crate::{ConsensusStatus, Domains, Input, Limits, MessageRefusal, Now, Output, Record, Settings, Unverified};
 
 /// The stateless part of a protocol: its formats, its checks and the constructor of its state machine.
 pub trait Protocol: Debug + Sync {
@@ -25,8 +25,13 @@ pub trait Protocol: Debug + Sync {
     /// Parses a peer's bytes within `limits`, without decoding a block or verifying a signature.
     fn read_message(&self, bytes: &[u8], limits: Limits) -> Result<Box<dyn Unverified>, MessageRefusal>;
 
-    /// Validates the bytes of a [`crate::Record::Signed`] and returns its height.
+    /// Validates the bytes of a [`Record::Signed`] and returns its height.
     fn record_height(&self, bytes: &[u8]) -> Result<u64, DecodeError>;
+
+    /// The vote log is this node's own, so an error means damage.
+    fn decode_record(&self, bytes: &[u8]) -> Result<Record, DecodeError> {
+        Record::decode(bytes, |bytes| self.record_height(bytes))
+    }
 
     /// Verifies that `sealers` committed the block that the certificate names. The caller compares that block with its own.
     fn verify_certificate(

@@ -3,8 +3,6 @@
 use alloy_primitives::Bytes;
 use althing_types::{DecodeError, Recovery};
 
-use crate::Protocol;
-
 /// First bytes that a protocol must not use for its own records.
 const KIND_ABSTAIN: u8 = 5;
 const KIND_RECOVERED: u8 = 6;
@@ -75,15 +73,18 @@ impl Record {
         }
     }
 
-    /// The log is this node's own, so an error means damage.
-    pub fn decode(bytes: &[u8], protocol: &dyn Protocol) -> Result<Self, DecodeError> {
+    /// `height_of` validates a record of the protocol.
+    pub(crate) fn decode(
+        bytes: &[u8],
+        height_of: impl Fn(&[u8]) -> Result<u64, DecodeError>,
+    ) -> Result<Self, DecodeError> {
         match bytes {
             [KIND_ABSTAIN, body @ ..] => alloy_rlp::decode_exact(body)
                 .map(|through| Self::Abstain { through })
                 .map_err(|error| DecodeError::malformed("an abstention record", error)),
             [KIND_RECOVERED, body @ ..] => Ok(Self::Recovered(Box::new(Recovery::decode(body)?))),
             _ => Ok(Self::Signed {
-                height: protocol.record_height(bytes)?,
+                height: height_of(bytes)?,
                 bytes: Bytes::copy_from_slice(bytes),
             }),
         }

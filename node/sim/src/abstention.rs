@@ -3,71 +3,16 @@
 //! A new vote log and a lost one look alike. So a node whose log has no word sends no vote until the others have said
 //! where they are: either a quorum that has not begun frees it, or it abstains through the heights where it may have voted.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use althing_consensus::{Input, PersistId, Start};
 
-use crate::cluster::{Cluster, Event};
+use crate::cluster::Cluster;
+use crate::event::Event;
 use crate::network::Packet;
-use crate::plan::Trait;
+use crate::peer_statuses::Status;
+use crate::plan::NodeFault;
 
 /// How long after healing a person looks after those that still abstain.
-pub(crate) const PERSON_MS: u64 = 10_000;
-
-/// Where a node says it is.
-#[derive(Clone, Copy, Debug)]
-pub struct Status {
-    /// The height of its ledger.
-    pub height: u64,
-    /// Whether it has ever voted or committed in this group.
-    pub begun: bool,
-}
-
-/// A process's record of whether its peers have begun voting.
-#[derive(Debug, Default)]
-pub(crate) struct Beginnings {
-    /// The latest status from each connected identity.
-    statuses: BTreeMap<usize, Status>,
-    /// The peers that have reported, since this process started, that they never voted in this group.
-    seen_fresh: BTreeSet<usize>,
-}
-
-impl Beginnings {
-    pub(crate) fn announced(&mut self, peer: usize, status: Status) {
-        if !status.begun {
-            self.seen_fresh.insert(peer);
-        }
-        self.statuses.insert(peer, status);
-    }
-
-    pub(crate) fn lost(&mut self, peer: usize) {
-        self.statuses.remove(&peer);
-    }
-
-    /// Through which height a node abstains whose log has no word; 0 when it need not, none while that is not known.
-    fn abstain_through(&self, own: usize, status: Status, sealers: &[usize], quorum: usize) -> Option<u64> {
-        let others = || {
-            let said = self.statuses.iter();
-            said.filter(|(peer, _)| **peer != own && sealers.contains(peer))
-        };
-        let seals = sealers.contains(&own);
-        let fresh = self
-            .seen_fresh
-            .iter()
-            .filter(|peer| **peer != own && sealers.contains(peer));
-        if fresh.count() + usize::from(seals && !status.begun) >= quorum {
-            return Some(0);
-        }
-        let begun = others().filter(|(peer, status)| status.begun && !self.seen_fresh.contains(peer));
-        let begun = begun.count() + usize::from(seals && status.begun);
-        let known = others().count() + usize::from(seals);
-        if known < quorum || sealers.len() - begun >= quorum {
-            return None;
-        }
-        let highest = others().map(|(_, other)| other.height).fold(status.height, u64::max);
-        Some(highest + if status.height == 0 { 2 } else { 1 })
-    }
-}
+pub(crate) const INTERVENTION_MS: u64 = 10_000;
 
 impl Cluster {
     pub(crate) fn true_status(&self, n: usize) -> Status {
@@ -78,14 +23,14 @@ impl Cluster {
     }
 
     /// The status that a node reports, which may be false if the node is Byzantine.
-    pub(crate) fn said_status(&mut self, n: usize) -> Status {
+    pub(crate) fn reported_status(&mut self, n: usize) -> Status {
         let status = self.true_status(n);
         self.lie(n, |liar, world| liar.status(world, status)).unwrap_or(status)
     }
 
     /// Says where this node is on a new connection, where nothing is lost while it stands.
-    pub(crate) fn welcome(&mut self, n: usize, other: usize) {
-        let status = self.said_status(n);
+    pub(crate) fn on_connect(&mut self, n: usize, other: usize) {
+        let status = self.reported_status(n);
         let Some(process) = self.nodes.get(other).map(|node| node.process) else {
             return;
         };
@@ -97,7 +42,7 @@ impl Cluster {
     }
 
     /// Delivers a peer's status. A status sent to an earlier process is lost with its connection.
-    pub(crate) fn heard_status(&mut self, from: usize, to: usize, status: Status, process: u32) {
+    pub(crate) fn on_status(&mut self, from: usize, to: usize, status: Status, process: u32) {
         let Some(identity) = self.nodes.get(from).map(|node| node.identity) else {
             return;
         };
@@ -130,7 +75,7 @@ impl Cluster {
         };
         if through == 0 {
             self.oracle.counts.beginnings += 1;
-            if self.plan.traits.get(node.identity) == Some(&Trait::Forgetful) && node.lost {
+            if self.plan.faults.get(node.identity) == Some(&NodeFault::Forgetful) && node.lost {
                 self.oracle.begins_anew(node.identity, &self.plan);
             }
         } else {
@@ -167,7 +112,7 @@ impl Cluster {
             }),
         );
         for other in known {
-            self.tell_peer(n, other, true);
+            self.notify_peer(n, other, true);
         }
         for input in self.work(n) {
             self.feed(n, input);
@@ -176,14 +121,14 @@ impl Cluster {
 
     /// A person frees the nodes that abstain although no disk was ever lost: those that a crash or a split kept from
     /// hearing how the group began. They have never voted. spec/ledger.md 3 leaves that to a person.
-    pub(crate) fn person(&mut self) {
+    pub(crate) fn intervene(&mut self) {
         for n in 0..self.nodes.len() {
             let Some(node) = self.nodes.get(n).filter(|node| node.up) else {
                 continue;
             };
             let abstains = node.core.status().abstaining_through.is_some();
-            if abstains && self.plan.traits.get(node.identity) == Some(&Trait::Honest) {
-                self.oracle.counts.acts_of_persons += 1;
+            if abstains && self.plan.faults.get(node.identity) == Some(&NodeFault::Honest) {
+                self.oracle.counts.interventions += 1;
                 self.start_again(n, 0);
             }
         }

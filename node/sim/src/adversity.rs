@@ -2,7 +2,8 @@
 
 use althing_consensus::{Input, Record, Start};
 
-use crate::cluster::{Cluster, Event};
+use crate::cluster::Cluster;
+use crate::event::Event;
 use crate::sync::STATUS_MS;
 
 impl Cluster {
@@ -10,7 +11,7 @@ impl Cluster {
     pub(crate) fn begin(&mut self) {
         for node in 0..self.nodes.len() {
             self.start(node);
-            let first = self.dice.below(STATUS_MS);
+            let first = self.random.below(STATUS_MS);
             self.clock.after(first, Event::Status { node });
         }
         self.links();
@@ -26,16 +27,16 @@ impl Cluster {
 
     /// The process is killed; what was not synchronised may or may not have reached the disk.
     pub(crate) fn crash(&mut self, n: usize, down_ms: u64) {
-        if self.calm {
+        if self.is_healed {
             return;
         }
-        let wiped = self.dice.per_mille(400);
+        let wiped = self.random.per_mille(400);
         let Some(node) = self.nodes.get_mut(n).filter(|node| node.up) else {
             return;
         };
         let counts = &mut self.oracle.counts;
         counts.crashes += 1;
-        counts.torn_logs += u64::from(node.log.crash(&mut self.dice));
+        counts.torn_logs += u64::from(node.log.crash(&mut self.random));
         counts.unwritten_blocks += u64::from(!node.decided.is_empty());
         if node.forgetful {
             node.forgetful = false;
@@ -59,7 +60,7 @@ impl Cluster {
             return;
         }
         self.start(n);
-        let notice = self.dice.below(300);
+        let notice = self.random.below(300);
         self.clock.after(notice, Event::Links);
     }
 
@@ -89,11 +90,11 @@ impl Cluster {
         }
         self.feed(n, Input::Peer { id, up });
         if up {
-            self.welcome(n, other);
+            self.on_connect(n, other);
         }
     }
 
-    pub(crate) fn tell_peer(&mut self, n: usize, other: usize, up: bool) {
+    pub(crate) fn notify_peer(&mut self, n: usize, other: usize, up: bool) {
         let identity = self.nodes.get(other).map(|node| node.identity);
         if let Some(id) = identity.and_then(|identity| self.plan.ids.get(identity).copied()) {
             self.feed(n, Input::Peer { id, up });
@@ -102,8 +103,8 @@ impl Cluster {
 
     /// In a fragile run processes die just when something is being written.
     pub(crate) fn perhaps_crash(&mut self, n: usize) {
-        if !self.calm && self.plan.fragile > 0 && self.dice.per_mille(self.plan.fragile) {
-            let (soon, down_ms) = (self.dice.below(4), self.dice.between(1, 3_000));
+        if !self.is_healed && self.plan.fragile > 0 && self.random.per_mille(self.plan.fragile) {
+            let (soon, down_ms) = (self.random.below(4), self.random.between(1, 3_000));
             self.clock.after(soon, Event::Crash { node: n, down_ms });
         }
     }

@@ -3,7 +3,7 @@
 
 use alloy_primitives::{B256, Bytes};
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
-use althing_consensus::{Blocks, Candidate, Described, Head};
+use althing_consensus::{BlockDecoder, BlockSummary, Candidate, Head};
 use althing_crypto::HashFn;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,7 +35,7 @@ struct Header {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-struct Sent {
+struct WireBlock {
     header: Header,
     transactions: Vec<u64>,
 }
@@ -81,12 +81,12 @@ impl Block {
     /// The bytes of this block's header with these transactions below it.
     pub fn encode_with(&self, transactions: Vec<u64>) -> Bytes {
         let header = self.header();
-        alloy_rlp::encode(Sent { header, transactions }).into()
+        alloy_rlp::encode(WireBlock { header, transactions }).into()
     }
 
     /// The block of these bytes, if its transactions are those of its header.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
-        let Sent { header, transactions } = alloy_rlp::decode_exact(bytes).ok()?;
+        let WireBlock { header, transactions } = alloy_rlp::decode_exact(bytes).ok()?;
         (root(&transactions) == header.body).then_some(Self {
             height: header.height,
             parent: header.parent,
@@ -144,7 +144,7 @@ pub struct Reader {
     /// The hash of the edition.
     pub hash: HashFn,
     /// The planted mistake: the body is not compared with the header.
-    pub believes_bodies: bool,
+    pub skips_body_check: bool,
 }
 
 impl Reader {
@@ -152,15 +152,15 @@ impl Reader {
     pub const fn new(hash: HashFn) -> Self {
         Self {
             hash,
-            believes_bodies: false,
+            skips_body_check: false,
         }
     }
 }
 
-impl Blocks for Reader {
-    fn describe(&self, bytes: &Bytes) -> Option<Described> {
-        let Sent { header, transactions } = alloy_rlp::decode_exact(bytes).ok()?;
-        (self.believes_bodies || root(&transactions) == header.body).then(|| Described {
+impl BlockDecoder for Reader {
+    fn describe(&self, bytes: &Bytes) -> Option<BlockSummary> {
+        let WireBlock { header, transactions } = alloy_rlp::decode_exact(bytes).ok()?;
+        (self.skips_body_check || root(&transactions) == header.body).then(|| BlockSummary {
             height: header.height,
             parent: header.parent,
             hash: header.hash(self.hash),

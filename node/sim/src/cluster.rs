@@ -1,76 +1,27 @@
 //! The cluster: carries inputs to the cores and their outputs to the simulated world, event by event.
 
-use alloy_primitives::{B256, Bytes};
+use alloy_primitives::B256;
 use althing_consensus::pbft::Pbft;
-use althing_consensus::{Input, Limits, Now, PersistId, Settings, Slot, Timer};
+use althing_consensus::{Input, Limits, Now, Settings};
 use althing_crypto::{HashFn, Suite};
 
 use crate::block::{Block, Reader};
-use crate::byzantine::Kind;
+use crate::byzantine::LiarKind;
 use crate::clock::Clock;
-use crate::dice::Dice;
-use crate::network::{Network, Packet, Weather};
+use crate::event::Event;
+use crate::network::{LinkQuality, Network};
 use crate::node::Node;
 use crate::oracle::Oracle;
-use crate::plan::{Plan, Trait};
+use crate::plan::{NodeFault, Plan};
+use crate::random::Random;
 use crate::suite::{Crypto, ToySuite};
 use crate::trace::Trace;
-use crate::{Options, Planted};
+use crate::{Options, PlantedBug};
 
 /// The wall clock at the beginning of every run.
 const BEGINNING_UNIX_MS: u64 = 1_800_000_000_000;
 /// Bounds of the simulator's messages.
 pub(crate) const LIMITS: Limits = Limits { block_bytes: 4_096 };
-
-/// Something that happens.
-#[derive(Debug)]
-pub(crate) enum Event {
-    /// A packet arrives.
-    Packet { from: usize, to: usize, packet: Packet },
-    /// A timer fires, if it is still set as it was.
-    Timer {
-        node: usize,
-        life: u32,
-        timer: Timer,
-        setting: u64,
-    },
-    /// The disk has synchronised.
-    Saved { node: usize, life: u32, id: PersistId },
-    /// An execution is over.
-    Executed {
-        node: usize,
-        life: u32,
-        hash: B256,
-        bytes: Bytes,
-    },
-    /// A block is to be built.
-    Build {
-        node: usize,
-        life: u32,
-        slot: Slot,
-        parent: althing_consensus::Head,
-    },
-    /// A transaction reaches a node.
-    Gossip { node: usize, transaction: u64 },
-    /// A client submits a transaction.
-    Submit,
-    /// A node tells others its height, and gossips again.
-    Status { node: usize },
-    /// Connections are made and lost as the network allows.
-    Links,
-    /// A node dies.
-    Crash { node: usize, down_ms: u64 },
-    /// A node starts again.
-    Restart { node: usize },
-    /// Decided blocks are on the disk.
-    Written { node: usize, process: u32 },
-    /// A person looks after nodes that abstain without need.
-    Person,
-    /// The network splits.
-    Split { heal_ms: u64 },
-    /// The network heals.
-    Heal,
-}
 
 /// The world of a run.
 #[derive(Debug)]
@@ -79,27 +30,27 @@ pub(crate) struct Cluster {
     pub(crate) crypto: Crypto,
     /// The suite that nodes verify with: the correct one, unless a bug is injected.
     pub(crate) suite: std::sync::Arc<dyn Suite>,
-    believes_bodies: bool,
+    skips_body_check: bool,
     pub(crate) genesis: B256,
     pub(crate) clock: Clock<Event>,
     pub(crate) network: Network,
     pub(crate) nodes: Vec<Node>,
-    pub(crate) dice: Dice,
+    pub(crate) random: Random,
     pub(crate) oracle: Oracle,
     pub(crate) trace: Trace,
     pub(crate) submitted: Vec<u64>,
-    pub(crate) calm: bool,
+    pub(crate) is_healed: bool,
 }
 
 impl Cluster {
     /// The world of this seed.
     pub(crate) fn new(seed: u64, options: &Options) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut random = Random::new(seed);
         let crypto = options.crypto.clone();
-        let plan = Plan::draw(&mut dice.fork(), &crypto, options.protocol);
+        let plan = Plan::draw(&mut random.fork(), &crypto, options.protocol);
         let plan = match options.clock_off_ms {
             Some(ms) => {
-                let identity = dice.index(plan.ids.len());
+                let identity = random.index(plan.ids.len());
                 plan.with_clock_off(identity, ms)
             }
             None => plan,
@@ -108,19 +59,19 @@ impl Cluster {
         let genesis = Block::genesis().head(hash).hash;
         let identities = plan.ids.len();
         let twins: Vec<usize> = (0..identities)
-            .filter(|n| plan.traits.get(*n) == Some(&Trait::Liar(Kind::Twins)))
+            .filter(|n| plan.faults.get(*n) == Some(&NodeFault::Liar(LiarKind::Twins)))
             .collect();
         let mut nodes = Vec::new();
         for identity in (0..identities).chain(twins) {
-            nodes.extend(new_node(identity, &plan, &mut dice, options, genesis));
+            nodes.extend(new_node(identity, &plan, &mut random, options, genesis));
         }
-        let mut network = Network::new(nodes.len(), Weather::foul(&mut dice), dice.fork());
+        let mut network = Network::new(nodes.len(), LinkQuality::lossy(&mut random), random.fork());
         for (second, node) in nodes.iter().enumerate().skip(identities) {
-            hide_twins(&mut network, &mut dice, identities, node.identity, second);
+            hide_twins(&mut network, &mut random, identities, node.identity, second);
         }
         let suite: std::sync::Arc<dyn Suite> = match options.planted {
-            Some(Planted::SignatureUnchecked) => std::sync::Arc::new(ToySuite {
-                believes_everything: true,
+            Some(PlantedBug::SignatureUnchecked) => std::sync::Arc::new(ToySuite {
+                accepts_any_signature: true,
             }),
             _ => crypto.suite.clone(),
         };
@@ -136,12 +87,12 @@ impl Cluster {
             clock,
             network,
             nodes,
-            dice,
+            random,
             oracle,
             trace,
             submitted,
-            believes_bodies: options.planted == Some(Planted::BodyUnchecked),
-            calm: false,
+            skips_body_check: options.planted == Some(PlantedBug::BodyUnchecked),
+            is_healed: false,
         }
     }
 
@@ -151,7 +102,7 @@ impl Cluster {
 
     pub(crate) fn reader(&self) -> Reader {
         Reader {
-            believes_bodies: self.believes_bodies,
+            skips_body_check: self.skips_body_check,
             ..Reader::new(self.hash())
         }
     }
@@ -167,7 +118,7 @@ impl Cluster {
     }
 
     /// Lets one event happen.
-    pub(crate) fn happen(&mut self, event: Event) {
+    pub(crate) fn handle(&mut self, event: Event) {
         self.trace.event(self.clock.now_ms(), &event);
         match event {
             Event::Packet { from, to, packet } => self.arrive(from, to, packet),
@@ -208,16 +159,16 @@ impl Cluster {
             Event::Written { node, process } if self.nodes.get(node).is_some_and(|n| n.up && n.process == process) => {
                 self.written(node);
             }
-            Event::Person => self.person(),
-            Event::Split { heal_ms } if !self.calm => {
+            Event::Intervention => self.intervene(),
+            Event::Split { heal_ms } if !self.is_healed => {
                 self.network.split();
-                let notice = self.dice.below(800);
+                let notice = self.random.below(800);
                 self.clock.after(notice, Event::Links);
                 self.clock.after(heal_ms, Event::Heal);
             }
             Event::Heal => {
                 self.network.heal();
-                let notice = self.dice.below(800);
+                let notice = self.random.below(800);
                 self.clock.after(notice, Event::Links);
             }
             _ => {}
@@ -232,7 +183,7 @@ impl Cluster {
             return;
         };
         for output in node.core.step(Now { monotonic_ms, unix_ms }, input) {
-            self.carry_out(n, output);
+            self.apply_output(n, output);
         }
     }
 
@@ -243,7 +194,7 @@ impl Cluster {
     }
 }
 
-fn new_node(identity: usize, plan: &Plan, dice: &mut Dice, options: &Options, genesis: B256) -> Option<Node> {
+fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options, genesis: B256) -> Option<Node> {
     let hash = options.crypto.suite.hash_fn();
     let key = options.crypto.keys.get(identity)?.clone();
     let core = match options.planted {
@@ -251,13 +202,13 @@ fn new_node(identity: usize, plan: &Plan, dice: &mut Dice, options: &Options, ge
         None => plan.protocol.create(key, hash, genesis, Settings::default()),
     };
     let mut node = Node::new(identity, core, hash);
-    node.log.forgets_locks = options.planted == Some(Planted::LockNotPersisted);
-    match plan.traits.get(identity) {
-        Some(Trait::Liar(kind)) => {
+    node.log.forgets_locks = options.planted == Some(PlantedBug::LockNotPersisted);
+    match plan.faults.get(identity) {
+        Some(NodeFault::Liar(kind)) => {
             node.faulty = true;
-            node.liar = kind.liar(dice, plan.ids.len());
+            node.liar = kind.liar(random, plan.ids.len());
         }
-        Some(Trait::Forgetful) => node.forgetful = true,
+        Some(NodeFault::Forgetful) => node.forgetful = true,
         _ => {}
     }
     if !plan.begins {
@@ -267,9 +218,9 @@ fn new_node(identity: usize, plan: &Plan, dice: &mut Dice, options: &Options, ge
 }
 
 /// Each peer knows the first twin, the second, or both.
-fn hide_twins(network: &mut Network, dice: &mut Dice, identities: usize, first: usize, second: usize) {
+fn hide_twins(network: &mut Network, random: &mut Random, identities: usize, first: usize, second: usize) {
     for peer in (0..identities).filter(|peer| *peer != first) {
-        match dice.below(3) {
+        match random.below(3) {
             0 => network.hide(peer, first),
             1 => network.hide(peer, second),
             _ => {}

@@ -50,7 +50,7 @@ counts! {
     /// Times a node learned from a quorum that the group has not begun.
     beginnings: "votes freed by a quorum that had not begun",
     /// Times a person had to free a node that never voted.
-    acts_of_persons: "abstentions lifted by a person",
+    interventions: "abstentions lifted by a person",
     /// Identities that lie.
     liars: "liars",
     /// Liars that are twins.

@@ -7,7 +7,7 @@ use althing_crypto::HashFn;
 use althing_types::CommitCertificate;
 
 use crate::block::Block;
-use crate::dice::Dice;
+use crate::random::Random;
 
 #[derive(Debug, Default)]
 pub struct VoteLog {
@@ -51,8 +51,8 @@ impl VoteLog {
 
     /// A crash: of what was not yet durable any prefix may have reached the disk, the rest is torn off: whether
     /// there was any.
-    pub fn crash(&mut self, dice: &mut Dice) -> bool {
-        let survivors = dice.index(self.unsynced.len() + 1);
+    pub fn crash(&mut self, random: &mut Random) -> bool {
+        let survivors = random.index(self.unsynced.len() + 1);
         if let Some((id, ..)) = survivors.checked_sub(1).and_then(|last| self.unsynced.get(last)) {
             self.sync(*id);
         }
@@ -71,14 +71,14 @@ impl VoteLog {
     pub fn read(&self, protocol: &dyn Protocol) -> Vec<Record> {
         self.durable
             .iter()
-            .filter_map(|(_, record)| Record::decode(record, protocol).ok())
+            .filter_map(|(_, record)| protocol.decode_record(record).ok())
             .collect()
     }
 }
 
 /// A committed block as it is stored and synchronised.
 #[derive(Clone, Debug)]
-pub struct Stored {
+pub struct StoredBlock {
     pub block: Block,
     pub hash: B256,
     pub certificate: CommitCertificate,
@@ -90,7 +90,7 @@ pub struct Stored {
 #[derive(Debug)]
 pub struct Ledger {
     genesis: Head,
-    blocks: Vec<Stored>,
+    blocks: Vec<StoredBlock>,
 }
 
 impl Ledger {
@@ -117,12 +117,12 @@ impl Ledger {
     }
 
     /// Writes the next block.
-    pub fn write(&mut self, stored: Stored) {
+    pub fn write(&mut self, stored: StoredBlock) {
         self.blocks.push(stored);
     }
 
     /// The blocks above a height, a few of them.
-    pub fn above(&self, height: u64) -> Vec<Stored> {
+    pub fn above(&self, height: u64) -> Vec<StoredBlock> {
         let from = usize::try_from(height).unwrap_or(usize::MAX);
         self.blocks.iter().skip(from).take(16).cloned().collect()
     }

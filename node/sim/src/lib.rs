@@ -9,15 +9,15 @@
 //!
 //! Invariant: a run is a function of its seed. Nothing reads a clock, the environment, or a hash map's order.
 
-pub mod abstention;
+mod abstention;
 mod adversity;
 pub mod block;
 pub mod byzantine;
 mod clock;
 mod cluster;
 pub mod counts;
-pub mod dice;
 pub mod disk;
+mod event;
 pub mod invariants;
 mod liveness;
 pub mod network;
@@ -25,17 +25,19 @@ mod node;
 mod options;
 pub mod oracle;
 mod outputs;
+pub mod peer_statuses;
 pub mod plan;
-mod post;
+pub mod random;
 mod shell;
 pub mod suite;
 mod sync;
 mod trace;
+mod transport;
 mod workload;
 
 pub use counts::Counts;
-pub use options::{Options, Planted};
-pub use oracle::Violation;
+pub use invariants::Violation;
+pub use options::{Options, PlantedBug};
 pub use suite::Crypto;
 
 /// The result of running one seed.

@@ -1,10 +1,11 @@
 //! The second half of a run: the network heals, everybody comes back, and progress must follow.
 
-use crate::abstention::PERSON_MS;
-use crate::cluster::{Cluster, Event};
+use crate::abstention::INTERVENTION_MS;
+use crate::cluster::Cluster;
+use crate::event::Event;
 use crate::invariants::Progress;
-use crate::network::Weather;
-use crate::oracle::Violation;
+use crate::invariants::Violation;
+use crate::network::LinkQuality;
 
 /// How long after healing every honest node must have made progress: a few rounds of the longest length.
 const HEALED_MS: u64 = 300_000;
@@ -17,7 +18,7 @@ impl Cluster {
     /// Runs the chaos and then the calm.
     pub(crate) fn run(&mut self) {
         self.begin();
-        self.bring_work();
+        self.submit_work();
         self.run_until(self.plan.chaos_ms, |_| false);
         if self.oracle.violation.is_some() {
             return;
@@ -34,7 +35,7 @@ impl Cluster {
                 return;
             }
         }
-        let verdict = progress.judge(self.honest_heights(), HEALED_MS);
+        let verdict = progress.check(self.honest_heights(), HEALED_MS);
         if let Err(violation) = verdict {
             self.oracle.violation.get_or_insert(violation);
         }
@@ -43,7 +44,7 @@ impl Cluster {
     /// Runs until that moment; says whether the goal was reached before.
     fn run_until(&mut self, until_ms: u64, reached: impl Fn(&Self) -> bool) -> bool {
         while let Some(event) = self.clock.next(until_ms) {
-            self.happen(event);
+            self.handle(event);
             if self.trace.events() > EVENTS_MAX {
                 let what = format!("more than {EVENTS_MAX} events: messages beget messages");
                 self.oracle.violation.get_or_insert(Violation {
@@ -59,13 +60,13 @@ impl Cluster {
     }
 
     fn heal_everything(&mut self) {
-        self.calm = true;
+        self.is_healed = true;
         self.network.heal();
-        self.network.weather = Weather::fair();
+        self.network.quality = LinkQuality::reliable();
         for node in 0..self.nodes.len() {
-            self.happen(Event::Restart { node });
+            self.handle(Event::Restart { node });
         }
         self.links();
-        self.clock.after(PERSON_MS, Event::Person);
+        self.clock.after(INTERVENTION_MS, Event::Intervention);
     }
 }

@@ -2,10 +2,10 @@
 
 use alloy_primitives::Bytes;
 
-use crate::abstention::Status;
 use crate::counts::Counts;
-use crate::dice::Dice;
-use crate::disk::Stored;
+use crate::disk::StoredBlock;
+use crate::peer_statuses::Status;
+use crate::random::Random;
 
 #[derive(Clone, Debug)]
 pub enum Packet {
@@ -21,12 +21,12 @@ pub enum Packet {
     /// Sync: send what lies above this height.
     Request(u64),
     /// Sync: some blocks.
-    Blocks(Vec<Stored>),
+    Blocks(Vec<StoredBlock>),
 }
 
 /// How bad the network is.
 #[derive(Clone, Debug)]
-pub struct Weather {
+pub struct LinkQuality {
     /// Usual delay, in milliseconds.
     pub delay_ms: u64,
     /// Packets that are dropped, of a thousand.
@@ -39,9 +39,9 @@ pub struct Weather {
     pub late_ms: u64,
 }
 
-impl Weather {
+impl LinkQuality {
     /// A healthy network.
-    pub const fn fair() -> Self {
+    pub const fn reliable() -> Self {
         Self {
             delay_ms: 5,
             dropped: 0,
@@ -52,14 +52,14 @@ impl Weather {
     }
 
     /// A random bad one.
-    pub fn foul(dice: &mut Dice) -> Self {
-        let worst = |dice: &mut Dice, most| if dice.per_mille(400) { 0 } else { dice.below(most) };
+    pub fn lossy(random: &mut Random) -> Self {
+        let worst = |random: &mut Random, most| if random.per_mille(400) { 0 } else { random.below(most) };
         Self {
-            delay_ms: dice.between(1, 40),
-            dropped: worst(dice, 150),
-            duplicated: worst(dice, 100),
-            late: worst(dice, 150),
-            late_ms: dice.between(50, 6_000),
+            delay_ms: random.between(1, 40),
+            dropped: worst(random, 150),
+            duplicated: worst(random, 100),
+            late: worst(random, 150),
+            late_ms: random.between(50, 6_000),
         }
     }
 }
@@ -68,7 +68,7 @@ impl Weather {
 #[derive(Debug)]
 pub struct Network {
     /// How bad it is now.
-    pub weather: Weather,
+    pub quality: LinkQuality,
     /// `blocked[from][to]`, for a while.
     blocked: Vec<Vec<bool>>,
     /// `hidden[a][b]`: for good, between twins and those that know the other twin.
@@ -77,20 +77,20 @@ pub struct Network {
     last_ms: Vec<Vec<u64>>,
     /// Counters of the faults applied to packets.
     pub counts: Counts,
-    dice: Dice,
+    random: Random,
 }
 
 impl Network {
     /// A network of so many instances.
-    pub fn new(instances: usize, weather: Weather, dice: Dice) -> Self {
+    pub fn new(instances: usize, quality: LinkQuality, random: Random) -> Self {
         let open = vec![vec![false; instances]; instances];
         Self {
-            weather,
+            quality,
             blocked: open.clone(),
             hidden: open,
             last_ms: vec![vec![0; instances]; instances],
             counts: Counts::default(),
-            dice,
+            random,
         }
     }
 
@@ -100,11 +100,11 @@ impl Network {
             self.counts.cut_off += u64::from(is_set(&self.blocked, from, to));
             return Vec::new();
         }
-        if self.dice.per_mille(self.weather.dropped) {
+        if self.random.per_mille(self.quality.dropped) {
             self.counts.dropped += 1;
             return Vec::new();
         }
-        let twice = self.dice.per_mille(self.weather.duplicated);
+        let twice = self.random.per_mille(self.quality.duplicated);
         self.counts.duplicated += u64::from(twice);
         let delays: Vec<u64> = (0..=u64::from(twice)).map(|_| self.delay()).collect();
         let arrives_ms = now_ms + delays.first().copied().unwrap_or_default();
@@ -118,14 +118,14 @@ impl Network {
     /// The delay of a packet on a connection that loses nothing while it stands; none when there is no connection.
     pub fn send_on_connection(&mut self, from: usize, to: usize) -> Option<u64> {
         let stands = self.connected(from, to);
-        stands.then(|| 1 + self.dice.below(2 * self.weather.delay_ms))
+        stands.then(|| 1 + self.random.below(2 * self.quality.delay_ms))
     }
 
     fn delay(&mut self) -> u64 {
-        let usual = 1 + self.dice.below(2 * self.weather.delay_ms);
-        if self.dice.per_mille(self.weather.late) {
+        let usual = 1 + self.random.below(2 * self.quality.delay_ms);
+        if self.random.per_mille(self.quality.late) {
             self.counts.late += 1;
-            usual + self.dice.below(self.weather.late_ms)
+            usual + self.random.below(self.quality.late_ms)
         } else {
             usual
         }
@@ -145,9 +145,9 @@ impl Network {
     pub fn split(&mut self) {
         self.counts.splits += 1;
         let count = self.blocked.len();
-        let side = self.dice.subset(count);
-        let asymmetric = self.dice.per_mille(250);
-        let bridge = self.dice.per_mille(250).then(|| self.dice.index(count));
+        let side = self.random.subset(count);
+        let asymmetric = self.random.per_mille(250);
+        let bridge = self.random.per_mille(250).then(|| self.random.index(count));
         for (from, row) in self.blocked.iter_mut().enumerate() {
             for (to, blocked) in row.iter_mut().enumerate() {
                 let across = side.get(from) != side.get(to);

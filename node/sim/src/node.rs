@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Consensus, PersistId, Reason, Timer, To};
+use althing_consensus::{Consensus, PersistId, Timer, To, WorkReason};
 use althing_crypto::HashFn;
 
-use crate::abstention::Beginnings;
 use crate::byzantine::Liar;
-use crate::disk::{Ledger, Stored, VoteLog};
+use crate::disk::{Ledger, StoredBlock, VoteLog};
+use crate::peer_statuses::PeerStatuses;
 
 /// Transactions named to the core as waiting, at once.
 const WAITING: usize = 3;
@@ -50,9 +50,9 @@ pub(crate) struct Node {
     /// Whether it is open through which height it abstains.
     pub(crate) open: bool,
     /// Tracks whether the peers have begun voting.
-    pub(crate) beginnings: Beginnings,
+    pub(crate) beginnings: PeerStatuses,
     /// Blocks decided and not yet written.
-    pub(crate) decided: VecDeque<Stored>,
+    pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
     pub(crate) lost: bool,
     /// Whether it is still to lose its log once.
@@ -80,7 +80,7 @@ impl Node {
             process: 0,
             voted: false,
             open: false,
-            beginnings: Beginnings::default(),
+            beginnings: PeerStatuses::default(),
             decided: VecDeque::new(),
             lost: false,
             forgetful: false,
@@ -98,7 +98,7 @@ impl Node {
         self.withheld.clear();
         self.connected.clear();
         self.process += 1;
-        self.beginnings = Beginnings::default();
+        self.beginnings = PeerStatuses::default();
         self.decided.clear();
     }
 
@@ -128,24 +128,24 @@ impl Node {
     }
 
     /// Brings the pool in line with the ledger; gives the reasons that changed, as a shell tells them.
-    pub(crate) fn reasons(&mut self, hash: HashFn) -> Vec<(Reason, bool)> {
+    pub(crate) fn reasons(&mut self, hash: HashFn) -> Vec<(WorkReason, bool)> {
         let Self { ledger, pool, .. } = self;
         pool.retain(|transaction| !ledger.includes(*transaction));
         let name = |transaction: u64| -> B256 { hash(&transaction.to_be_bytes()) };
         let mut reasons = vec![
-            (Reason::Pool, !self.pool.is_empty()),
-            (Reason::Full, self.executable().len() >= 3),
+            (WorkReason::Pool, !self.pool.is_empty()),
+            (WorkReason::Full, self.executable().len() >= 3),
         ];
         let waiting: BTreeSet<u64> = self.pool.iter().copied().take(WAITING).collect();
         reasons.extend(
             self.waiting
                 .difference(&waiting)
-                .map(|gone| (Reason::Waiting(name(*gone)), false)),
+                .map(|gone| (WorkReason::Waiting(name(*gone)), false)),
         );
         reasons.extend(
             waiting
                 .difference(&self.waiting)
-                .map(|new| (Reason::Waiting(name(*new)), true)),
+                .map(|new| (WorkReason::Waiting(name(*new)), true)),
         );
         self.waiting = waiting;
         reasons

@@ -7,7 +7,7 @@ use crate::suite::Crypto;
 
 /// A mistake planted to see that it is found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Planted {
+pub enum PlantedBug {
     /// The quorum is one too small.
     QuorumTooSmall,
     /// Locks never reach the disk.
@@ -22,7 +22,7 @@ pub enum Planted {
     BodyUnchecked,
 }
 
-impl Planted {
+impl PlantedBug {
     /// All of them.
     pub const ALL: [Self; 6] = [
         Self::QuorumTooSmall,
@@ -43,7 +43,7 @@ pub struct Options {
     /// The suite and the keys.
     pub crypto: Crypto,
     /// A planted mistake.
-    pub planted: Option<Planted>,
+    pub planted: Option<PlantedBug>,
     /// Whether to keep the trace's lines.
     pub trace: bool,
     /// How far the wall clock of one identity is off, in milliseconds, while no other one has a fault.
@@ -64,9 +64,9 @@ impl Options {
 
     pub(crate) fn faults(&self) -> Faults {
         Faults {
-            quorum_too_small: self.planted == Some(Planted::QuorumTooSmall),
-            stale_view: self.planted == Some(Planted::StaleView),
-            unjustified_view: self.planted == Some(Planted::UnjustifiedView),
+            quorum_too_small: self.planted == Some(PlantedBug::QuorumTooSmall),
+            stale_view: self.planted == Some(PlantedBug::StaleView),
+            unjustified_view: self.planted == Some(PlantedBug::UnjustifiedView),
         }
     }
 }

@@ -5,33 +5,14 @@ use std::collections::BTreeMap;
 use alloy_primitives::B256;
 use althing_consensus::pbft::Message;
 use althing_consensus::{Evidence, Refusal};
-use althing_types::{CommitCertificate, NodeId};
+use althing_types::NodeId;
 
-use crate::block::Block;
 use crate::counts::Counts;
-use crate::invariants::{Agreement, CertificateQuorum, NoDoubleVote, NoFalseAccusation, Validity};
+use crate::invariants::{
+    Agreement, CertificateQuorum, Commitment, NoDoubleVote, NoFalseAccusation, Validity, Verdict, Violation,
+};
 use crate::plan::Plan;
 use crate::suite::Crypto;
-
-/// A broken promise.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
-    pub invariant: &'static str,
-    pub what: String,
-}
-
-/// The verdict of an invariant.
-pub type Verdict = Result<(), Violation>;
-
-/// A block that an honest node wrote to its ledger.
-#[derive(Clone, Copy, Debug)]
-pub struct Commitment<'a> {
-    pub node: usize,
-    pub block: &'a Block,
-    pub hash: B256,
-    /// The certificate stored beside it.
-    pub certificate: &'a CommitCertificate,
-}
 
 /// All invariants but progress, which is judged after the network has healed.
 #[derive(Debug)]
@@ -77,7 +58,7 @@ impl Oracle {
             Some(own) if *own == sender => self.no_double_vote.sent(node, message),
             // A node's shell refuses messages that somebody else signed.
             _ => Err(Violation {
-                invariant: "own words",
+                invariant: "no relay",
                 what: format!("node {node} relayed a message of {}", sender.short()),
             }),
         };

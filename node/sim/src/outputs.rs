@@ -5,11 +5,12 @@ use althing_consensus::{Candidate, Output, PersistId, Timer};
 use althing_types::CommitCertificate;
 
 use crate::block::Block;
-use crate::cluster::{Cluster, Event};
-use crate::disk::Stored;
+use crate::cluster::Cluster;
+use crate::disk::StoredBlock;
+use crate::event::Event;
 
 impl Cluster {
-    pub(crate) fn carry_out(&mut self, n: usize, output: Output) {
+    pub(crate) fn apply_output(&mut self, n: usize, output: Output) {
         let Some(node) = self.nodes.get_mut(n) else { return };
         let (life, honest) = (node.life, !node.faulty);
         match output {
@@ -25,7 +26,7 @@ impl Cluster {
                 }
             }
             Output::Build { slot, parent } => {
-                let (node, after) = (n, self.dice.between(1, 10));
+                let (node, after) = (n, self.random.between(1, 10));
                 let event = Event::Build {
                     node,
                     life,
@@ -35,9 +36,9 @@ impl Cluster {
                 self.clock.after(after, event);
             }
             Output::Execute { candidate, .. } => {
-                let slow = !self.calm && self.dice.per_mille(30);
+                let slow = !self.is_healed && self.random.per_mille(30);
                 let most = if slow { self.plan.slow_execution_ms } else { 15 };
-                let (node, after) = (n, self.dice.between(1, most));
+                let (node, after) = (n, self.random.between(1, most));
                 let Candidate { hash, bytes, .. } = candidate;
                 let event = Event::Executed {
                     node,
@@ -62,12 +63,12 @@ impl Cluster {
 
     /// How long the disk takes: in the chaos now and then very long.
     fn disk_ms(&mut self, usual: u64, slow: u64) -> u64 {
-        let most = if self.calm || !self.dice.per_mille(50) {
+        let most = if self.is_healed || !self.random.per_mille(50) {
             usual
         } else {
             slow
         };
-        self.dice.below(most)
+        self.random.below(most)
     }
 
     fn persist(&mut self, n: usize, id: PersistId, height: u64, record: Bytes) {
@@ -104,7 +105,7 @@ impl Cluster {
             .back()
             .map_or_else(|| node.ledger.epoch(), |stored| stored.epoch);
         let (process, epoch) = (node.process, self.plan.epoch_after(before, &block));
-        let stored = Stored {
+        let stored = StoredBlock {
             block,
             hash,
             certificate,

@@ -5,9 +5,9 @@ use althing_types::genesis::ConsensusKind;
 use althing_types::{FaultModel, NodeId, SealerSet};
 
 use crate::block::Block;
-use crate::byzantine::Kind;
+use crate::byzantine::LiarKind;
 use crate::counts::Counts;
-use crate::dice::Dice;
+use crate::random::Random;
 use crate::suite::{Crypto, IDENTITIES_MAX};
 
 /// One transaction of so many changes the members, while there is a further set.
@@ -15,13 +15,13 @@ const CHANGE_EVERY: u64 = 6;
 
 /// The fault, if any, assigned to an identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trait {
+pub enum NodeFault {
     /// Nothing: it may crash, and comes back with its disk.
     Honest,
     /// It loses its vote log once, and perhaps its ledger. It counts as a fault, as it is down until it may vote again.
     Forgetful,
     /// It lies.
-    Liar(Kind),
+    Liar(LiarKind),
 }
 
 /// The plan of a run.
@@ -32,7 +32,7 @@ pub struct Plan {
     /// The nodeID of each identity, ascending.
     pub ids: Vec<NodeId>,
     /// Indexed by identity.
-    pub traits: Vec<Trait>,
+    pub faults: Vec<NodeFault>,
     /// The sets of sealers, in the order in which blocks with a membership change install them.
     pub sets: Vec<SealerSet>,
     /// Whether the group begins in the chaos; else every node has voted before.
@@ -53,43 +53,47 @@ pub struct Plan {
 
 impl Plan {
     /// The plan of this seed, for 4 to 7 sealers.
-    pub fn draw(dice: &mut Dice, crypto: &Crypto, protocol: &'static dyn Protocol) -> Self {
-        let sealing = usize::try_from(dice.between(4, 7)).unwrap_or(4);
-        let count = (sealing + dice.index(3)).min(IDENTITIES_MAX).min(crypto.keys.len());
+    pub fn draw(random: &mut Random, crypto: &Crypto, protocol: &'static dyn Protocol) -> Self {
+        let sealing = usize::try_from(random.between(4, 7)).unwrap_or(4);
+        let count = (sealing + random.index(3)).min(IDENTITIES_MAX).min(crypto.keys.len());
         let ids: Vec<NodeId> = crypto
             .keys
             .iter()
             .take(count)
             .map(|key| NodeId::new(key.public_key()))
             .collect();
-        let members = draw_members(dice, sealing, count);
-        let mut traits = draw_traits(dice, &members, count, protocol.fault_model());
+        let members = draw_members(random, sealing, count);
+        let mut faults = draw_faults(random, &members, count, protocol.fault_model());
         if protocol.kind() != ConsensusKind::Pbft {
             // The liars rewrite PBFT's messages.
-            for fault in traits.iter_mut().filter(|fault| matches!(fault, Trait::Liar(_))) {
-                *fault = Trait::Honest;
+            for fault in faults.iter_mut().filter(|fault| matches!(fault, NodeFault::Liar(_))) {
+                *fault = NodeFault::Honest;
             }
         }
-        let chaos_ms = dice.between(8_000, 40_000);
+        let chaos_ms = random.between(8_000, 40_000);
         let set = |members: &[usize]| SealerSet::new(members.iter().filter_map(|n| ids.get(*n).copied()).collect());
         Self {
             sets: members.iter().map(|members| set(members)).collect(),
-            begins: dice.per_mille(500),
-            fragile: if dice.per_mille(600) { 0 } else { dice.between(1, 15) },
-            splits: draw_splits(dice, chaos_ms),
-            crashes: draw_crashes(dice, chaos_ms, &traits),
-            slow_execution_ms: dice.between(1, 4_000),
-            skews_ms: (0..count).map(|_| dice.below(4_000).cast_signed()).collect(),
+            begins: random.per_mille(500),
+            fragile: if random.per_mille(600) {
+                0
+            } else {
+                random.between(1, 15)
+            },
+            splits: draw_splits(random, chaos_ms),
+            crashes: draw_crashes(random, chaos_ms, &faults),
+            slow_execution_ms: random.between(1, 4_000),
+            skews_ms: (0..count).map(|_| random.below(4_000).cast_signed()).collect(),
             protocol,
             ids,
-            traits,
+            faults,
             chaos_ms,
         }
     }
 
     /// The same with one fault alone: this identity's wall clock.
     pub fn with_clock_off(mut self, identity: usize, ms: i64) -> Self {
-        self.traits.fill(Trait::Honest);
+        self.faults.fill(NodeFault::Honest);
         if let Some(skew) = self.skews_ms.get_mut(identity) {
             *skew = ms;
         }
@@ -118,19 +122,19 @@ impl Plan {
 
     /// Counts the liars.
     pub fn count(&self, counts: &mut Counts) {
-        for what in &self.traits {
-            let Trait::Liar(kind) = what else { continue };
+        for what in &self.faults {
+            let NodeFault::Liar(kind) = what else { continue };
             counts.liars += 1;
             let of_kind = match kind {
-                Kind::Silent => &mut counts.silent,
-                Kind::Equivocator => &mut counts.equivocators,
-                Kind::Twins => &mut counts.twins,
-                Kind::Forger => &mut counts.forgers,
-                Kind::Usurper => &mut counts.usurpers,
-                Kind::Amnesiac => &mut counts.amnesiacs,
-                Kind::LyingSync => &mut counts.lying_sync,
-                Kind::BadBlocks => &mut counts.bad_blocks,
-                Kind::BodySwapper => &mut counts.body_swappers,
+                LiarKind::Silent => &mut counts.silent,
+                LiarKind::Equivocator => &mut counts.equivocators,
+                LiarKind::Twins => &mut counts.twins,
+                LiarKind::Forger => &mut counts.forgers,
+                LiarKind::Usurper => &mut counts.usurpers,
+                LiarKind::Amnesiac => &mut counts.amnesiacs,
+                LiarKind::LyingSync => &mut counts.lying_sync,
+                LiarKind::BadBlocks => &mut counts.bad_blocks,
+                LiarKind::BodySwapper => &mut counts.body_swappers,
             };
             *of_kind += 1;
         }
@@ -138,25 +142,25 @@ impl Plan {
 
     /// Whether this identity never lies.
     pub fn is_honest(&self, identity: usize) -> bool {
-        !matches!(self.traits.get(identity), Some(Trait::Liar(_)) | None)
+        !matches!(self.faults.get(identity), Some(NodeFault::Liar(_)) | None)
     }
 }
 
 /// Membership changes by one at a time, between 4 and 7 sealers.
-fn draw_members(dice: &mut Dice, sealing: usize, count: usize) -> Vec<Vec<usize>> {
+fn draw_members(random: &mut Random, sealing: usize, count: usize) -> Vec<Vec<usize>> {
     let mut order: Vec<usize> = (0..count).collect();
     for n in (1..count).rev() {
-        order.swap(n, dice.index(n + 1));
+        order.swap(n, random.index(n + 1));
     }
     let mut members: Vec<usize> = order.into_iter().take(sealing).collect();
     let mut sets = vec![members.clone()];
-    for _ in 0..dice.index(4) {
+    for _ in 0..random.index(4) {
         let outside: Vec<usize> = (0..count).filter(|n| !members.contains(n)).collect();
-        let grow = members.len() < 7 && !outside.is_empty() && (members.len() <= 4 || dice.per_mille(500));
+        let grow = members.len() < 7 && !outside.is_empty() && (members.len() <= 4 || random.per_mille(500));
         if grow {
-            members.extend(outside.get(dice.index(outside.len())));
+            members.extend(outside.get(random.index(outside.len())));
         } else if members.len() > 4 {
-            members.swap_remove(dice.index(members.len()));
+            members.swap_remove(random.index(members.len()));
         }
         sets.push(members.clone());
     }
@@ -164,53 +168,60 @@ fn draw_members(dice: &mut Dice, sealing: usize, count: usize) -> Vec<Vec<usize>
 }
 
 /// Up to f faults in every set that will seal.
-fn draw_traits(dice: &mut Dice, members: &[Vec<usize>], count: usize, model: FaultModel) -> Vec<Trait> {
-    let mut traits = vec![Trait::Honest; count];
-    let few_enough = |traits: &[Trait]| {
+fn draw_faults(random: &mut Random, members: &[Vec<usize>], count: usize, model: FaultModel) -> Vec<NodeFault> {
+    let mut faults = vec![NodeFault::Honest; count];
+    let few_enough = |faults: &[NodeFault]| {
         members.iter().all(|set| {
-            let faulty = set.iter().filter(|n| traits.get(**n) != Some(&Trait::Honest)).count();
+            let faulty = set
+                .iter()
+                .filter(|n| faults.get(**n) != Some(&NodeFault::Honest))
+                .count();
             faulty <= model.faults_tolerated(set.len())
         })
     };
-    for _ in 0..dice.index(6) {
-        let chosen = dice.index(count);
-        let mut with = traits.clone();
-        let fault = if dice.per_mille(200) {
-            Trait::Forgetful
+    for _ in 0..random.index(6) {
+        let chosen = random.index(count);
+        let mut with = faults.clone();
+        let fault = if random.per_mille(200) {
+            NodeFault::Forgetful
         } else {
-            Trait::Liar(Kind::draw(dice))
+            NodeFault::Liar(LiarKind::draw(random))
         };
         if let Some(slot) = with.get_mut(chosen) {
             *slot = fault;
         }
         if few_enough(&with) {
-            traits = with;
+            faults = with;
         }
     }
-    traits
+    faults
 }
 
-fn draw_splits(dice: &mut Dice, chaos_ms: u64) -> Vec<(u64, u64)> {
-    (0..dice.below(5))
-        .map(|_| (dice.below(chaos_ms), dice.between(200, 12_000)))
+fn draw_splits(random: &mut Random, chaos_ms: u64) -> Vec<(u64, u64)> {
+    (0..random.below(5))
+        .map(|_| (random.below(chaos_ms), random.between(200, 12_000)))
         .collect()
 }
 
-fn draw_crashes(dice: &mut Dice, chaos_ms: u64, traits: &[Trait]) -> Vec<(u64, usize, u64)> {
+fn draw_crashes(random: &mut Random, chaos_ms: u64, faults: &[NodeFault]) -> Vec<(u64, usize, u64)> {
     let mut crashes = Vec::new();
-    let heavy = dice.per_mille(300);
-    for _ in 0..dice.below(if heavy { 25 } else { 6 }) {
-        crashes.push((dice.below(chaos_ms), dice.index(traits.len()), dice.between(1, 5_000)));
+    let heavy = random.per_mille(300);
+    for _ in 0..random.below(if heavy { 25 } else { 6 }) {
+        crashes.push((
+            random.below(chaos_ms),
+            random.index(faults.len()),
+            random.between(1, 5_000),
+        ));
     }
-    for (identity, what) in traits.iter().enumerate() {
-        if *what == Trait::Forgetful {
-            crashes.push((dice.below(chaos_ms), identity, dice.between(1, 5_000)));
+    for (identity, what) in faults.iter().enumerate() {
+        if *what == NodeFault::Forgetful {
+            crashes.push((random.below(chaos_ms), identity, random.between(1, 5_000)));
         }
     }
     // Sometimes everybody at once, as when the power fails.
-    if dice.per_mille(150) {
-        let at = dice.below(chaos_ms);
-        crashes.extend((0..traits.len()).map(|identity| (at, identity, dice.between(1, 2_000))));
+    if random.per_mille(150) {
+        let at = random.below(chaos_ms);
+        crashes.extend((0..faults.len()).map(|identity| (at, identity, random.between(1, 2_000))));
     }
     crashes.sort_unstable();
     crashes

@@ -1,19 +1,19 @@
 //! The simulated shell around a core: ledger, pool, block building and execution.
 
 use alloy_primitives::Bytes;
-use althing_consensus::{Fresh, Input, Outcome, Slot};
+use althing_consensus::{BuiltBlock, Input, Outcome, Slot};
 
 use crate::block::Block;
 use crate::cluster::Cluster;
-use crate::disk::Stored;
-use crate::oracle::Commitment;
+use crate::disk::StoredBlock;
+use crate::invariants::Commitment;
 
 impl Cluster {
     /// A block is decided on this node, for good, and is yet to be written.
-    pub(crate) fn decide(&mut self, n: usize, stored: Stored) {
+    pub(crate) fn decide(&mut self, n: usize, stored: StoredBlock) {
         let Some(node) = self.nodes.get_mut(n) else { return };
         if !node.faulty {
-            let Stored {
+            let StoredBlock {
                 block,
                 hash,
                 certificate,
@@ -102,14 +102,14 @@ impl Cluster {
 
     pub(crate) fn build(&mut self, n: usize, slot: Slot, parent: althing_consensus::Head) {
         let unix_ms = self.unix_ms(n);
-        let salt = self.dice.any();
+        let salt = self.random.any();
         let hash = self.hash();
         self.flush(n);
         let Some(node) = self.nodes.get(n) else { return };
         let transactions = node.executable();
         let current = node.ledger.head() == parent && parent.height + 1 == slot.height;
         let empty = transactions.is_empty() && slot.view == 0;
-        let fresh = (current && !empty).then(|| {
+        let built = (current && !empty).then(|| {
             let proposer = u8::try_from(node.identity).unwrap_or_default();
             let unix_ms = unix_ms.max(parent.unix_ms + 1);
             let height = slot.height;
@@ -122,11 +122,11 @@ impl Cluster {
                 corrupt: false,
                 transactions,
             };
-            Fresh {
+            BuiltBlock {
                 candidate: block.candidate(hash),
                 next_sealers: self.plan.sealers(self.plan.epoch_after(node.ledger.epoch(), &block)),
             }
         });
-        self.feed(n, Input::Built { slot, fresh });
+        self.feed(n, Input::Built { slot, built });
     }
 }

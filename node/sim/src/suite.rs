@@ -27,7 +27,7 @@ impl Crypto {
             .collect();
         Self {
             suite: Arc::new(ToySuite {
-                believes_everything: false,
+                accepts_any_signature: false,
             }),
             keys,
         }
@@ -38,7 +38,7 @@ impl Crypto {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ToySuite {
     /// The planted mistake: every signature holds.
-    pub believes_everything: bool,
+    pub accepts_any_signature: bool,
 }
 
 /// A mixing hash, quick and in no way secure.
@@ -121,7 +121,7 @@ impl Suite for ToySuite {
     }
 
     fn verify_node(&self, public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
-        if self.believes_everything || sign(public_key, digest) == signature {
+        if self.accepts_any_signature || sign(public_key, digest) == signature {
             Ok(())
         } else {
             Err(SignatureError::Mismatch)

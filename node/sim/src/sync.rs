@@ -3,9 +3,10 @@
 use althing_consensus::{Input, Outcome};
 use althing_types::NodeId;
 
-use crate::byzantine::Whom;
-use crate::cluster::{Cluster, Event};
-use crate::disk::Stored;
+use crate::byzantine::Recipient;
+use crate::cluster::Cluster;
+use crate::disk::StoredBlock;
+use crate::event::Event;
 use crate::network::Packet;
 
 /// How often a node tells its height.
@@ -24,7 +25,7 @@ impl Cluster {
             .map(|node| node.connected.iter().copied().collect())
             .unwrap_or_default();
         for other in others {
-            self.welcome(n, other);
+            self.on_connect(n, other);
         }
         for transaction in self.recent() {
             self.gossip(n, transaction);
@@ -34,22 +35,22 @@ impl Cluster {
     /// The core thinks that blocks are missing here.
     pub(crate) fn fetch(&mut self, n: usize, from: &[NodeId]) {
         let asked = from
-            .get(self.dice.index(from.len()))
+            .get(self.random.index(from.len()))
             .and_then(|id| self.plan.identity(id));
         let mine = self.nodes.get(n).map(|node| node.ledger.head().height);
         if let (Some(identity), Some(mine)) = (asked, mine) {
-            self.send(n, Whom::One(identity), &Packet::Request(mine));
+            self.send(n, Recipient::One(identity), &Packet::Request(mine));
         }
     }
 
     pub(crate) fn ask(&mut self, n: usize, other: usize, above: u64) {
         if let Some(identity) = self.nodes.get(other).map(|node| node.identity) {
-            self.send(n, Whom::One(identity), &Packet::Request(above));
+            self.send(n, Recipient::One(identity), &Packet::Request(above));
         }
     }
 
     /// Sync: verifies each block by its certificate and by executing it, writes it, and tells the core.
-    pub(crate) fn import(&mut self, n: usize, blocks: Vec<Stored>) {
+    pub(crate) fn import(&mut self, n: usize, blocks: Vec<StoredBlock>) {
         let reader = self.hash();
         self.flush(n);
         for mut stored in blocks {
@@ -99,9 +100,9 @@ impl Cluster {
             .map(|node| node.ledger.above(above))
             .unwrap_or_default();
         let lied = self.lie(to, |liar, world| liar.blocks(world, blocks.clone()));
-        let whom = self.nodes.get(from).map(|node| Whom::One(node.identity));
-        if let Some(whom) = whom {
-            self.send(to, whom, &Packet::Blocks(lied.unwrap_or(blocks)));
+        let recipient = self.nodes.get(from).map(|node| Recipient::One(node.identity));
+        if let Some(recipient) = recipient {
+            self.send(to, recipient, &Packet::Blocks(lied.unwrap_or(blocks)));
         }
     }
 }

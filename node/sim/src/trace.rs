@@ -1,7 +1,7 @@
 //! The trace of a run, as a hash and optionally as text.
 
-use crate::cluster::Event;
-use crate::disk::Stored;
+use crate::disk::StoredBlock;
+use crate::event::Event;
 use crate::network::Packet;
 use crate::plan::Plan;
 
@@ -59,7 +59,7 @@ impl Trace {
     /// Writes the plan to the text trace.
     pub(crate) fn plan(&mut self, plan: &Plan) {
         if self.lines.is_some() {
-            for (identity, what) in plan.traits.iter().enumerate() {
+            for (identity, what) in plan.faults.iter().enumerate() {
                 let sets = plan.sets.iter().enumerate();
                 let id = plan.ids.get(identity);
                 let seals: Vec<usize> = sets
@@ -96,7 +96,7 @@ impl Trace {
             Event::Submit => self.mix(11),
             Event::Links => self.mix(12),
             Event::Heal => self.mix(13),
-            Event::Person => self.mix(14),
+            Event::Intervention => self.mix(14),
         }
         if self.lines.is_some() {
             self.line(describe(now_ms, event));
@@ -104,7 +104,7 @@ impl Trace {
     }
 
     /// A block was written.
-    pub(crate) fn committed(&mut self, now_ms: u64, node: usize, stored: &Stored) {
+    pub(crate) fn committed(&mut self, now_ms: u64, node: usize, stored: &StoredBlock) {
         self.mix(node as u64);
         self.mix_bytes(stored.hash.as_slice());
         if self.lines.is_some() {
@@ -158,7 +158,7 @@ fn describe_message(bytes: &[u8]) -> String {
     let any = |bytes: &alloy_primitives::Bytes| {
         let block = crate::block::Block::decode(bytes)?;
         let (height, parent, unix_ms) = (block.height, block.parent, block.unix_ms);
-        Some(althing_consensus::Described {
+        Some(althing_consensus::BlockSummary {
             height,
             parent,
             hash: alloy_primitives::B256::ZERO,

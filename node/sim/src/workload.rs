@@ -1,6 +1,7 @@
 //! Work that comes and goes: bursts, single transactions, silence, and transactions that only one node thinks executable.
 
-use crate::cluster::{Cluster, Event};
+use crate::cluster::Cluster;
+use crate::event::Event;
 use crate::node::PHANTOMS_FROM;
 
 /// How many transactions back gossip repeats itself.
@@ -8,22 +9,22 @@ const GOSSIP_BACK: usize = 12;
 
 impl Cluster {
     /// Queues the clients' work.
-    pub(crate) fn bring_work(&mut self) {
+    pub(crate) fn submit_work(&mut self) {
         let chaos_ms = self.plan.chaos_ms;
-        for _ in 0..self.dice.between(1, 4) {
-            let at = self.dice.below(chaos_ms);
-            for _ in 0..self.dice.between(1, 5) {
-                let later = at + self.dice.below(1_500);
+        for _ in 0..self.random.between(1, 4) {
+            let at = self.random.below(chaos_ms);
+            for _ in 0..self.random.between(1, 5) {
+                let later = at + self.random.below(1_500);
                 self.clock.after(later, Event::Submit);
             }
         }
-        for _ in 0..self.dice.below(6) {
-            let at = self.dice.below(chaos_ms);
+        for _ in 0..self.random.below(6) {
+            let at = self.random.below(chaos_ms);
             self.clock.after(at, Event::Submit);
         }
-        if self.dice.per_mille(150) {
+        if self.random.per_mille(150) {
             self.oracle.counts.phantoms += 1;
-            let (at, node) = (self.dice.below(chaos_ms), self.dice.index(self.nodes.len()));
+            let (at, node) = (self.random.below(chaos_ms), self.random.index(self.nodes.len()));
             self.clock.after(
                 at,
                 Event::Gossip {
@@ -38,15 +39,15 @@ impl Cluster {
     pub(crate) fn submit(&mut self) {
         let transaction = self.submitted.len() as u64;
         self.submitted.push(transaction);
-        self.oracle.counts.submitted += u64::from(!self.calm);
+        self.oracle.counts.submitted += u64::from(!self.is_healed);
         self.oracle.submitted(transaction);
-        let slow = if self.calm || !self.dice.per_mille(200) {
+        let slow = if self.is_healed || !self.random.per_mille(200) {
             30
         } else {
             2_000
         };
         for node in 0..self.nodes.len() {
-            let after = self.dice.below(slow);
+            let after = self.random.below(slow);
             self.clock.after(after, Event::Gossip { node, transaction });
         }
     }

@@ -12,10 +12,10 @@ use super::reads;
 use crate::group::Group;
 
 /// Runs a question with everything that lends it its context.
-fn ask<T>(
+fn with_state<T>(
     group: &Group,
     context: &CallContext,
-    question: impl FnOnce(&evm::CallContext<'_>) -> Result<T, evm::CallError>,
+    query: impl FnOnce(&evm::CallContext<'_>) -> Result<T, evm::CallError>,
 ) -> Result<Result<T, CallFailure>, BackendError> {
     check(&context.block)?;
     let ledger = group.ledger();
@@ -24,7 +24,7 @@ fn ask<T>(
     let header = header.ok_or(BackendError::UnknownBlock(context.height))?;
     let assembler = group.assembler();
     let is_newest = context.in_next_block || context.height == ledger.head().height;
-    let config = assembler.in_force().of_block(header.header.gas_limit, is_newest);
+    let config = assembler.active_config().of_block(header.header.gas_limit, is_newest);
     let (height, unix_ms, proposer) = match context.in_next_block {
         true => {
             let unix_ms = group.clock().unix_ms().max(header.section.unix_ms + 1);
@@ -48,7 +48,7 @@ fn ask<T>(
         gas_cap: config.gas,
         cancel: context.cancel.flag(),
     };
-    match question(&context) {
+    match query(&context) {
         Ok(answer) => Ok(Ok(answer)),
         Err(evm::CallError::State(error)) => Err(reads::state_error(error)),
         Err(evm::CallError::Cancelled) => Err(BackendError::Cancelled),
@@ -58,16 +58,18 @@ fn ask<T>(
 
 pub(super) fn call(group: &Group, asked: &CallRequest, context: &CallContext) -> Result<CallOutcome, BackendError> {
     let request = request(asked);
-    Ok(match ask(group, context, |context| evm::call(context, &request))? {
-        Ok(evm::CallOutcome::Success { output, gas_used, .. }) => CallOutcome::Returned { output, gas_used },
-        Ok(evm::CallOutcome::Revert {
-            output,
-            gas_used,
-            status,
-        }) => CallOutcome::Failed(reverted(output, gas_used, status)),
-        Ok(evm::CallOutcome::Halt(halt)) => CallOutcome::Failed(halted(halt)),
-        Err(failure) => CallOutcome::Failed(failure),
-    })
+    Ok(
+        match with_state(group, context, |context| evm::call(context, &request))? {
+            Ok(evm::CallOutcome::Success { output, gas_used, .. }) => CallOutcome::Returned { output, gas_used },
+            Ok(evm::CallOutcome::Revert {
+                output,
+                gas_used,
+                status,
+            }) => CallOutcome::Failed(reverted(output, gas_used, status)),
+            Ok(evm::CallOutcome::Halt(halt)) => CallOutcome::Failed(halted(halt)),
+            Err(failure) => CallOutcome::Failed(failure),
+        },
+    )
 }
 
 pub(super) fn estimate(
@@ -77,7 +79,7 @@ pub(super) fn estimate(
 ) -> Result<EstimateOutcome, BackendError> {
     let request = request(asked);
     let last_second = group.ledger().head().unix_ms() / 1000;
-    let question = |asked: &evm::CallContext<'_>| {
+    let query = |asked: &evm::CallContext<'_>| {
         let now = evm::estimate_gas(asked, &request)?;
         let is_same_second = context.in_next_block && asked.block.timestamp() <= last_second;
         let (evm::GasEstimate::Gas(gas), true) = (&now, is_same_second) else {
@@ -95,7 +97,7 @@ pub(super) fn estimate(
             },
         )
     };
-    Ok(match ask(group, context, question)? {
+    Ok(match with_state(group, context, query)? {
         Ok(evm::GasEstimate::Gas(gas)) => EstimateOutcome::Gas(gas),
         Ok(evm::GasEstimate::Revert { output, status }) => EstimateOutcome::Failed(reverted(output, 0, status)),
         Ok(evm::GasEstimate::Halt(halt)) => EstimateOutcome::Failed(halted(halt)),
@@ -110,7 +112,7 @@ pub(super) fn access_list(
 ) -> Result<AccessListOutcome, BackendError> {
     let request = request(asked);
     Ok(
-        match ask(group, context, |context| evm::create_access_list(context, &request))? {
+        match with_state(group, context, |context| evm::create_access_list(context, &request))? {
             Ok(outcome) => AccessListOutcome {
                 list: outcome
                     .access_list

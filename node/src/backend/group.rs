@@ -274,7 +274,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn system_config(&self, key: &str) -> Result<Option<String>, BackendError> {
-        let in_force = self.group.assembler().in_force().config();
-        Ok(in_force.text(&key.to_lowercase()))
+        let active_config = self.group.assembler().active_config().config();
+        Ok(active_config.text(&key.to_lowercase()))
     }
 }

@@ -10,9 +10,9 @@ use althing_rpc::backend::{
 use althing_types::{B256, GroupId, NodeId};
 
 use super::group::GroupRpc;
-use crate::app::VERSION;
-use crate::groups::{Groups, why_it_rests};
-use crate::lifecycle::{Decided, GroupLifecycles};
+use crate::VERSION;
+use crate::groups::{Groups, describe_inactive};
+use crate::lifecycle::{GroupLifecycles, RequestedState};
 
 /// The inputs for constructing a node's backend.
 #[derive(Debug)]
@@ -49,7 +49,7 @@ impl NodeRpc {
     /// Whether a group that does not run could.
     fn is_known(&self, id: GroupId) -> bool {
         let groups = &self.facts.groups;
-        groups.failure(id).is_some() || groups.resting().get(&id) == Some(&Decided::Stopped)
+        groups.failure(id).is_some() || groups.inactive().get(&id) == Some(&RequestedState::Stopped)
     }
 }
 
@@ -126,15 +126,15 @@ impl NodeBackend for NodeRpc {
     }
 
     fn status(&self) -> NodeStatus {
-        let resting = self.facts.groups.resting().into_iter();
-        let resting = resting.map(|(id, decided)| (id, why_it_rests(id, decided)));
+        let inactive = self.facts.groups.inactive().into_iter();
+        let inactive = inactive.map(|(id, decided)| (id, describe_inactive(id, decided)));
         let failed = self
             .facts
             .groups
             .failures()
             .into_iter()
             .map(|(id, reason)| (id, reason.message))
-            .chain(resting)
+            .chain(inactive)
             .map(|(id, why)| {
                 let status = GroupStatus {
                     not_ready: Some(why.clone()),

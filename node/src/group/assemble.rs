@@ -19,15 +19,15 @@ use althing_types::{
 };
 
 use super::audience::members;
-use super::recovery::Carried;
-use super::{InForce, UsedIds};
+use super::recovery::BlockRecovery;
+use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
 use crate::txpool::Offer;
 
 /// A block with everything that committing it needs.
 #[derive(Debug)]
-pub struct Sealed {
+pub struct SealedBlock {
     pub block: Arc<Block>,
     pub hash: B256,
     /// The senders, one per transaction.
@@ -43,7 +43,7 @@ pub struct Sealed {
     /// The sealers and observers of that height; none when the block changed nothing about them.
     pub next_members: Option<BTreeSet<NodeId>>,
     /// The recovery it carries.
-    pub(super) carried: Option<Carried>,
+    pub(super) carried: Option<BlockRecovery>,
     /// Processor time of its execution here, seconds.
     pub(super) seconds: f64,
 }
@@ -112,16 +112,16 @@ pub struct StageTimes {
 
 /// Pool transactions that a newly built block could not include.
 #[derive(Debug, Default)]
-pub struct Leftovers {
+pub struct Exclusions {
     /// Transactions that can never be included: the pool drops them.
     pub unusable: Vec<B256>,
     /// The transaction for which there was no more time.
-    pub interrupted: Option<Interrupted>,
+    pub interrupted: Option<InterruptedTransaction>,
 }
 
 /// A transaction that was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Interrupted {
+pub struct InterruptedTransaction {
     pub hash: B256,
     pub sender: Address,
     /// Its processor time, microseconds.
@@ -135,7 +135,7 @@ pub struct Interrupted {
 pub struct Assembler {
     suite: Arc<dyn Suite>,
     rules: Rules,
-    in_force: InForce,
+    active_config: ActiveConfig,
     used: UsedIds,
     ids: ChainIds,
     protocol_version: u32,
@@ -150,7 +150,7 @@ impl Assembler {
         Ok(Self {
             suite,
             rules,
-            in_force: InForce::of(ledger).map_err(|error| error.to_string())?,
+            active_config: ActiveConfig::of(ledger).map_err(|error| error.to_string())?,
             used: UsedIds::of(ledger).map_err(|error| error.to_string())?,
             ids: ChainIds::of(genesis),
             protocol_version: genesis.protocol_version,
@@ -163,8 +163,8 @@ impl Assembler {
     }
 
     /// The system configuration that the next block is held to.
-    pub const fn in_force(&self) -> &InForce {
-        &self.in_force
+    pub const fn active_config(&self) -> &ActiveConfig {
+        &self.active_config
     }
 
     /// The randomids that the next block may not use.
@@ -184,7 +184,7 @@ impl Assembler {
             unix_ms,
             beneficiary: beneficiary(proposer, self.suite.hash_fn()),
             ids: self.ids,
-            limits: self.in_force.limits_of(config),
+            limits: self.active_config.limits_of(config),
         }
     }
 
@@ -194,7 +194,7 @@ impl Assembler {
         ledger: &Ledger,
         parent: &Parent,
         block: &Block,
-    ) -> Result<Option<Carried>, AssembleError> {
+    ) -> Result<Option<BlockRecovery>, AssembleError> {
         self.carried_in(ledger, parent, block.transactions.first())
     }
 
@@ -203,7 +203,7 @@ impl Assembler {
         ledger: &Ledger,
         parent: &Parent,
         first: Option<&Arc<Transaction>>,
-    ) -> Result<Option<Carried>, AssembleError> {
+    ) -> Result<Option<BlockRecovery>, AssembleError> {
         let useless = |fault: RecoveryFault| invalid(format!("it begins with a recovery that does not count: {fault}"));
         let Some(recovery) = carried_recovery(first).map_err(useless)? else {
             return Ok(None);
@@ -213,7 +213,7 @@ impl Assembler {
         let state = state.ok_or_else(|| useless(RecoveryFault::NoCommittee))?;
         let suite = self.suite.as_ref();
         check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(useless)?;
-        Ok(Some(Carried {
+        Ok(Some(BlockRecovery {
             digest: recovery.digest(suite.hash_fn()),
             sealers: recovery.sealers,
         }))
@@ -228,16 +228,16 @@ impl Assembler {
         offered: Offer,
         proposer: &NodeId,
         wall_ms: u64,
-    ) -> Result<(Sealed, Leftovers, StageTimes), AssembleError> {
+    ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
         let unix_ms = wall_ms.max(parent.unix_ms + 1);
-        let config = self.in_force.config();
+        let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
         // No transaction begins after a quarter of the round; the one under way may take as long again.
         let budget = Duration::from_millis(context.limits.execution_ms());
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let (transactions, executed, leftovers) = within(2 * budget, |is_over| {
+        let (transactions, executed, exclusions) = within(2 * budget, |is_over| {
             let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
             fill(builder, &state, first, offered, Instant::now() + budget)
         })?;
@@ -245,7 +245,7 @@ impl Assembler {
         let execute = cpu.seconds();
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, proposer, transactions, executed, None)?;
         sealed.seconds = execute;
-        Ok((sealed, leftovers, StageTimes { execute, ..times }))
+        Ok((sealed, exclusions, StageTimes { execute, ..times }))
     }
 
     /// Executes a block over the ledger's head and compares it with what this node would have made of it.
@@ -256,7 +256,7 @@ impl Assembler {
         block: &Block,
         recovered: Vec<Recovered>,
         cancel: &AtomicBool,
-    ) -> Result<(Sealed, StageTimes), AssembleError> {
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let unix_ms = block.section.unix_ms;
         let proposer = block
             .section
@@ -280,7 +280,12 @@ impl Assembler {
                 proposer.short()
             )));
         }
-        let context = self.context(parent.height + 1, unix_ms, Some(&proposer), &self.in_force.config());
+        let context = self.context(
+            parent.height + 1,
+            unix_ms,
+            Some(&proposer),
+            &self.active_config.config(),
+        );
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
@@ -306,13 +311,13 @@ impl Assembler {
         transactions: Vec<Recovered>,
         executed: Executed,
         transactions_root: Option<B256>,
-    ) -> Result<(Sealed, StageTimes), AssembleError> {
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let cpu = CpuTimer::start();
         let prepared = ledger.prepare(None, self.protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
         let governance = changed_governance(&ledger.state_latest(), &executed.changes);
         let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
-        let next_config = self.in_force.after(governance.as_ref());
+        let next_config = self.active_config.after(governance.as_ref());
         let next_members = governance.as_ref().map(members);
         let first = transactions.first().map(|recovered| &recovered.transaction);
         let carried = self.carried_in(ledger, parent, first)?;
@@ -337,7 +342,7 @@ impl Assembler {
             receipts_root,
             logs_bloom: executed.logs_bloom,
             number: parent.height + 1,
-            gas_limit: self.in_force.config().gas,
+            gas_limit: self.active_config.config().gas,
             gas_used: executed.gas_used,
             timestamp: unix_ms / 1000,
             extra_data: Bytes::copy_from_slice(section.hash(hash_fn).as_slice()),
@@ -355,7 +360,7 @@ impl Assembler {
             section,
             transactions,
         });
-        let sealed = Sealed {
+        let sealed = SealedBlock {
             block,
             hash,
             senders,
@@ -418,8 +423,8 @@ fn fill(
     first: Option<Recovered>,
     mut offered: Offer,
     deadline: Instant,
-) -> Result<(Vec<Recovered>, Executed, Leftovers), AssembleError> {
-    let mut leftovers = Leftovers::default();
+) -> Result<(Vec<Recovered>, Executed, Exclusions), AssembleError> {
+    let mut exclusions = Exclusions::default();
     if let Some(first) = first {
         let pushed = builder.try_push(&first)?;
         if !matches!(pushed, PushOutcome::Included { .. }) {
@@ -438,9 +443,9 @@ fn fill(
             // A deployment in FISCO's format before it in this block took its nonce: it goes when that block is written.
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
                 if is_next(state, &recovered.sender, transaction)? => {}
-            PushOutcome::Skipped(_) => leftovers.unusable.push(hash),
+            PushOutcome::Skipped(_) => exclusions.unusable.push(hash),
             PushOutcome::Full(Limit::Time) => {
-                leftovers.interrupted = Some(Interrupted {
+                exclusions.interrupted = Some(InterruptedTransaction {
                     hash,
                     sender: recovered.sender,
                     micros,
@@ -452,7 +457,7 @@ fn fill(
         }
     }
     let (transactions, executed) = builder.finish();
-    Ok((transactions, executed, leftovers))
+    Ok((transactions, executed, exclusions))
 }
 
 /// Whether the state does not have that nonce used up yet.

@@ -7,7 +7,7 @@ use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind};
 use alloy_sol_types::{SolCall, sol};
-use althing_consensus::Blocks;
+use althing_consensus::BlockDecoder;
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
@@ -19,7 +19,7 @@ use althing_types::{
     SealerSet, Transaction, U256,
 };
 
-use super::assemble::{AssembleError, Assembler, Parent, Sealed};
+use super::assemble::{AssembleError, Assembler, Parent, SealedBlock};
 use super::blocks::{BlockCache, read};
 use super::own_account::OwnAccount;
 use super::recovery::recording;
@@ -30,7 +30,7 @@ sol! {
     function setValueByKey(string key, string value) returns (int256);
 }
 
-static NEVER: AtomicBool = AtomicBool::new(false);
+static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 /// The group has no committee: any account acts.
 const ACCOUNT: Address = Address::repeat_byte(0xac);
 
@@ -98,25 +98,29 @@ impl Scene {
         self.transactions(&vec![(Address::ZERO, vec![]); count])
     }
 
-    pub(super) fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> Sealed {
+    pub(super) fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> SealedBlock {
         let built = assembler.build(&self.ledger, &self.parent(), None, offered.into(), &sealer(), 0);
         built.unwrap().0
     }
 
-    fn verify(&self, sealed: &Sealed) -> Result<(), AssembleError> {
+    fn verify(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let recovered = sealed.block.transactions.iter().zip(&sealed.senders);
         let recovered = recovered.map(|(transaction, sender)| Recovered {
             transaction: Arc::clone(transaction),
             sender: *sender,
         });
-        let found = self
-            .assembler
-            .verify(&self.ledger, &self.parent(), &sealed.block, recovered.collect(), &NEVER);
+        let found = self.assembler.verify(
+            &self.ledger,
+            &self.parent(),
+            &sealed.block,
+            recovered.collect(),
+            &NOT_CANCELLED,
+        );
         found.map(drop)
     }
 
     /// As the executor writes a block.
-    pub(super) fn write(&mut self, sealed: Sealed) {
+    pub(super) fn write(&mut self, sealed: SealedBlock) {
         self.nonce += sealed.block.transactions.len() as u64;
         let next = sealed.next_config;
         let used = self.assembler.used();
@@ -138,7 +142,7 @@ impl Scene {
             recovered_sealers: None,
         };
         self.ledger.commit(committed).unwrap();
-        self.assembler.in_force().set(next);
+        self.assembler.active_config().set(next);
         self.assembler.used().follow(random_ids);
     }
 
@@ -158,7 +162,7 @@ impl Scene {
     /// An assembler that is held to something else than the state says.
     fn liar(&self, config: SystemConfig) -> Assembler {
         let liar = Assembler::new(&self.ledger, suite()).unwrap();
-        liar.in_force().set(config);
+        liar.active_config().set(config);
         liar
     }
 }
@@ -222,7 +226,7 @@ fn a_block_is_held_to_what_the_state_after_its_parent_says() {
 #[test]
 fn a_proposal_above_the_limit_that_was_voted_on_is_refused() {
     let mut scene = Scene::new();
-    let before = scene.assembler.in_force().config();
+    let before = scene.assembler.active_config().config();
     scene.set(&[("tx_count_limit", "2")]);
     let proposal = scene.build(&scene.liar(before), &scene.transfers(3));
     assert_eq!(proposal.block.transactions.len(), 3);
@@ -237,7 +241,7 @@ fn a_proposal_above_the_limit_that_was_voted_on_is_refused() {
 #[test]
 fn proposal_is_refused_when_gas_limit_differs_from_vote() {
     let mut scene = Scene::new();
-    let before = scene.assembler.in_force().config();
+    let before = scene.assembler.active_config().config();
     scene.set(&[("tx_gas_limit", "20000000")]);
     let proposal = scene.build(&scene.liar(before), &scene.transfers(1));
     let refused = scene.verify(&proposal).unwrap_err().to_string();
@@ -253,7 +257,7 @@ fn proposal_is_refused_when_gas_limit_differs_from_vote() {
 fn what_was_voted_on_is_read_from_the_ledger_after_a_restart() {
     let mut scene = Scene::new();
     scene.set(&[("tx_count_limit", "2"), ("consensus_timeout", "7")]);
-    let before = scene.assembler.in_force().config();
+    let before = scene.assembler.active_config().config();
     assert_eq!(
         (before.transactions, before.gas, before.timeout_ms),
         (2, 300_000_000, 7_000)
@@ -266,7 +270,7 @@ fn what_was_voted_on_is_read_from_the_ledger_after_a_restart() {
     } = scene;
     drop((ledger, assembler));
     let again = Assembler::new(&open(&folder, &genesis()), suite()).unwrap();
-    assert_eq!(again.in_force().config(), before);
+    assert_eq!(again.active_config().config(), before);
 }
 
 /// A call of `recover` about the newest block, which nobody signed.
@@ -372,7 +376,7 @@ fn proposal_is_refused_when_it_repeats_earlier_randomid() {
     for offered in [call(7, b""), call(7, b"another")] {
         let honest = scene.build(&scene.assembler, std::slice::from_ref(&offered));
         assert!(honest.block.transactions.is_empty(), "an honest leader leaves it out");
-        let liar = scene.liar(scene.assembler.in_force().config());
+        let liar = scene.liar(scene.assembler.active_config().config());
         liar.used().forget();
         let proposal = scene.build(&liar, &[offered]);
         assert_eq!(proposal.block.transactions.len(), 1);
@@ -390,7 +394,7 @@ fn recent_randomids_are_reloaded_after_restart() {
         scene.write(sealed);
     }
     let proposal = {
-        let liar = scene.liar(scene.assembler.in_force().config());
+        let liar = scene.liar(scene.assembler.active_config().config());
         liar.used().forget();
         scene.build(&liar, &[call(3, b"again")])
     };
@@ -430,14 +434,14 @@ fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
     let built = scene
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
-    let (sealed, leftovers, _) = built.unwrap();
+    let (sealed, exclusions, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|t| t.hash()).collect();
     assert_eq!(
         included,
         [&offered[0], &offered[2]].map(|recovered| recovered.transaction.hash())
     );
     assert!(
-        leftovers.unusable.is_empty(),
+        exclusions.unusable.is_empty(),
         "nobody knows yet whether this block will be written"
     );
     scene.verify(&sealed).unwrap();
@@ -453,10 +457,10 @@ fn what_can_never_be_in_a_block_leaves_the_pool() {
     let built = scene
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
-    let (sealed, leftovers, _) = built.unwrap();
+    let (sealed, exclusions, _) = built.unwrap();
     assert_eq!(sealed.block.transactions.len(), 1);
     assert_eq!(
-        leftovers.unusable,
+        exclusions.unusable,
         [&offered[0], &offered[1]].map(|recovered| recovered.transaction.hash())
     );
 }
@@ -506,9 +510,9 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let built = scene
         .assembler
         .build(&scene.ledger, &scene.parent(), None, [slow][..].into(), &sealer(), 0);
-    let (sealed, leftovers, _) = built.unwrap();
+    let (sealed, exclusions, _) = built.unwrap();
     assert!(sealed.block.transactions.is_empty());
-    let interrupted = leftovers.interrupted.unwrap();
+    let interrupted = exclusions.interrupted.unwrap();
     assert_eq!((interrupted.hash, interrupted.was_alone), (hash, true));
 }
 
@@ -524,10 +528,10 @@ fn block_leaves_out_a_client_when_its_allowance_is_used() {
     let built = scene
         .assembler
         .build(&scene.ledger, &scene.parent(), None, offer, &sealer(), 0);
-    let (sealed, leftovers, _) = built.unwrap();
+    let (sealed, exclusions, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|one| one.hash()).collect();
     assert_eq!(included, expected);
-    assert!(leftovers.unusable.is_empty(), "the rest waits for a later block");
+    assert!(exclusions.unusable.is_empty(), "the rest waits for a later block");
 }
 
 #[test]

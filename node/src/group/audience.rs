@@ -43,24 +43,24 @@ impl Audience {
     }
 
     /// Whether a peer hears blocks, votes and transactions.
-    pub(crate) fn hears(&self, peer: &NodeId) -> bool {
+    pub(crate) fn receives(&self, peer: &NodeId) -> bool {
         self.allow_free_node || self.members.load().contains(peer)
     }
 
     /// Whether this node hears them, as far as its own blocks show.
     pub(crate) fn includes_own(&self) -> bool {
-        self.hears(&self.own)
+        self.receives(&self.own)
     }
 
-    /// Whether a peer's votes and transactions are taken: by the same rule as [`Self::hears_status`].
-    pub(crate) fn is_heard(&self, peer: &NodeId) -> bool {
-        self.hears_status(peer)
+    /// Whether a peer's votes and transactions are taken: by the same rule as [`Self::receives_status`].
+    pub(crate) fn may_send(&self, peer: &NodeId) -> bool {
+        self.receives_status(peer)
     }
 
     /// Whether a peer hears how many blocks this node has. A node that is no member as far as it knows, because it is new or
     /// was away for long, cannot tell members from others, and talks to all.
-    pub(crate) fn hears_status(&self, peer: &NodeId) -> bool {
-        self.hears(peer) || !self.members.load().contains(&self.own)
+    pub(crate) fn receives_status(&self, peer: &NodeId) -> bool {
+        self.receives(peer) || !self.members.load().contains(&self.own)
     }
 
     /// A block was written that leaves these members behind.
@@ -82,18 +82,18 @@ mod tests {
     #[test]
     fn free_node_gets_status_only_from_non_members() {
         let audience = Audience::new(node(1), false, BTreeSet::from([node(1), node(2)]));
-        assert!(audience.hears(&node(2)) && audience.hears_status(&node(2)));
-        assert!(!audience.hears(&node(3)) && !audience.hears_status(&node(3)));
+        assert!(audience.receives(&node(2)) && audience.receives_status(&node(2)));
+        assert!(!audience.receives(&node(3)) && !audience.receives_status(&node(3)));
         let shared = audience.clone();
         shared.set(BTreeSet::from([node(2)]));
-        assert!(!audience.hears(&node(3)) && audience.hears_status(&node(3)));
+        assert!(!audience.receives(&node(3)) && audience.receives_status(&node(3)));
         shared.set(BTreeSet::from([node(2), node(3)]));
-        assert!(audience.hears(&node(3)));
+        assert!(audience.receives(&node(3)));
     }
 
     #[test]
     fn where_free_nodes_are_allowed_everybody_hears_everything() {
         let audience = Audience::new(node(1), true, BTreeSet::from([node(1)]));
-        assert!(audience.hears(&node(3)) && audience.hears_status(&node(3)));
+        assert!(audience.receives(&node(3)) && audience.receives_status(&node(3)));
     }
 }

@@ -6,7 +6,7 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use althing_consensus::{Blocks, Described};
+use althing_consensus::{BlockDecoder, BlockSummary};
 use althing_crypto::Suite;
 use althing_types::{B256, Block, Bytes, DecodeError};
 use lru::LruCache;
@@ -52,11 +52,11 @@ impl BlockCache {
     }
 }
 
-impl Blocks for BlockCache {
-    fn describe(&self, bytes: &Bytes) -> Option<Described> {
+impl BlockDecoder for BlockCache {
+    fn describe(&self, bytes: &Bytes) -> Option<BlockSummary> {
         let block = read(bytes, self.suite.as_ref()).ok()?;
         let hash = block.hash(self.suite.hash_fn());
-        let described = Described {
+        let described = BlockSummary {
             height: block.height(),
             parent: block.header.parent_hash,
             hash,

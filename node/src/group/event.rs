@@ -1,20 +1,20 @@
 //! Input events of a group's consensus thread.
 
-use althing_consensus::{Fresh, Head, Outcome, Slot};
+use althing_consensus::{BuiltBlock, Head, Outcome, Slot};
 use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
-use super::recovery::{Installed, Taken};
+use super::recovery::{AdoptedRecovery, RecoveryFile};
 
 #[derive(Debug)]
-pub(crate) enum CoreEvent {
+pub(crate) enum DriverEvent {
     /// A message of a peer waits in the inbox.
-    Heard,
+    Inbox,
     /// A peer of this group came or went.
     Peer { id: NodeId, up: bool },
     /// The pool changed.
     Pool,
     /// The executor built a block.
-    Built { slot: Slot, fresh: Option<Fresh> },
+    Built { slot: Slot, built: Option<BuiltBlock> },
     /// The executor executed a candidate.
     Executed { hash: B256, outcome: Outcome },
     /// The executor wrote blocks from sync.
@@ -33,9 +33,9 @@ pub(crate) enum CoreEvent {
     /// Sync knows through which height to abstain.
     AbstainThrough(u64),
     /// The node's folder says something else about a recovery.
-    Install(Installed),
+    Install(RecoveryFile),
     /// The executor holds the next height to this recovery.
-    Recovering(Taken),
+    Recovering(AdoptedRecovery),
     /// The group has halted.
     Halted,
     /// The node stops.

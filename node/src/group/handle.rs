@@ -19,21 +19,22 @@ use tracing::info;
 use super::assemble::Assembler;
 use super::audience::Audience;
 use super::blocks::BlockCache;
-use super::core::{Core, CoreParts};
-use super::event::CoreEvent;
-use super::executor::{Executor, ExecutorParts, UnderWay};
+use super::driver::{Driver, DriverContext};
+use super::event::DriverEvent;
+use super::executor::{Executor, ExecutorContext};
 use super::halt::Halt;
+use super::job::RunningExecution;
 use super::liveness::Liveness;
 use super::open::OpenGroup;
 use super::outlet::{Outlet, module};
 use super::own_account::OwnAccount;
-use super::recovery::{Installed, Taken};
+use super::recovery::{AdoptedRecovery, RecoveryFile};
 use super::status::unreadiness;
 use crate::clock::Clock;
-use crate::gossip::{self, Intake};
+use crate::gossip::{self, GossipReceiver};
 use crate::halt_reason::HaltReason;
 use crate::metrics::Metrics;
-use crate::sync::{SyncEvent, SyncParts, SyncTask, SyncView};
+use crate::sync::{SyncContext, SyncEvent, SyncTask, SyncView};
 use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
 
 /// Consensus events that may wait. Beyond it the network's own bounded queues hold what comes.
@@ -60,7 +61,7 @@ pub struct Group {
     clock: Clock,
     settings_digest: Option<B256>,
     pub(super) network: NetworkHandle,
-    core: Sender<CoreEvent>,
+    driver: Sender<DriverEvent>,
     sync_events: Sender<SyncEvent>,
     stopping: Arc<AtomicBool>,
     threads: Mutex<Vec<JoinHandle<()>>>,
@@ -100,13 +101,13 @@ impl Group {
         let account = OwnAccount::new(&*key, &*suite, &genesis);
         let account = account.map_err(|error| std::io::Error::other(format!("the node's account: {error}")))?;
         let outlet = Outlet::new(network.clone(), id, audience.clone());
-        let (core_tx, core_rx) = bounded(EVENTS_MAX);
+        let (driver_tx, driver_rx) = bounded(EVENTS_MAX);
         let (job_tx, job_rx) = unbounded();
         let (sync_tx, sync_rx) = bounded(EVENTS_MAX);
         let (entered_tx, entered_rx) = unbounded();
         let (events, _) = broadcast::channel(GROUP_EVENTS);
         let halt = Arc::new(Halt::new(id, metrics.clone()));
-        let in_force = assembler.in_force().clone();
+        let active_config = assembler.active_config().clone();
 
         let pool_bytes = (spec.config.tx_pool.memory_mb as usize) << 20;
         let pool_limits = PoolLimits {
@@ -119,23 +120,23 @@ impl Group {
         let admission = Admission {
             suite: Arc::clone(&suite),
             rules: assembler.rules().clone(),
-            in_force: in_force.clone(),
+            active_config: active_config.clone(),
             used: assembler.used().clone(),
             ids: *assembler.ids(),
             senders: Senders::default(),
             allow_unprotected: spec.config.tx_pool.allow_unprotected,
         };
-        let on_entered = on_entered(core_tx.clone(), entered_tx, events.clone());
+        let on_entered = on_entered(driver_tx.clone(), entered_tx, events.clone());
         let pool = Arc::new(TxPool::new(admission, pool_limits, clock, metrics.clone(), on_entered));
 
         // Initialise the metric so that a scrape before the first event finds a value.
         metrics.pool(pool.with(|pool| pool.size()));
 
         let blocks = Arc::new(BlockCache::new(Arc::clone(&suite)));
-        let under_way = Arc::new(UnderWay::default());
+        let execution = Arc::new(RunningExecution::default());
         let settings = Settings {
             seal_pause_ms: spec.config.min_block_generation_ms,
-            ..Settings::with_timeout_ms(in_force.config().timeout_ms)
+            ..Settings::with_timeout_ms(active_config.config().timeout_ms)
         };
         let liveness = Liveness::new(
             spec.own,
@@ -145,7 +146,7 @@ impl Group {
             Arc::clone(&pool),
             account.clone(),
         );
-        let taken = Taken::in_log(&records, ledger.head().height, &*suite);
+        let adopted = AdoptedRecovery::in_log(&records, ledger.head().height, &*suite);
         let consensus = protocol.create(key, suite.hash_fn(), ledger.genesis_hash(), settings);
         let consensus_status = Arc::new(ArcSwap::from_pointee(starting_status(&ledger, &spec.own)));
         let sync_view = Arc::new(ArcSwap::from_pointee(SyncView::default()));
@@ -159,12 +160,12 @@ impl Group {
             threads.push(thread.spawn(move || {
                 // Every line of its threads names the consortium, by its chain id, and the group.
                 let _span = tracing::error_span!("ledger", chain, group = %id).entered();
-                guarded(name, &halt, work);
+                catch_panic(name, &halt, work);
             })?);
             Ok(())
         };
 
-        let executor = Executor::new(ExecutorParts {
+        let executor = Executor::new(ExecutorContext {
             own: spec.own,
             protocol,
             genesis_hash: ledger.genesis_hash(),
@@ -174,24 +175,24 @@ impl Group {
             ledger: ledger.clone(),
             pool: Arc::clone(&pool),
             blocks: Arc::clone(&blocks),
-            under_way: Arc::clone(&under_way),
-            core: core_tx.clone(),
+            execution: Arc::clone(&execution),
+            driver: driver_tx.clone(),
             sync: sync_tx.clone(),
             events: events.clone(),
             halt: Arc::clone(&halt),
             metrics: metrics.clone(),
             clock,
             account,
-            taken: taken.clone(),
+            adopted: adopted.clone(),
         });
         spawn("execute", Box::new(move || executor.run(&job_rx)))?;
 
-        let core = Core::new(
-            CoreParts {
+        let driver = Driver::new(
+            DriverContext {
                 protocol,
                 genesis_hash: ledger.genesis_hash(),
-                timeout_ms: in_force.config().timeout_ms,
-                in_force,
+                timeout_ms: active_config.config().timeout_ms,
+                active_config,
                 limits: MessageLimits {
                     block_bytes: genesis.block_bytes as usize + BLOCK_ENVELOPE,
                 },
@@ -199,7 +200,7 @@ impl Group {
                 ledger: ledger.clone(),
                 pool: Arc::clone(&pool),
                 blocks,
-                under_way,
+                execution,
                 jobs: job_tx.clone(),
                 sync: sync_tx.clone(),
                 outlet: outlet.clone(),
@@ -213,25 +214,25 @@ impl Group {
             vote_log,
             records,
             spec.installed,
-            taken,
+            adopted,
         );
         let abstain_through = abstention_open.then_some(u64::MAX);
-        let heard = core_tx.clone();
+        let waker = driver_tx.clone();
         // A full queue is told of already that there is something to do.
-        let wake = move || drop(heard.try_send(CoreEvent::Heard));
+        let wake = move || drop(waker.try_send(DriverEvent::Inbox));
         let inbox = network.register(id, module::CONSENSUS, outlet.members_only(&metrics, wake));
         spawn(
             "consensus",
-            Box::new(move || core.run(&core_rx, &inbox, abstain_through)),
+            Box::new(move || driver.run(&driver_rx, &inbox, abstain_through)),
         )?;
 
         let sync = SyncTask::new(
-            SyncParts {
+            SyncContext {
                 own: spec.own,
                 ledger: ledger.clone(),
                 pool: Arc::clone(&pool),
                 outlet: outlet.clone(),
-                core: core_tx.clone(),
+                driver: driver_tx.clone(),
                 jobs: job_tx,
                 view: Arc::clone(&sync_view),
                 metrics: metrics.clone(),
@@ -242,16 +243,16 @@ impl Group {
             },
             abstention_open,
         );
-        let heard = sync_tx.clone();
-        let inbox = network.register(id, module::SYNC, move || drop(heard.try_send(SyncEvent::Heard)));
+        let waker = sync_tx.clone();
+        let inbox = network.register(id, module::SYNC, move || drop(waker.try_send(SyncEvent::Inbox)));
         spawn("sync", Box::new(move || sync.run(&sync_rx, &inbox)))?;
         let stopping = Arc::new(AtomicBool::new(false));
-        let (heard, woken) = bounded(1);
+        let (waker, woken) = bounded(1);
         let wake = move || {
-            let _ = heard.try_send(());
+            let _ = waker.try_send(());
         };
         let inbox = network.register(id, module::TRANSACTIONS, outlet.members_only(&metrics, wake));
-        let intake = Intake {
+        let intake = GossipReceiver {
             ledger: ledger.clone(),
             pool: Arc::clone(&pool),
             outlet: outlet.clone(),
@@ -281,7 +282,7 @@ impl Group {
             clock,
             settings_digest: spec.settings_digest,
             network: network.clone(),
-            core: core_tx,
+            driver: driver_tx,
             sync_events: sync_tx,
             stopping,
             threads: Mutex::new(threads),
@@ -292,13 +293,13 @@ impl Group {
 
     /// A peer of this group came or went.
     pub fn peer(&self, id: NodeId, up: bool) {
-        let _ = self.core.send(CoreEvent::Peer { id, up });
+        let _ = self.driver.send(DriverEvent::Peer { id, up });
         let _ = self.sync_events.send(SyncEvent::Peer { id, up });
     }
 
     /// Tells the group what `group.N.recovery` says by now.
-    pub(crate) fn install(&self, installed: Installed) {
-        let _ = self.core.send(CoreEvent::Install(installed));
+    pub(crate) fn install(&self, installed: RecoveryFile) {
+        let _ = self.driver.send(DriverEvent::Install(installed));
     }
 
     /// The group's number.
@@ -382,7 +383,7 @@ impl Group {
     }
 
     /// Tells whoever waits for blocks that none come any more, so that it lets go of the ledger.
-    pub(crate) fn tell_stopped(&self) {
+    pub(crate) fn notify_stopped(&self) {
         let _ = self.events.send(GroupEvent::Stopped);
     }
 
@@ -390,7 +391,7 @@ impl Group {
     /// under way takes.
     pub fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
-        let _ = self.core.send(CoreEvent::Stop);
+        let _ = self.driver.send(DriverEvent::Stop);
         let _ = self.sync_events.send(SyncEvent::Stop);
         for thread in self.threads.lock().drain(..) {
             let name = thread.thread().name().unwrap_or_default().to_owned();
@@ -398,13 +399,13 @@ impl Group {
                 tracing::error!(group = %self.id, "the thread {name} had ended with a panic");
             }
         }
-        self.tell_stopped();
+        self.notify_stopped();
         info!(group = %self.id, height = self.ledger.head().height, "group stopped");
     }
 }
 
 /// Runs a thread's work. A panic, which nothing is known to cause, halts the group instead of leaving it silently stuck.
-fn guarded(name: &'static str, halt: &Halt, work: Box<dyn FnOnce() + Send>) {
+fn catch_panic(name: &'static str, halt: &Halt, work: Box<dyn FnOnce() + Send>) {
     if std::panic::catch_unwind(std::panic::AssertUnwindSafe(work)).is_err() {
         halt.halt(HaltReason::internal(format!(
             "its {name} thread ended with a panic; report this with the log"
@@ -440,7 +441,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId) -> ConsensusStatus {
 }
 
 fn on_entered(
-    core: Sender<CoreEvent>,
+    driver: Sender<DriverEvent>,
     entered: Sender<Vec<(Origin, Recovered)>>,
     events: broadcast::Sender<GroupEvent>,
 ) -> crate::txpool::OnEntered {
@@ -459,6 +460,6 @@ fn on_entered(
             );
         }
         // A full queue is busy enough: the next committed block looks at the pool again.
-        let _ = core.try_send(CoreEvent::Pool);
+        let _ = driver.try_send(DriverEvent::Pool);
     })
 }

@@ -33,14 +33,14 @@ pub(crate) struct Liveness {
     pool: Arc<TxPool>,
     account: OwnAccount,
     /// The height that was looked at last, and what waits there.
-    looked_at: Option<(u64, Waits)>,
+    checked_at: Option<(u64, PendingChange)>,
     sent_ms: Option<u64>,
     pause: Pause,
 }
 
 /// Whether something on the chain waits for proofs of this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Waits {
+enum PendingChange {
     Nothing,
     /// Proofs are wanted, and the newest one holds.
     Proven,
@@ -50,11 +50,11 @@ enum Waits {
 
 /// The kind of transaction to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Word {
+enum Submission {
     /// That the node lives and may vote on the next block.
     Proof,
     /// Nothing, in a transaction, so that there is a block.
-    Knock,
+    EmptyTransaction,
 }
 
 impl Liveness {
@@ -73,7 +73,7 @@ impl Liveness {
             ledger,
             pool,
             account,
-            looked_at: None,
+            checked_at: None,
             sent_ms: None,
             pause: Pause::default(),
         }
@@ -81,26 +81,26 @@ impl Liveness {
 
     /// Sends what is due from a node whose clock is so far behind the median of all clocks, milliseconds.
     pub(crate) fn tick(&mut self, consensus: &ConsensusStatus, behind_ms: i64, now_ms: u64) {
-        let waits = self.waits();
-        let pause_ms = self.pause.before_the_next(waits);
+        let pending_change = self.pending_change();
+        let pause_ms = self.pause.before_the_next(pending_change);
         if self.sent_ms.is_some_and(|at| now_ms.saturating_sub(at) < pause_ms) {
             return;
         }
-        let Some(word) = due(consensus, waits != Waits::Nothing, behind_ms) else {
+        let Some(submission) = due(consensus, pending_change != PendingChange::Nothing, behind_ms) else {
             return;
         };
         self.sent_ms = Some(now_ms);
-        self.pause.sent(waits);
-        self.send(word);
+        self.pause.sent(pending_change);
+        self.send(submission);
     }
 
     /// Whether the chain is waiting for a proof from this node; cached per block.
-    fn waits(&mut self) -> Waits {
+    fn pending_change(&mut self) -> PendingChange {
         let head = self.ledger.head();
-        if let Some((looked_at, waits)) = self.looked_at
-            && looked_at == head.height
+        if let Some((checked_at, pending_change)) = self.checked_at
+            && checked_at == head.height
         {
-            return waits;
+            return pending_change;
         }
         let found = governance(&self.ledger.state_latest());
         let found = found.inspect_err(|error| warn!("the governance state cannot be read: {error}"));
@@ -112,25 +112,25 @@ impl Liveness {
             .ok()
             .flatten()
             .filter(|found| found.wants_proofs() && found.role(&self.own) != Role::Free);
-        let waits = match wanted {
-            None => Waits::Nothing,
-            Some(found) if found.is_proven(&self.own, now) => Waits::Proven,
-            Some(_) => Waits::Unproven,
+        let pending_change = match wanted {
+            None => PendingChange::Nothing,
+            Some(found) if found.is_proven(&self.own, now) => PendingChange::Proven,
+            Some(_) => PendingChange::Unproven,
         };
-        self.looked_at = Some((head.height, waits));
-        waits
+        self.checked_at = Some((head.height, pending_change));
+        pending_change
     }
 
-    fn send(&self, word: Word) {
+    fn send(&self, submission: Submission) {
         let address = self.account.address();
         if self.pool.with(|pool| pool.has_of(&address)) {
             debug!("what was sent last still waits for a block");
             return;
         }
         let head = self.ledger.head();
-        let (to, input) = match word {
-            Word::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
-            Word::Knock => (address, Bytes::new()),
+        let (to, input) = match submission {
+            Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
+            Submission::EmptyTransaction => (address, Bytes::new()),
         };
         // A block above that limit would take no proof that was made now.
         let raw = self.account.call(to, input, &head.hash, head.height + PROOF_BLOCKS);
@@ -164,18 +164,18 @@ impl Default for Pause {
 
 impl Pause {
     /// Before the next one, milliseconds.
-    fn before_the_next(&mut self, waits: Waits) -> u64 {
-        match waits {
-            Waits::Unproven => self.unproven_ms,
-            Waits::Nothing | Waits::Proven => {
+    fn before_the_next(&mut self, pending_change: PendingChange) -> u64 {
+        match pending_change {
+            PendingChange::Unproven => self.unproven_ms,
+            PendingChange::Nothing | PendingChange::Proven => {
                 *self = Self::default();
                 PAUSE_MS
             }
         }
     }
 
-    fn sent(&mut self, waits: Waits) {
-        if waits == Waits::Unproven {
+    fn sent(&mut self, pending_change: PendingChange) {
+        if pending_change == PendingChange::Unproven {
             self.unproven_ms = (2 * self.unproven_ms).min(PAUSE_MS);
         }
     }
@@ -183,15 +183,15 @@ impl Pause {
 
 /// The transaction to send in this state, if any. A node sends nothing until its abstention height is determined. It sends no proof if its
 /// clock is so far behind that it would reject the others' blocks as being from the future.
-fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Word> {
+fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
     let takes_their_time = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
     match consensus
         .abstaining_through
         .filter(|through| *through >= consensus.height)
     {
-        None => (is_waited_for && takes_their_time).then_some(Word::Proof),
+        None => (is_waited_for && takes_their_time).then_some(Submission::Proof),
         Some(u64::MAX) => None,
-        Some(_) => (consensus.sealing || is_waited_for).then_some(Word::Knock),
+        Some(_) => (consensus.sealing || is_waited_for).then_some(Submission::EmptyTransaction),
     }
 }
 
@@ -212,7 +212,7 @@ mod tests {
     fn voter_sends_proof_when_one_is_awaited() {
         for through in [None, Some(0), Some(10)] {
             for sealing in [false, true] {
-                assert_eq!(due(&consensus(sealing, through), true, 0), Some(Word::Proof));
+                assert_eq!(due(&consensus(sealing, through), true, 0), Some(Submission::Proof));
                 assert_eq!(due(&consensus(sealing, through), false, 0), None);
             }
         }
@@ -222,22 +222,28 @@ mod tests {
     fn who_is_not_proven_says_it_again_soon_and_less_and_less_often() {
         let mut pause = Pause::default();
         let pauses = std::array::from_fn(|_| {
-            let before = pause.before_the_next(Waits::Unproven);
-            pause.sent(Waits::Unproven);
+            let before = pause.before_the_next(PendingChange::Unproven);
+            pause.sent(PendingChange::Unproven);
             before
         });
         assert_eq!(pauses, [1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
         // Once one holds, the next that is missing is said soon again.
-        assert_eq!(pause.before_the_next(Waits::Proven), PAUSE_MS);
-        pause.sent(Waits::Proven);
-        assert_eq!(pause.before_the_next(Waits::Unproven), PAUSE_MS_MIN);
+        assert_eq!(pause.before_the_next(PendingChange::Proven), PAUSE_MS);
+        pause.sent(PendingChange::Proven);
+        assert_eq!(pause.before_the_next(PendingChange::Unproven), PAUSE_MS_MIN);
     }
 
     #[test]
     fn abstaining_node_advances_group_and_sends_no_proof() {
         for through in [11, 12] {
-            assert_eq!(due(&consensus(true, Some(through)), false, 0), Some(Word::Knock));
-            assert_eq!(due(&consensus(false, Some(through)), true, 0), Some(Word::Knock));
+            assert_eq!(
+                due(&consensus(true, Some(through)), false, 0),
+                Some(Submission::EmptyTransaction)
+            );
+            assert_eq!(
+                due(&consensus(false, Some(through)), true, 0),
+                Some(Submission::EmptyTransaction)
+            );
             assert_eq!(due(&consensus(false, Some(through)), false, 0), None);
         }
         assert_eq!(due(&consensus(true, Some(u64::MAX)), true, 0), None);
@@ -245,19 +251,26 @@ mod tests {
 
     #[test]
     fn node_sends_no_proof_when_its_clock_is_behind() {
-        for (behind_ms, word) in [
-            (15_000, Some(Word::Proof)),
+        for (behind_ms, submission) in [
+            (15_000, Some(Submission::Proof)),
             (15_001, None),
             (300_000, None),
             (i64::MAX, None),
             // A node with a fast clock has its own blocks rejected but still votes for the others'.
-            (-300_000, Some(Word::Proof)),
+            (-300_000, Some(Submission::Proof)),
         ] {
             for sealing in [false, true] {
-                assert_eq!(due(&consensus(sealing, None), true, behind_ms), word, "{behind_ms}");
+                assert_eq!(
+                    due(&consensus(sealing, None), true, behind_ms),
+                    submission,
+                    "{behind_ms}"
+                );
             }
         }
         // It brings a group on in which it sits out blocks: whoever makes them.
-        assert_eq!(due(&consensus(true, Some(11)), false, 300_000), Some(Word::Knock));
+        assert_eq!(
+            due(&consensus(true, Some(11)), false, 300_000),
+            Some(Submission::EmptyTransaction)
+        );
     }
 }

@@ -15,7 +15,7 @@ use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
 use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
-use super::recovery::Installed;
+use super::recovery::RecoveryFile;
 use crate::metrics::Metrics;
 
 /// The inputs for opening a group.
@@ -28,7 +28,7 @@ pub struct GroupSpec {
     /// Keccak-256 of its text; none where there is no such file.
     pub settings_digest: Option<B256>,
     /// From `group.N.recovery`.
-    pub installed: Installed,
+    pub installed: RecoveryFile,
     /// The folder of this group's data.
     pub folder: PathBuf,
     /// The chain id of `config.ini`.
@@ -107,7 +107,7 @@ impl OpenGroup {
         let folder = spec.folder.join("block");
         let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), engine)?;
         let ledger = opened.ledger;
-        alarm_of_edits(spec.genesis.group_id, &opened.genesis_differences, &metrics);
+        report_genesis_edits(spec.genesis.group_id, &opened.genesis_differences, &metrics);
         let file = spec.folder.join("votes.log");
         let votes = VoteLog::open(&file)?;
         if votes.torn_bytes > 0 {
@@ -147,7 +147,7 @@ impl OpenGroup {
 }
 
 /// Says that `group.N.genesis` is not what block 0 holds (`left`), which wins; without differences, that it is.
-pub(crate) fn alarm_of_edits(group: GroupId, differences: &[GenesisDifference], metrics: &Metrics) {
+pub(crate) fn report_genesis_edits(group: GroupId, differences: &[GenesisDifference], metrics: &Metrics) {
     metrics.genesis_differs(!differences.is_empty());
     for difference in differences {
         error!(
@@ -164,11 +164,13 @@ fn decode_records(
     protocol: &dyn Protocol,
 ) -> Result<Vec<Record>, OpenGroupError> {
     let decode = |(index, record): (usize, &vote_log::Record)| {
-        Record::decode(&record.payload, protocol).map_err(|e| OpenGroupError::Record {
-            file: file.to_path_buf(),
-            index,
-            why: e.to_string(),
-        })
+        protocol
+            .decode_record(&record.payload)
+            .map_err(|e| OpenGroupError::Record {
+                file: file.to_path_buf(),
+                index,
+                why: e.to_string(),
+            })
     };
     records.iter().enumerate().map(decode).collect()
 }

@@ -62,18 +62,18 @@ impl Outlet {
     }
 
     /// Keeps places for the members as they are now.
-    pub(crate) fn keep_places(&self) {
+    pub(crate) fn reserve_connections(&self) {
         self.network.set_members(self.group, &self.audience.members());
     }
 
     /// Keeps none any more.
-    pub(crate) fn give_places_back(&self) {
+    pub(crate) fn release_connections(&self) {
         self.network.set_members(self.group, &BTreeSet::new());
     }
 
     /// Where this node is.
     pub(crate) fn status_to_all(&self, message: Bytes) {
-        let is_meant = |peer: &NodeId| self.audience.hears_status(peer);
+        let is_meant = |peer: &NodeId| self.audience.receives_status(peer);
         let _ = self
             .network
             .broadcast(self.group, Lane::Bulk, module::SYNC, &message.0, is_meant);
@@ -97,13 +97,13 @@ impl Outlet {
     }
 
     fn to_members(&self, lane: Lane, module: u16, message: Bytes) {
-        let is_meant = |peer: &NodeId| self.audience.hears(peer);
+        let is_meant = |peer: &NodeId| self.audience.receives(peer);
         let _ = self.network.broadcast(self.group, lane, module, &message.0, is_meant);
     }
 
     /// The consensus sends its proposal again to every peer that connects, and any node of the consortium can connect.
     fn to_member(&self, peer: &NodeId, lane: Lane, module: u16, message: Bytes) {
-        if self.audience.hears(peer) {
+        if self.audience.receives(peer) {
             self.to(peer, lane, module, message);
         }
     }
@@ -122,11 +122,11 @@ pub(crate) struct MembersOnly<F> {
 
 impl<F: Fn() + Send + Sync + 'static> Listener for MembersOnly<F> {
     fn hears(&self, peer: &NodeId) -> bool {
-        let is_heard = self.audience.is_heard(peer);
-        if !is_heard {
+        let may_send = self.audience.may_send(peer);
+        if !may_send {
             self.metrics.message_refused("no_member");
         }
-        is_heard
+        may_send
     }
 
     fn wake(&self) {

@@ -10,7 +10,7 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{Record, Recovered};
+use althing_consensus::{Record, RecoveredHeight};
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, carried_recovery, check_recovery, governance, recover_call};
 use althing_ledger::Ledger;
@@ -21,7 +21,7 @@ use crate::halt_reason::HaltReason;
 
 /// The state of a group's recovery file in the node's folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Installed {
+pub enum RecoveryFile {
     /// There is no such file.
     #[default]
     None,
@@ -32,13 +32,13 @@ pub enum Installed {
 
 /// A recovery that decides the height above the newest block.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Taken {
+pub(crate) struct AdoptedRecovery {
     /// The document that the committee signed.
     pub(crate) recovery: Arc<Recovery>,
     pub(crate) digest: B256,
 }
 
-impl Taken {
+impl AdoptedRecovery {
     pub(crate) fn new(recovery: Arc<Recovery>, suite: &dyn Suite) -> Self {
         let digest = recovery.digest(suite.hash_fn());
         Self { recovery, digest }
@@ -51,8 +51,8 @@ impl Taken {
     }
 
     /// Its height, for the consensus.
-    pub(super) fn recovered(&self) -> Recovered {
-        Recovered {
+    pub(super) fn recovered(&self) -> RecoveredHeight {
+        RecoveredHeight {
             height: self.recovery.decides(),
             digest: self.digest,
         }
@@ -66,78 +66,78 @@ impl Taken {
 
 /// The status of the installed recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(super) enum RecoveryStatus {
     /// The folder holds nothing.
     #[default]
     Absent,
     /// The node is not at its block yet.
-    Waits,
+    Pending,
     /// The next height is decided under it.
-    Taken,
+    Adopted,
     /// To be taken up now.
-    Due(Taken),
+    Due(AdoptedRecovery),
     /// The chain holds it.
     Done,
     /// It changes nothing: why, in a sentence.
     Refused(String),
 }
 
-/// Evaluates an installed recovery against this ledger. `taken` is the recovery that this node has adopted for the next height.
+/// Evaluates an installed recovery against this ledger. `adopted` is the recovery that this node has adopted for the next height.
 ///
 /// # Errors
 /// Fails if the ledger cannot be read.
-pub(super) fn judge(
-    installed: &Installed,
-    taken: Option<&Taken>,
+pub(super) fn evaluate(
+    installed: &RecoveryFile,
+    adopted: Option<&AdoptedRecovery>,
     ledger: &Ledger,
     suite: &dyn Suite,
-) -> Result<Standing, HaltReason> {
+) -> Result<RecoveryStatus, HaltReason> {
     let recovery = match installed {
-        Installed::None => return Ok(Standing::Absent),
-        Installed::Unusable(why) => return Ok(Standing::Refused(why.clone())),
-        Installed::Document(recovery) => recovery,
+        RecoveryFile::None => return Ok(RecoveryStatus::Absent),
+        RecoveryFile::Unusable(why) => return Ok(RecoveryStatus::Refused(why.clone())),
+        RecoveryFile::Document(recovery) => recovery,
     };
     let (head, group) = (ledger.head(), ledger.genesis().group_id);
     if recovery.group != group {
         let why = format!("it is for group {}, this is group {group}", recovery.group);
-        return Ok(Standing::Refused(why));
+        return Ok(RecoveryStatus::Refused(why));
     }
-    let found = Taken::new(Arc::clone(recovery), suite);
+    let found = AdoptedRecovery::new(Arc::clone(recovery), suite);
     if head.height < recovery.height {
-        return Ok(Standing::Waits);
+        return Ok(RecoveryStatus::Pending);
     }
     if head.height > recovery.height {
-        return went_on(&found, ledger);
+        return evaluate_past(&found, ledger);
     }
-    match taken {
-        Some(taken) if taken.digest == found.digest => return Ok(Standing::Taken),
-        Some(taken) if recovery.replaces != Some(taken.digest) => {
-            return Ok(Standing::Refused(format!(
+    match adopted {
+        Some(adopted) if adopted.digest == found.digest => return Ok(RecoveryStatus::Adopted),
+        Some(adopted) if recovery.replaces != Some(adopted.digest) => {
+            return Ok(RecoveryStatus::Refused(format!(
                 "this node follows recovery {} from the same block already, and follows another one only when that names it in [recovery] replaces",
-                taken.digest
+                adopted.digest
             )));
         }
         _ => {}
     }
     let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
     let Some(state) = state else {
-        return Ok(Standing::Refused("this group has no committee".to_owned()));
+        return Ok(RecoveryStatus::Refused("this group has no committee".to_owned()));
     };
     match check_recovery(&state, recovery, (head.height, head.hash), suite) {
-        Ok(()) => Ok(Standing::Due(found)),
-        Err(fault) => Ok(Standing::Refused(fault.to_string())),
+        Ok(()) => Ok(RecoveryStatus::Due(found)),
+        Err(fault) => Ok(RecoveryStatus::Refused(fault.to_string())),
     }
 }
 
 /// Whether the group went on by this recovery or without it.
-fn went_on(found: &Taken, ledger: &Ledger) -> Result<Standing, HaltReason> {
+fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoveryStatus, HaltReason> {
     let height = found.recovery.decides();
-    match carried_at(ledger, height)? {
-        Some(carried) if carried == found.digest => Ok(Standing::Done),
-        Some(carried) => Ok(Standing::Refused(format!(
+    match recovery_at(ledger, height)? {
+        Some(carried) if carried == found.digest => Ok(RecoveryStatus::Done),
+        Some(carried) => Ok(RecoveryStatus::Refused(format!(
             "block {height} of this node carries another recovery, {carried}"
         ))),
-        None => Ok(Standing::Refused(format!(
+        None => Ok(RecoveryStatus::Refused(format!(
             "the group went on without it: block {height} of this node was made by the sealers of before. If the others went on by the \
              recovery, move this group's data away: the node fetches the ledger again"
         ))),
@@ -145,7 +145,7 @@ fn went_on(found: &Taken, ledger: &Ledger) -> Result<Standing, HaltReason> {
 }
 
 /// The digest of the recovery that a block of the ledger carries.
-pub(super) fn carried_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, HaltReason> {
+pub(super) fn recovery_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, HaltReason> {
     // Block 0 holds no transactions.
     if height == 0 {
         return Ok(None);
@@ -159,7 +159,7 @@ pub(super) fn carried_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, H
 
 /// A block's recovery, validated against the parent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Carried {
+pub(super) struct BlockRecovery {
     /// The digest of the recovery.
     pub(super) digest: B256,
     /// The sealers of the block, and of the next one.

@@ -6,13 +6,8 @@ use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
 use super::Group;
-use crate::sync::{Status, SyncView};
+use crate::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, Status, SyncView, live};
 
-/// How long ago a peer may have said where it is and still count, milliseconds: ten times the pause between two
-/// announcements, so that a loaded machine is not called dead.
-const HEARD_MS: u64 = 5_000;
-/// How many blocks an announcement may be behind: the newest is on its way.
-const ON_ITS_WAY: u64 = 1;
 /// Dial errors in one status; the log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;
 
@@ -37,7 +32,7 @@ impl Group {
         let halted = self.halted().map(ToString::to_string);
         let behind = sync
             .highest
-            .is_some_and(|highest| highest.height > head.height + ON_ITS_WAY);
+            .is_some_and(|highest| highest.height > head.height + LAG_BLOCKS_MAX);
         let abstains = abstention(&consensus);
         let in_sync = halted.is_none() && !behind && abstains.is_none();
         let live = live(
@@ -128,37 +123,14 @@ fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -
         .iter()
         .filter(|sealer| consensus.connected.contains(sealer));
     let abstains = |sealer: &&NodeId| {
-        let heard = sync.heard(sealer, now_ms, HEARD_MS);
-        heard.is_some_and(|status| status.abstains_through >= consensus.height.max(1))
+        let recent_status = sync.recent_status(sealer, now_ms, STATUS_AGE_MS_MAX);
+        recent_status.is_some_and(|status| status.abstains_through >= consensus.height.max(1))
     };
     let abstaining = connected.clone().filter(abstains).count();
     let voting = connected.count() - abstaining + usize::from(consensus.sealing);
     (abstaining > 0 && voting < consensus.quorum()).then(|| {
         format!("{abstaining} of its sealers have lost their votes and abstain; the {voting} that vote are no quorum")
     })
-}
-
-/// The sealers that are connected, do not abstain, were heard of lately and have the newest block this node knows to be one, or the one
-/// before; ascending.
-pub(crate) fn live(
-    own: NodeId,
-    own_in_sync: bool,
-    own_height: u64,
-    consensus: &ConsensusStatus,
-    sync: &SyncView,
-    now_ms: u64,
-) -> Vec<NodeId> {
-    let is_live = |sealer: &&NodeId| {
-        if **sealer == own {
-            return own_in_sync;
-        }
-        let heard = sync.heard(sealer, now_ms, HEARD_MS);
-        consensus.connected.contains(sealer)
-            && heard.is_some_and(|status| {
-                status.height.saturating_add(ON_ITS_WAY) >= own_height && status.abstains_through <= own_height
-            })
-    };
-    consensus.sealers.as_slice().iter().filter(is_live).copied().collect()
 }
 
 #[cfg(test)]
@@ -169,7 +141,7 @@ mod tests {
     use crate::group::testing::{consensus, node};
 
     /// Peers with their heights, heard at these times.
-    fn heard(peers: &[(u8, u64, u64)]) -> SyncView {
+    fn recent_status(peers: &[(u8, u64, u64)]) -> SyncView {
         let status = |height| Status {
             height,
             hash: B256::ZERO,
@@ -182,7 +154,7 @@ mod tests {
                 .iter()
                 .map(|(peer, height, _)| (node(*peer), status(*height)))
                 .collect(),
-            heard_ms: peers.iter().map(|(peer, _, at)| (node(*peer), *at)).collect(),
+            received_ms: peers.iter().map(|(peer, _, at)| (node(*peer), *at)).collect(),
             ..SyncView::default()
         }
     }
@@ -190,7 +162,7 @@ mod tests {
     #[test]
     fn live_are_the_sealers_connected_heard_of_lately_and_in_sync() {
         let check = |in_sync, peers: &[(u8, u64, u64)], expected: &[u8]| {
-            let found = live(node(1), in_sync, 10, &consensus(), &heard(peers), 20_000);
+            let found = live(node(1), in_sync, 10, &consensus(), &recent_status(peers), 20_000);
             assert_eq!(
                 found,
                 expected.iter().map(|peer| node(*peer)).collect::<Vec<_>>(),
@@ -208,7 +180,7 @@ mod tests {
 
     #[test]
     fn peer_is_not_live_when_it_abstains() {
-        let mut sync = heard(&[(2, 10, 20_000), (3, 10, 20_000)]);
+        let mut sync = recent_status(&[(2, 10, 20_000), (3, 10, 20_000)]);
         for (peer, status) in &mut sync.peers {
             status.abstains_through = if *peer == node(2) { 11 } else { 10 };
         }

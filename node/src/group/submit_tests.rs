@@ -14,7 +14,7 @@ fn admission(scene: &Scene) -> Admission {
     Admission {
         suite: Edition::Standard.suite(),
         rules: scene.assembler.rules().clone(),
-        in_force: scene.assembler.in_force().clone(),
+        active_config: scene.assembler.active_config().clone(),
         used: scene.assembler.used().clone(),
         ids: *scene.assembler.ids(),
         senders: Senders::default(),

@@ -18,7 +18,6 @@ use std::fs;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant};
 
 use althing_rpc::backend::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 use althing_types::config::{GroupConfig, render_group_config};
@@ -28,15 +27,10 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use tracing::info;
 
-pub(crate) use self::record::{Decided, Record};
-use crate::group::Group;
+pub(crate) use self::record::{RequestedState, StateFile};
+use crate::group::{Group, wait_closed};
 use crate::one_line::one_line;
 use crate::starter::Starter;
-
-/// How long a request to stop waits for those who still read the ledger.
-const CLOSED_WITHIN: Duration = Duration::from_secs(10);
-/// The pause between two looks.
-const PAUSE: Duration = Duration::from_millis(20);
 
 /// The groups of a node, as a person changes them.
 #[derive(Debug)]
@@ -57,7 +51,7 @@ impl GroupLifecycles {
         }
     }
 
-    fn look(&self, id: GroupId) -> (Lifecycle, Option<String>) {
+    fn state_of(&self, id: GroupId) -> (Lifecycle, Option<String>) {
         let starter = &self.starter;
         if self.is_closing(id) {
             let why = "it ends after its last block and the requests under way";
@@ -74,13 +68,13 @@ impl GroupLifecycles {
         }
         match starter.record(id).read() {
             Err(error) => (Lifecycle::Unknown, Some(error.to_string())),
-            Ok(Some(Decided::Stopped)) => (Lifecycle::Stopped, None),
-            Ok(Some(Decided::Deleted)) => (Lifecycle::Deleted, None),
-            Ok(None | Some(Decided::Running)) if !has_genesis => {
+            Ok(Some(RequestedState::Stopped)) => (Lifecycle::Stopped, None),
+            Ok(Some(RequestedState::Deleted)) => (Lifecycle::Deleted, None),
+            Ok(None | Some(RequestedState::Running)) if !has_genesis => {
                 let why = format!("its ledger is there and group.{id}.genesis is not; put the file back");
                 (Lifecycle::Unknown, Some(why))
             }
-            Ok(None | Some(Decided::Running)) => {
+            Ok(None | Some(RequestedState::Running)) => {
                 let why = starter.groups.failure(id);
                 (
                     Lifecycle::Unknown,
@@ -98,7 +92,7 @@ impl GroupLifecycles {
 
     /// The group is stopped, or should run and does not; else the refusal that its state is.
     fn at_rest(&self, id: GroupId) -> Step<Lifecycle> {
-        let (state, why) = self.look(id);
+        let (state, why) = self.state_of(id);
         let refuse = |code, what: &str| {
             let because = why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
             Err(LifecycleAnswer::new(code, format!("group {id} {what}{because}")))
@@ -112,7 +106,7 @@ impl GroupLifecycles {
         }
     }
 
-    fn decide(&self, id: GroupId, decided: Decided) -> Step<()> {
+    fn decide(&self, id: GroupId, decided: RequestedState) -> Step<()> {
         let written = self.starter.record(id).write(decided);
         written.map_err(|error| internal(format!("group {id}: {error}")))
     }
@@ -122,8 +116,8 @@ impl GroupLifecycles {
         let genesis = request::genesis(config.chain.id, config.chain.cryptography, id, asked);
         let genesis = genesis.and_then(|genesis| request::not_ahead(genesis, crate::clock::unix_seconds()));
         let genesis = genesis.map_err(|why| LifecycleAnswer::new(LifecycleCode::Parameters, why))?;
-        let _turn = self.starter.turn();
-        if self.look(id).0 != Lifecycle::Inexistent {
+        let _guard = self.starter.change_lock();
+        if self.state_of(id).0 != Lifecycle::Inexistent {
             return Err(self.exists(id, &genesis));
         }
         self.all_connected(&genesis)?;
@@ -133,7 +127,7 @@ impl GroupLifecycles {
             return Err(LifecycleAnswer::new(LifecycleCode::SettingsExist, message));
         }
         // First of all, so that the file that comes then starts nothing.
-        self.decide(id, Decided::Stopped)?;
+        self.decide(id, RequestedState::Stopped)?;
         let files = [
             (genesis_file, render_genesis(&genesis), LifecycleCode::GenesisExists),
             (
@@ -143,7 +137,7 @@ impl GroupLifecycles {
             ),
         ];
         write_all_new(&files).inspect_err(|_| self.starter.record(id).forget())?;
-        self.starter.groups.rest(id, Decided::Stopped);
+        self.starter.groups.deactivate(id, RequestedState::Stopped);
         info!(group = %id, "the files of the group were made; startGroup starts it");
         Ok(format!("group {id} was made; startGroup starts it"))
     }
@@ -186,20 +180,20 @@ impl GroupLifecycles {
     }
 
     fn try_start(&self, id: GroupId) -> Step<String> {
-        let _turn = self.starter.turn();
+        let _guard = self.starter.change_lock();
         self.at_rest(id)?;
         if !self.starter.genesis_file(id).exists() {
             let message = format!("{} is not there; put it back", self.starter.genesis_file(id).display());
             return Err(LifecycleAnswer::new(LifecycleCode::GenesisMissing, message));
         }
         self.starter.start_one(id).map_err(internal)?;
-        self.decide(id, Decided::Running)?;
+        self.decide(id, RequestedState::Running)?;
         Ok(format!("group {id} runs"))
     }
 
     fn try_stop(&self, id: GroupId) -> Step<String> {
-        let _turn = self.starter.turn();
-        match self.look(id).0 {
+        let _guard = self.starter.change_lock();
+        match self.state_of(id).0 {
             Lifecycle::Running | Lifecycle::Unknown => {}
             Lifecycle::Stopped => {
                 let message = format!("group {id} is stopped already");
@@ -207,15 +201,15 @@ impl GroupLifecycles {
             }
             _ => drop(self.at_rest(id)?),
         }
-        self.decide(id, Decided::Stopped)?;
+        self.decide(id, RequestedState::Stopped)?;
         let running = self.starter.groups.get(id);
         if let Some(group) = &running {
             self.closing.lock().insert(id, Arc::downgrade(group));
         }
-        self.starter.retire(id, Decided::Stopped);
+        self.starter.retire(id, RequestedState::Stopped);
         let is_closed = running.is_none_or(|group| {
             group.stop();
-            closes(group)
+            wait_closed(group)
         });
         Ok(match is_closed {
             true => format!("group {id} is stopped"),
@@ -224,14 +218,14 @@ impl GroupLifecycles {
     }
 
     fn try_remove(&self, id: GroupId) -> Step<String> {
-        let _turn = self.starter.turn();
+        let _guard = self.starter.change_lock();
         if self.at_rest(id)? == Lifecycle::Unknown {
-            let why = self.look(id).1.unwrap_or_default();
+            let why = self.state_of(id).1.unwrap_or_default();
             let message = format!("group {id} is not stopped ({why}); stopGroup it first");
             return Err(LifecycleAnswer::new(LifecycleCode::Running, message));
         }
-        self.decide(id, Decided::Deleted)?;
-        self.starter.groups.rest(id, Decided::Deleted);
+        self.decide(id, RequestedState::Deleted)?;
+        self.starter.groups.deactivate(id, RequestedState::Deleted);
         info!(group = %id, "the group was removed; its files and its data are kept");
         Ok(format!(
             "group {id} was removed; its data is kept, recoverGroup brings it back"
@@ -239,8 +233,8 @@ impl GroupLifecycles {
     }
 
     fn try_recover(&self, id: GroupId) -> Step<String> {
-        let _turn = self.starter.turn();
-        match self.look(id).0 {
+        let _guard = self.starter.change_lock();
+        match self.state_of(id).0 {
             Lifecycle::Deleted => {}
             Lifecycle::Inexistent => return Err(unknown(id)),
             _ => {
@@ -248,26 +242,10 @@ impl GroupLifecycles {
                 return Err(LifecycleAnswer::new(LifecycleCode::NotDeleted, message));
             }
         }
-        self.decide(id, Decided::Stopped)?;
-        self.starter.groups.rest(id, Decided::Stopped);
+        self.decide(id, RequestedState::Stopped)?;
+        self.starter.groups.deactivate(id, RequestedState::Stopped);
         Ok(format!("group {id} is back and stopped; startGroup starts it"))
     }
-}
-
-/// Waits until all references to a stopped group are dropped; false on timeout. Repeats the stop notification for late subscribers.
-pub(crate) fn closes(group: Arc<Group>) -> bool {
-    let held = Arc::downgrade(&group);
-    drop(group);
-    let deadline = Instant::now() + CLOSED_WITHIN;
-    while let Some(group) = held.upgrade() {
-        group.tell_stopped();
-        drop(group);
-        if Instant::now() >= deadline {
-            return false;
-        }
-        std::thread::sleep(PAUSE);
-    }
-    true
 }
 
 fn unknown(id: GroupId) -> LifecycleAnswer {
@@ -349,6 +327,6 @@ impl GroupLifecycle for GroupLifecycles {
     }
 
     fn status(&self, group: GroupId) -> (Lifecycle, Option<String>) {
-        self.look(group)
+        self.state_of(group)
     }
 }

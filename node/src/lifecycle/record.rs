@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// The state that an administrator requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Decided {
+pub(crate) enum RequestedState {
     /// It runs.
     #[default]
     Running,
@@ -17,7 +17,7 @@ pub(crate) enum Decided {
     Deleted,
 }
 
-impl Decided {
+impl RequestedState {
     const ALL: [Self; 3] = [Self::Running, Self::Stopped, Self::Deleted];
 
     /// As it is written.
@@ -32,13 +32,13 @@ impl Decided {
 
 /// Why a record cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RecordError {
+pub(crate) enum StateFileError {
     /// The system said why.
     #[error("{file}: {source}")]
     Io { file: PathBuf, source: std::io::Error },
     /// Nothing here writes that.
     #[error("{file} says {found:?}; accepted is RUNNING, STOPPED or DELETED")]
-    Word {
+    Content {
         file: PathBuf,
         /// The file's contents.
         found: String,
@@ -47,11 +47,11 @@ pub(crate) enum RecordError {
 
 /// The record of one group.
 #[derive(Clone, Debug)]
-pub(crate) struct Record {
+pub(crate) struct StateFile {
     file: PathBuf,
 }
 
-impl Record {
+impl StateFile {
     /// Of the group whose data is in this folder.
     pub(crate) fn of(data: &Path) -> Self {
         Self {
@@ -60,21 +60,23 @@ impl Record {
     }
 
     /// `None` if the file does not exist.
-    pub(crate) fn read(&self) -> Result<Option<Decided>, RecordError> {
+    pub(crate) fn read(&self) -> Result<Option<RequestedState>, StateFileError> {
         let text = match fs::read_to_string(&self.file) {
             Ok(text) => text,
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Err(source) => return Err(self.io(source)),
         };
-        let found = Decided::ALL.into_iter().find(|decided| decided.as_str() == text.trim());
-        found.map(Some).ok_or_else(|| RecordError::Word {
+        let found = RequestedState::ALL
+            .into_iter()
+            .find(|decided| decided.as_str() == text.trim());
+        found.map(Some).ok_or_else(|| StateFileError::Content {
             file: self.file.clone(),
             found: text.trim().chars().take(32).collect(),
         })
     }
 
     /// Notes a decision, which is on the disk afterwards.
-    pub(crate) fn write(&self, decided: Decided) -> Result<(), RecordError> {
+    pub(crate) fn write(&self, decided: RequestedState) -> Result<(), StateFileError> {
         let write = || {
             let folder = self.file.parent().unwrap_or_else(|| Path::new("."));
             fs::create_dir_all(folder)?;
@@ -95,8 +97,8 @@ impl Record {
         let _ = self.file.parent().map(fs::remove_dir);
     }
 
-    fn io(&self, source: std::io::Error) -> RecordError {
-        RecordError::Io {
+    fn io(&self, source: std::io::Error) -> StateFileError {
+        StateFileError::Io {
             file: self.file.clone(),
             source,
         }
@@ -111,9 +113,9 @@ mod tests {
     fn a_decision_is_read_back_and_anything_else_is_named() {
         let folder = tempfile::tempdir().unwrap();
         let data = folder.path().join("group7");
-        let record = Record::of(&data);
+        let record = StateFile::of(&data);
         assert_eq!(record.read().unwrap(), None);
-        for decided in Decided::ALL {
+        for decided in RequestedState::ALL {
             record.write(decided).unwrap();
             assert_eq!(record.read().unwrap(), Some(decided));
         }

@@ -18,7 +18,7 @@ use tracing::{error, info, warn};
 
 use super::stamps::{Stamps, stamps};
 use crate::files::NodeFiles;
-use crate::group::{Group, alarm_of_edits};
+use crate::group::{Group, report_genesis_edits};
 use crate::starter::Starter;
 
 /// The files of the groups as they were last seen.
@@ -40,11 +40,11 @@ impl GroupWatcher {
     }
 
     /// Looks at the folder, and acts on what changed since.
-    pub(super) fn look(&mut self, starter: &Starter) {
+    pub(super) fn poll(&mut self, starter: &Starter) {
         let (files, config) = (&starter.files, &starter.config);
         let found = match files.group_ids(config) {
             Ok(found) => found,
-            Err(error) => return self.say_unreadable(error.to_string()),
+            Err(error) => return self.report_unreadable(error.to_string()),
         };
         self.unreadable = None;
         self.handle_gone(&found, starter);
@@ -55,7 +55,7 @@ impl GroupWatcher {
                 continue;
             }
             match starter.groups.get(id) {
-                Some(group) => look_at_running(starter, &group),
+                Some(group) => reload_running(starter, &group),
                 None => start.push(id),
             }
         }
@@ -68,7 +68,7 @@ impl GroupWatcher {
         }
     }
 
-    fn say_unreadable(&mut self, why: String) {
+    fn report_unreadable(&mut self, why: String) {
         if self.unreadable.as_ref() != Some(&why) {
             error!(alarm = "reload_failed", "{why}; running groups go on");
             self.unreadable = Some(why);
@@ -92,12 +92,12 @@ fn of_group(files: &NodeFiles, config: &NodeConfig, id: GroupId) -> Stamps {
     stamps([genesis, settings, files.recovery_path(config, id)])
 }
 
-fn look_at_running(starter: &Starter, group: &Group) {
+fn reload_running(starter: &Starter, group: &Group) {
     let id = group.id();
     group.install(starter.files.recovery(&starter.config, id));
     match starter.files.group(&starter.config, id) {
         Ok(read) => {
-            alarm_of_edits(
+            report_genesis_edits(
                 id,
                 &differences(group.ledger().genesis(), &read.genesis),
                 group.metrics(),

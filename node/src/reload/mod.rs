@@ -36,7 +36,7 @@ const EVERY: Duration = Duration::from_secs(1);
 
 /// The components that receive reloaded settings.
 #[derive(Debug)]
-pub(crate) struct Reloaded {
+pub(crate) struct ReloadContext {
     pub(crate) starter: Arc<Starter>,
     pub(crate) network: NetworkHandle,
     pub(crate) rpc: Arc<ServerHandle>,
@@ -51,7 +51,7 @@ pub(crate) struct Watcher {
     groups: GroupWatcher,
     space: SpaceWatcher,
     /// The active `config.ini`, without the reloadable settings.
-    resting: NodeConfig,
+    inactive: NodeConfig,
 }
 
 impl Watcher {
@@ -62,12 +62,12 @@ impl Watcher {
             seen: stamps(files.watched(config)),
             groups: GroupWatcher::new(files, config),
             space: SpaceWatcher::default(),
-            resting: resting(config),
+            inactive: inactive(config),
         }
     }
 
     /// Watches until `stop`.
-    pub(crate) fn watch(mut self, reloaded: Reloaded, stop: CancellationToken) {
+    pub(crate) fn watch(mut self, reloaded: ReloadContext, stop: CancellationToken) {
         let reloaded = Arc::new(reloaded);
         tokio::spawn(async move {
             let mut ticks = tokio::time::interval(EVERY);
@@ -80,7 +80,7 @@ impl Watcher {
                 let reloaded = Arc::clone(&reloaded);
                 // Opening a group waits for the disk.
                 let looked = tokio::task::spawn_blocking(move || {
-                    self.look(&reloaded);
+                    self.poll(&reloaded);
                     self
                 });
                 match looked.await {
@@ -96,7 +96,7 @@ impl Watcher {
         });
     }
 
-    fn look(&mut self, reloaded: &Reloaded) {
+    fn poll(&mut self, reloaded: &ReloadContext) {
         let now = stamps(self.files.watched(&reloaded.starter.config));
         if now != self.seen {
             self.seen = now;
@@ -105,17 +105,17 @@ impl Watcher {
                 error!(alarm = "reload_failed", "the changed files are not taken over: {why}");
             }
         }
-        self.groups.look(&reloaded.starter);
-        self.space.look(&reloaded.starter);
+        self.groups.poll(&reloaded.starter);
+        self.space.poll(&reloaded.starter);
     }
 
-    fn reload(&mut self, to: &Reloaded) -> anyhow::Result<()> {
+    fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {
         let config = self.files.config()?;
         let settings = self.files.network_settings(&config)?;
-        let resting = resting(&config);
-        if resting != self.resting {
+        let inactive = inactive(&config);
+        if inactive != self.inactive {
             warn!("config.ini changed in what is read at the start only: that counts at the next restart");
-            self.resting = resting;
+            self.inactive = inactive;
         }
         // The listener keeps the files it was started with: only what is in them, and the lists, are taken over.
         if let (Some(tls), Some(names)) = (&to.rpc_tls, &to.starter.config.rpc.tls) {
@@ -134,10 +134,10 @@ impl Watcher {
     }
 }
 
-fn resting(config: &NodeConfig) -> NodeConfig {
-    let mut resting = config.clone();
-    resting.blacklist = Default::default();
-    resting.whitelist.clear();
-    resting.p2p.nodes.clear();
-    resting
+fn inactive(config: &NodeConfig) -> NodeConfig {
+    let mut inactive = config.clone();
+    inactive.blacklist = Default::default();
+    inactive.whitelist.clear();
+    inactive.p2p.nodes.clear();
+    inactive
 }

@@ -10,7 +10,7 @@ use crate::starter::Starter;
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
 const ROOM_BYTES: u64 = 1 << 20;
 /// Looks between two tries. Opening may need more room than there is, and a quota may refuse what the file system counts as free.
-const PAUSE_LOOKS: u32 = 30;
+const PAUSE_POLLS: u32 = 30;
 
 /// Counts the looks until the next try.
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ pub(super) struct SpaceWatcher {
 }
 
 impl SpaceWatcher {
-    pub(super) fn look(&mut self, starter: &Starter) {
+    pub(super) fn poll(&mut self, starter: &Starter) {
         self.pause = self.pause.saturating_sub(1);
         let mut halted = starter.groups.failures();
         let running = starter.groups.running().into_iter();
@@ -28,7 +28,7 @@ impl SpaceWatcher {
         if halted.is_empty() || self.pause > 0 || !has_room(&starter.files.data_folder(&starter.config)) {
             return;
         }
-        self.pause = PAUSE_LOOKS;
+        self.pause = PAUSE_POLLS;
         for id in halted.into_keys() {
             info!(group = %id, "group {id} lacked disk space or file descriptors and is tried again");
             starter.reopen(id);

@@ -31,7 +31,7 @@ pub struct SyncPeers {
     /// Requests made so far.
     requests: usize,
     /// Peers that did not answer or answered wrongly, until when they are not asked.
-    resting: BTreeMap<NodeId, u64>,
+    backoff: BTreeMap<NodeId, u64>,
 }
 
 impl SyncPeers {
@@ -93,12 +93,12 @@ impl SyncPeers {
     /// sealer does, because the sealers may have changed since. While an honest sealer claims no more either, all others rest when one of
     /// them has failed: an agency makes new identities for nothing.
     pub fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
-        let rests = |peer: &NodeId| self.resting.get(peer).is_some_and(|until| *until > now_ms);
+        let rests = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
         let ahead = ahead.filter(|(peer, status)| status.height > own_height && !rests(peer));
         let (known, others): (Vec<_>, Vec<_>) = ahead.partition(|(peer, _)| sealers.contains(peer));
         let is_confirmed = self.highest(sealers).is_some_and(|it| it.height <= own_height);
-        let has_other_failed = || self.resting.keys().any(|peer| rests(peer) && !sealers.contains(peer));
+        let has_other_failed = || self.backoff.keys().any(|peer| rests(peer) && !sealers.contains(peer));
         if !known.is_empty() || (is_confirmed && has_other_failed()) {
             known
         } else {
@@ -114,7 +114,7 @@ impl SyncPeers {
             }
             self.failed(&pending.peer, now_ms);
         }
-        self.resting.retain(|_, until| *until > now_ms);
+        self.backoff.retain(|_, until| *until > now_ms);
         let candidates = self.ahead(own_height, sealers, now_ms);
         // In turn, so that a peer which answers little or late is not asked for the rest as well.
         let (peer, status) = candidates.get(self.requests % candidates.len().max(1))?;
@@ -154,7 +154,7 @@ impl SyncPeers {
     /// A peer answered with what it should not have, or not at all: it rests.
     pub fn failed(&mut self, peer: &NodeId, now_ms: u64) {
         self.pending.take_if(|pending| pending.peer == *peer);
-        self.resting.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
+        self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
 
     /// The height through which a sealer that starts without its vote log abstains (spec/ledger.md 3).
@@ -166,8 +166,8 @@ impl SyncPeers {
     ///   quorum: this node may have voted one height above a block that only it saw certified. A peer that cannot deliver the blocks of its
     ///   claimed height is ignored.
     pub fn abstain_through(&self, own: &NodeId, own_status: Status, sealers: &SealerSet) -> Option<u64> {
-        let believed = |peer: &NodeId| peer != own && sealers.contains(peer) && !self.resting.contains_key(peer);
-        let others = || self.statuses.iter().filter(|(peer, _)| believed(peer));
+        let is_counted = |peer: &NodeId| peer != own && sealers.contains(peer) && !self.backoff.contains_key(peer);
+        let others = || self.statuses.iter().filter(|(peer, _)| is_counted(peer));
         let quorum = self.fault_model.quorum(sealers.len());
         let own_vote = sealers.contains(own);
         let fresh = self
@@ -194,7 +194,7 @@ impl SyncPeers {
     }
 
     /// Votes of this node were lost while it ran: what peers said before does not tell where it is safe.
-    pub fn forget_beginnings(&mut self) {
+    pub fn clear_fresh(&mut self) {
         self.seen_fresh.clear();
     }
 }
@@ -317,7 +317,7 @@ mod tests {
             peers.announced(node(peer), status(0, false), 0);
             peers.announced(node(peer), status(7, true), 0);
         }
-        peers.forget_beginnings();
+        peers.clear_fresh();
         assert_eq!(peers.abstain_through(&node(1), status(7, true), &four()), Some(9));
     }
 

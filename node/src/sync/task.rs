@@ -18,9 +18,10 @@ use tracing::{debug, warn};
 use super::message::{ANSWER_BYTES, BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock};
 use super::peers::SyncPeers;
 use super::requests::Requests;
+use super::{SyncEvent, SyncView, live};
 use crate::clock::Clock;
 use crate::gossip;
-use crate::group::{CoreEvent, Job, Liveness, Outlet, live};
+use crate::group::{DriverEvent, Job, Liveness, Outlet};
 use crate::metrics::Metrics;
 use crate::throttle::{Throttle, ThrottledQueue};
 use crate::txpool::TxPool;
@@ -33,66 +34,19 @@ const EXPIRE_TICKS: u64 = 20;
 const CLOCK_OFF_MS: u64 = 5_000;
 /// The shortest pause between two messages of one kind from a peer that is no member, milliseconds. An honest node says
 /// where it is every 500, and asks for the next blocks when it has written the last.
-const STRANGER_MS: u64 = 50;
+const NON_MEMBER_PAUSE_MS: u64 = 50;
 /// The least time between two copies of the pool for one member, milliseconds. It asks for one by announcing the group again.
-const WELCOME_MS: u64 = 5_000;
+const POOL_COPY_PAUSE_MS: u64 = 5_000;
 /// How long consensus may take to bring a block by itself before it is asked for, milliseconds.
-const PATIENCE_MS: u64 = 300;
-
-/// An input to the sync thread.
-#[derive(Debug)]
-pub(crate) enum SyncEvent {
-    /// A message of a peer waits in the inbox.
-    Heard,
-    /// A peer of this group came or went.
-    Peer { id: NodeId, up: bool },
-    /// A block is durable here.
-    Committed,
-    /// Consensus thinks that others have this height.
-    Fetch { height: u64, from: Vec<NodeId> },
-    /// A peer's blocks were refused.
-    Refused { peer: NodeId },
-    /// A peer's blocks are of the other side of a recovery.
-    NotTaken { peer: NodeId },
-    /// The executor is through with what it was given.
-    ImportDone,
-    /// Peers have proved that votes of this node are missing from its vote log.
-    VotesLost,
-    /// The node stops.
-    Stop,
-}
-
-/// Where sync stands, for RPC and readiness.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SyncView {
-    /// Whether blocks are being fetched.
-    pub syncing: bool,
-    /// The height this sync began at.
-    pub starting_height: u64,
-    /// The highest block that an honest sealer has announced.
-    pub highest: Option<Status>,
-    /// The latest announcement of each connected peer.
-    pub peers: Vec<(NodeId, Status)>,
-    /// When each of them did, on this node's monotonic clock, milliseconds.
-    pub heard_ms: BTreeMap<NodeId, u64>,
-}
-
-impl SyncView {
-    /// A member's latest status, if it is at most `age_ms` old.
-    pub fn heard(&self, peer: &NodeId, now_ms: u64, age_ms: u64) -> Option<Status> {
-        let recent = now_ms.saturating_sub(*self.heard_ms.get(peer)?) <= age_ms;
-        let status = self.peers.iter().find(|(member, _)| member == peer);
-        status.filter(|_| recent).map(|(_, status)| *status)
-    }
-}
+const FETCH_DELAY_MS: u64 = 300;
 
 /// Dependencies of the sync thread.
-pub(crate) struct SyncParts {
+pub(crate) struct SyncContext {
     pub(crate) own: NodeId,
     pub(crate) ledger: Ledger,
     pub(crate) pool: Arc<TxPool>,
     pub(crate) outlet: Outlet,
-    pub(crate) core: Sender<CoreEvent>,
+    pub(crate) driver: Sender<DriverEvent>,
     pub(crate) jobs: Sender<Job>,
     pub(crate) view: Arc<ArcSwap<SyncView>>,
     pub(crate) metrics: Metrics,
@@ -105,7 +59,7 @@ pub(crate) struct SyncParts {
 
 /// The sync thread of one group.
 pub(crate) struct SyncTask {
-    parts: SyncParts,
+    context: SyncContext,
     peers: SyncPeers,
     requests: Requests,
     /// Set while it is not known through which height to abstain.
@@ -114,18 +68,18 @@ pub(crate) struct SyncTask {
     behind_since_ms: Option<u64>,
     starting_height: u64,
     clock_off: bool,
-    heard_ms: BTreeMap<NodeId, u64>,
+    received_ms: BTreeMap<NodeId, u64>,
     /// Messages of each kind from each peer that is no member.
-    strangers: Throttle<(NodeId, Option<u8>)>,
+    non_members: Throttle<(NodeId, Option<u8>)>,
     /// Members that wait for their copy of the pool.
     newcomers: ThrottledQueue<NodeId>,
 }
 
 impl SyncTask {
-    pub(crate) fn new(parts: SyncParts, abstention_open: bool) -> Self {
-        let fault_model = parts.consensus.load().fault_model;
+    pub(crate) fn new(context: SyncContext, abstention_open: bool) -> Self {
+        let fault_model = context.consensus.load().fault_model;
         Self {
-            parts,
+            context,
             peers: SyncPeers::new(fault_model),
             requests: Requests::default(),
             abstention_open,
@@ -133,16 +87,16 @@ impl SyncTask {
             behind_since_ms: None,
             starting_height: 0,
             clock_off: false,
-            heard_ms: BTreeMap::new(),
-            strangers: Throttle::new(STRANGER_MS),
-            newcomers: ThrottledQueue::new(WELCOME_MS),
+            received_ms: BTreeMap::new(),
+            non_members: Throttle::new(NON_MEMBER_PAUSE_MS),
+            newcomers: ThrottledQueue::new(POOL_COPY_PAUSE_MS),
         }
     }
 
     /// Works until it is told to stop.
     pub(crate) fn run(mut self, events: &Receiver<SyncEvent>, inbox: &Inbox) {
         self.work(events, inbox);
-        self.parts.outlet.give_places_back();
+        self.context.outlet.release_connections();
     }
 
     fn work(&mut self, events: &Receiver<SyncEvent>, inbox: &Inbox) {
@@ -161,19 +115,19 @@ impl SyncTask {
             self.answer_due_request();
             if Instant::now() >= tick {
                 tick = Instant::now() + TICK;
-                self.parts.outlet.keep_places();
+                self.context.outlet.reserve_connections();
                 self.forget_absent();
                 self.send_pool();
                 self.announce();
                 self.settle_abstention();
-                self.look_at_clocks();
+                self.check_clocks();
                 // A client whose transactions had to wait may have rested by now.
-                let _ = self.parts.core.try_send(CoreEvent::Pool);
-                let now_ms = self.parts.clock.monotonic_ms();
+                let _ = self.context.driver.try_send(DriverEvent::Pool);
+                let now_ms = self.context.clock.monotonic_ms();
                 let behind_ms = self.peers.clock_offset_ms(&self.sealers());
-                self.parts
+                self.context
                     .liveness
-                    .tick(&self.parts.consensus.load(), behind_ms, now_ms);
+                    .tick(&self.context.consensus.load(), behind_ms, now_ms);
                 ticks += 1;
                 if ticks.is_multiple_of(EXPIRE_TICKS) {
                     self.expire(now_ms);
@@ -186,42 +140,42 @@ impl SyncTask {
 
     /// A peer can send a status without announcing the group, and then no event tells that it has left.
     fn forget_absent(&mut self) {
-        let (connected, sealers) = (self.parts.outlet.peers(), self.sealers());
+        let (connected, sealers) = (self.context.outlet.peers(), self.sealers());
         let stays = |peer: &NodeId| connected.contains(peer) || sealers.contains(peer);
-        self.heard_ms.retain(|peer, _| stays(peer));
+        self.received_ms.retain(|peer, _| stays(peer));
         self.peers.retain(stays);
     }
 
     /// Lets the pool drop old transactions, and tells it whether a quorum could have included them.
     fn expire(&self, now_ms: u64) {
-        let (height, consensus) = (self.parts.ledger.head().height, self.parts.consensus.load());
+        let (height, consensus) = (self.context.ledger.head().height, self.context.consensus.load());
         let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
         let live = live(
-            self.parts.own,
+            self.context.own,
             votes,
             height,
             &consensus,
-            &self.parts.view.load(),
+            &self.context.view.load(),
             now_ms,
         );
-        self.parts.pool.expire(height, live.len() >= consensus.quorum());
+        self.context.pool.expire(height, live.len() >= consensus.quorum());
     }
 
     /// Those of the next block, as far as this node knows.
     fn sealers(&self) -> SealerSet {
-        self.parts.ledger.head().next_sealers.clone()
+        self.context.ledger.head().next_sealers.clone()
     }
 
     fn own_status(&self) -> Status {
-        let head = self.parts.ledger.head();
-        let begun = head.height > 0 || self.parts.voted.load(Ordering::Relaxed);
+        let head = self.context.ledger.head();
+        let begun = head.height > 0 || self.context.voted.load(Ordering::Relaxed);
         Status {
             height: head.height,
             hash: head.hash,
             begun,
-            unix_ms: self.parts.clock.unix_ms(),
+            unix_ms: self.context.clock.unix_ms(),
             abstains_through: self
-                .parts
+                .context
                 .consensus
                 .load()
                 .abstaining_through
@@ -231,9 +185,9 @@ impl SyncTask {
     }
 
     /// A clock far from the sealers' median raises an alarm: its blocks would be refused.
-    fn look_at_clocks(&mut self) {
+    fn check_clocks(&mut self) {
         let offset = self.peers.clock_offset_ms(&self.sealers());
-        self.parts.metrics.clock_offset(offset);
+        self.context.metrics.clock_offset(offset);
         let off = offset.unsigned_abs() > CLOCK_OFF_MS;
         if off && !self.clock_off {
             warn!(
@@ -246,16 +200,16 @@ impl SyncTask {
     }
 
     fn announce(&self) {
-        self.parts
+        self.context
             .outlet
             .status_to_all(SyncMessage::Status(self.own_status()).encode());
     }
 
     fn handle(&mut self, event: SyncEvent) {
         match event {
-            SyncEvent::Peer { id, up: true } => self.welcome(&id),
+            SyncEvent::Peer { id, up: true } => self.on_connect(&id),
             SyncEvent::Peer { id, up: false } => {
-                self.heard_ms.remove(&id);
+                self.received_ms.remove(&id);
                 self.peers.lost(&id);
             }
             SyncEvent::Committed => self.announce(),
@@ -264,57 +218,57 @@ impl SyncTask {
                 self.behind_since_ms.get_or_insert(0);
             }
             SyncEvent::Refused { peer } => {
-                self.peers.failed(&peer, self.parts.clock.monotonic_ms());
-                self.parts.outlet.punish(&peer);
+                self.peers.failed(&peer, self.context.clock.monotonic_ms());
+                self.context.outlet.punish(&peer);
             }
-            SyncEvent::NotTaken { peer } => self.peers.failed(&peer, self.parts.clock.monotonic_ms()),
+            SyncEvent::OtherRecovery { peer } => self.peers.failed(&peer, self.context.clock.monotonic_ms()),
             SyncEvent::ImportDone => self.importing = false,
             SyncEvent::VotesLost => {
                 self.abstention_open = true;
-                self.peers.forget_beginnings();
+                self.peers.clear_fresh();
                 self.settle_abstention();
             }
-            SyncEvent::Heard | SyncEvent::Stop => {}
+            SyncEvent::Inbox | SyncEvent::Stop => {}
         }
     }
 
     /// A new peer learns where this node is and which transactions wait, if it is a member.
-    fn welcome(&mut self, peer: &NodeId) {
-        let audience = self.parts.outlet.audience();
-        if audience.hears_status(peer) {
-            self.tell(peer);
+    fn on_connect(&mut self, peer: &NodeId) {
+        let audience = self.context.outlet.audience();
+        if audience.receives_status(peer) {
+            self.send_status(peer);
         }
-        if audience.hears(peer) {
+        if audience.receives(peer) {
             self.newcomers.push(*peer);
             self.send_pool();
         }
     }
 
     fn send_pool(&mut self) {
-        let (parts, now_ms) = (&self.parts, self.parts.clock.monotonic_ms());
+        let (context, now_ms) = (&self.context, self.context.clock.monotonic_ms());
         let due = self.newcomers.take_due(now_ms);
-        for peer in due.filter(|peer| parts.outlet.audience().hears(peer)) {
-            let waiting = parts
+        for peer in due.filter(|peer| context.outlet.audience().receives(peer)) {
+            let waiting = context
                 .pool
                 .with(|pool| pool.to_gossip(gossip::WELCOME_BYTES, |_, _| true));
             for frame in gossip::frames(waiting) {
-                parts.outlet.transactions_to(&peer, gossip::encode(&frame));
+                context.outlet.transactions_to(&peer, gossip::encode(&frame));
             }
         }
     }
 
-    fn tell(&self, peer: &NodeId) {
+    fn send_status(&self, peer: &NodeId) {
         let status = SyncMessage::Status(self.own_status());
-        self.parts.outlet.sync_to(peer, status.encode());
+        self.context.outlet.sync_to(peer, status.encode());
     }
 
     /// Announces to a peer that was removed while offline the blocks up to its removal, and no later ones. It would otherwise wait forever.
-    fn tell_who_was_removed(&self, peer: &NodeId, height: u64) {
-        if self.parts.outlet.audience().hears_status(peer) {
+    fn notify_removed(&self, peer: &NodeId, height: u64) {
+        if self.context.outlet.audience().receives_status(peer) {
             return;
         }
         let height = self.readable(peer, height.saturating_add(1)).last();
-        let Some(Ok(Some(block))) = height.map(|height| self.parts.ledger.block(height)) else {
+        let Some(Ok(Some(block))) = height.map(|height| self.context.ledger.block(height)) else {
             return;
         };
         let status = Status {
@@ -322,7 +276,7 @@ impl SyncTask {
             hash: block.hash,
             ..self.own_status()
         };
-        self.parts.outlet.sync_to(peer, SyncMessage::Status(status).encode());
+        self.context.outlet.sync_to(peer, SyncMessage::Status(status).encode());
     }
 
     /// Whether a message is worth its decoding: blocks only from whoever was asked for them, and whatever a peer says that is no member only
@@ -331,32 +285,32 @@ impl SyncTask {
         if SyncMessage::is_blocks(payload) {
             return self.peers.is_asked(peer);
         }
-        if self.parts.outlet.audience().hears(peer) {
+        if self.context.outlet.audience().receives(peer) {
             return true;
         }
-        let now_ms = self.parts.clock.monotonic_ms();
+        let now_ms = self.context.clock.monotonic_ms();
         // It says where it is and asks for blocks in one breath.
         let of_this_kind = (*peer, payload.first().copied());
-        self.strangers.admits(of_this_kind, now_ms)
+        self.non_members.admits(of_this_kind, now_ms)
     }
 
     fn message(&mut self, peer: NodeId, payload: &[u8]) {
         if !self.is_due(&peer, payload) {
-            return self.parts.metrics.message_refused("not_due");
+            return self.context.metrics.message_refused("not_due");
         }
         match SyncMessage::decode(payload) {
             Ok(SyncMessage::Status(status)) => {
-                self.heard_ms.insert(peer, self.parts.clock.monotonic_ms());
-                self.peers.announced(peer, status, self.parts.clock.unix_ms());
+                self.received_ms.insert(peer, self.context.clock.monotonic_ms());
+                self.peers.announced(peer, status, self.context.clock.unix_ms());
                 self.settle_abstention();
-                self.tell_who_was_removed(&peer, status.height);
+                self.notify_removed(&peer, status.height);
             }
             Ok(SyncMessage::Request(request)) => self.requests.push(peer, request, Instant::now()),
             Ok(SyncMessage::Blocks(blocks)) => self.blocks(peer, blocks),
             Err(error) => {
-                self.parts.metrics.message_refused("malformed");
+                self.context.metrics.message_refused("malformed");
                 warn!(peer = %peer.short(), "a sync message is malformed: {error}");
-                self.parts.outlet.punish(&peer);
+                self.context.outlet.punish(&peer);
             }
         }
     }
@@ -366,20 +320,20 @@ impl SyncTask {
             return;
         }
         let own = self.own_status();
-        let head = self.parts.ledger.head();
-        if let Some(height) = self.peers.abstain_through(&self.parts.own, own, &head.next_sealers) {
+        let head = self.context.ledger.head();
+        if let Some(height) = self.peers.abstain_through(&self.context.own, own, &head.next_sealers) {
             self.abstention_open = false;
-            let _ = self.parts.core.send(CoreEvent::AbstainThrough(height));
+            let _ = self.context.driver.send(DriverEvent::AbstainThrough(height));
         }
     }
 
     fn blocks(&mut self, peer: NodeId, blocks: Vec<SyncedBlock>) {
         let heights: Vec<u64> = blocks.iter().map(|synced| synced.certificate.height).collect();
-        if !self.peers.answered(&peer, &heights, self.parts.clock.monotonic_ms()) {
+        if !self.peers.answered(&peer, &heights, self.context.clock.monotonic_ms()) {
             return debug!(peer = %peer.short(), "its answer lacks the blocks that were asked for");
         }
         self.importing = true;
-        let _ = self.parts.jobs.send(Job::Import { peer, blocks });
+        let _ = self.context.jobs.send(Job::Import { peer, blocks });
     }
 
     fn answer_due_request(&mut self) {
@@ -396,7 +350,7 @@ impl SyncTask {
             .readable(peer, request.from)
             .take(usize::try_from(request.count).unwrap_or(0))
             .peekable();
-        if readable.peek().is_none() && !self.parts.outlet.audience().hears(peer) {
+        if readable.peek().is_none() && !self.context.outlet.audience().receives(peer) {
             debug!(peer = %peer.short(), "a free node asks for blocks of this group: it gets nothing of it");
             return 0;
         }
@@ -418,7 +372,7 @@ impl SyncTask {
                 break;
             }
         }
-        self.parts.outlet.sync_to(peer, SyncMessage::Blocks(blocks).encode());
+        self.context.outlet.sync_to(peer, SyncMessage::Blocks(blocks).encode());
         bytes
     }
 
@@ -426,15 +380,15 @@ impl SyncTask {
     /// that time: a removed sealer is served the block that removed it (spec/ledger.md 4), and so is an observer, which a sealer becomes
     /// on its way out.
     fn readable<'t>(&'t self, peer: &'t NodeId, from: u64) -> impl Iterator<Item = u64> + use<'t> {
-        let hears = self.parts.outlet.audience().hears(peer);
+        let hears = self.context.outlet.audience().receives(peer);
         let through = from
             .saturating_add(BLOCKS_PER_REQUEST - 1)
-            .min(self.parts.ledger.head().height);
+            .min(self.context.ledger.head().height);
         (from..=through).take_while(move |height| hears || self.was_member(peer, *height))
     }
 
     fn was_member(&self, peer: &NodeId, height: u64) -> bool {
-        let ledger = &self.parts.ledger;
+        let ledger = &self.context.ledger;
         let sealers = ledger.sealers(height).ok().flatten();
         if sealers.is_some_and(|sealers| sealers.contains(peer)) {
             return true;
@@ -445,10 +399,13 @@ impl SyncTask {
     }
 
     fn stored(&self, height: u64) -> Result<Option<SyncedBlock>, althing_ledger::LedgerError> {
-        if height == 0 || height > self.parts.ledger.head().height {
+        if height == 0 || height > self.context.ledger.head().height {
             return Ok(None);
         }
-        let (block, certificate) = (self.parts.ledger.block(height)?, self.parts.ledger.certificate(height)?);
+        let (block, certificate) = (
+            self.context.ledger.block(height)?,
+            self.context.ledger.certificate(height)?,
+        );
         Ok(block.zip(certificate).map(|(stored, certificate)| SyncedBlock {
             block: stored.block.encode().into(),
             certificate,
@@ -457,8 +414,8 @@ impl SyncTask {
 
     /// Asks for blocks once this node has been behind for longer than consensus needs to bring them by itself.
     fn catch_up(&mut self) {
-        let height = self.parts.ledger.head().height;
-        let now_ms = self.parts.clock.monotonic_ms();
+        let height = self.context.ledger.head().height;
+        let now_ms = self.context.clock.monotonic_ms();
         let sealers = self.sealers();
         let ahead = self.peers.ahead(height, &sealers, now_ms);
         let highest = ahead.iter().map(|(_, status)| status.height).max().unwrap_or(0);
@@ -467,7 +424,7 @@ impl SyncTask {
             return;
         }
         let since = *self.behind_since_ms.get_or_insert(now_ms);
-        let patient = highest == height + 1 && now_ms.saturating_sub(since) < PATIENCE_MS;
+        let patient = highest == height + 1 && now_ms.saturating_sub(since) < FETCH_DELAY_MS;
         if patient || self.importing {
             return;
         }
@@ -476,12 +433,14 @@ impl SyncTask {
                 self.starting_height = height;
             }
             debug!(peer = %peer.short(), from = request.from, count = request.count, "asking for blocks");
-            self.parts.outlet.sync_to(&peer, SyncMessage::Request(request).encode());
+            self.context
+                .outlet
+                .sync_to(&peer, SyncMessage::Request(request).encode());
         }
     }
 
     fn publish(&mut self) {
-        let height = self.parts.ledger.head().height;
+        let height = self.context.ledger.head().height;
         let believed = self.peers.highest(&self.sealers());
         let highest = believed.map_or(0, |status| status.height);
         // Any peer can make this node look at blocks: that counts only while the sealers do not contradict it.
@@ -489,7 +448,7 @@ impl SyncTask {
         if !syncing {
             self.starting_height = 0;
         }
-        self.parts.metrics.sync(syncing, highest.max(height));
+        self.context.metrics.sync(syncing, highest.max(height));
         let view = SyncView {
             syncing,
             starting_height: self.starting_height,
@@ -500,10 +459,10 @@ impl SyncTask {
                 .iter()
                 .map(|(peer, status)| (*peer, *status))
                 .collect(),
-            heard_ms: self.heard_ms.clone(),
+            received_ms: self.received_ms.clone(),
         };
-        if **self.parts.view.load() != view {
-            self.parts.view.store(Arc::new(view));
+        if **self.context.view.load() != view {
+            self.context.view.store(Arc::new(view));
         }
     }
 }

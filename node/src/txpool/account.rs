@@ -6,7 +6,7 @@ use alloy_consensus::Transaction as _;
 use althing_types::transaction::Envelope;
 use althing_types::{Recovered, Transaction, U256};
 
-use super::turns::Origin;
+use super::scheduler::Origin;
 
 /// Identifies a transaction among its sender's; a slot holds at most one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -29,7 +29,7 @@ impl Slot {
 
 /// A waiting transaction.
 #[derive(Clone, Debug)]
-pub(super) struct Waiting {
+pub(super) struct PooledTransaction {
     pub(super) recovered: Recovered,
     /// When it arrived, monotonic milliseconds.
     pub(super) since_ms: u64,
@@ -53,9 +53,9 @@ pub(super) struct SenderQueue {
     /// The first nonce at or above `next` that is not there. Kept, because a search would hold the pool's lock for each transaction.
     pub(super) first_missing: u64,
     /// Waiting transactions by nonce; none is below `next`.
-    pub(super) waiting: BTreeMap<u64, Waiting>,
+    pub(super) waiting: BTreeMap<u64, PooledTransaction>,
     /// Waiting transactions by randomid; all are executable.
-    pub(super) unordered: BTreeMap<U256, Waiting>,
+    pub(super) unordered: BTreeMap<U256, PooledTransaction>,
 }
 
 impl SenderQueue {
@@ -70,7 +70,7 @@ impl SenderQueue {
         }
     }
 
-    pub(super) fn get(&self, slot: &Slot) -> Option<&Waiting> {
+    pub(super) fn get(&self, slot: &Slot) -> Option<&PooledTransaction> {
         match slot {
             Slot::Nonce(nonce) => self.waiting.get(nonce),
             Slot::RandomId(id) => self.unordered.get(id),
@@ -82,7 +82,7 @@ impl SenderQueue {
     }
 
     /// Takes out the transactions from this nonce on.
-    pub(super) fn truncate(&mut self, nonce: u64) -> BTreeMap<u64, Waiting> {
+    pub(super) fn truncate(&mut self, nonce: u64) -> BTreeMap<u64, PooledTransaction> {
         self.first_missing = self.first_missing.min(nonce).max(self.next);
         self.waiting.split_off(&nonce)
     }

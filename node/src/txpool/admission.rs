@@ -10,9 +10,9 @@ use althing_execution::{
 use althing_types::transaction::Envelope;
 use althing_types::{Bytes, DecodeError, Recovered, Transaction, U256};
 
+use super::scheduler::Origin;
 use super::senders::Senders;
-use super::turns::Origin;
-use crate::group::{InForce, UsedIds};
+use crate::group::{ActiveConfig, UsedIds};
 
 /// Why the pool does not take a transaction. The texts begin with the words tools match.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -105,7 +105,7 @@ pub struct Admission {
     /// The rules in force.
     pub rules: Rules,
     /// The limits of the next block.
-    pub in_force: InForce,
+    pub active_config: ActiveConfig,
     /// The randomids of the last blocks.
     pub used: UsedIds,
     /// The chain and group identifiers that transactions must carry.
@@ -120,7 +120,7 @@ impl Admission {
     /// Decodes, checks and recovers the sender. This is the costly part, free of locks.
     pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<Recovered, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
-        check_stateless(&self.rules, &self.in_force.limits(), &self.ids, &transaction)?;
+        check_stateless(&self.rules, &self.active_config.limits(), &self.ids, &transaction)?;
         if origin.is_ours() && !self.allow_unprotected && !is_replay_protected(&transaction) {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
         }
@@ -154,7 +154,7 @@ impl Admission {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());
         };
-        let blocks = before() as u64 / u64::from(self.in_force.config().transactions.max(1));
+        let blocks = before() as u64 / u64::from(self.active_config.config().transactions.max(1));
         Ok(self.used.check_limit(fisco, blocks)?)
     }
 }

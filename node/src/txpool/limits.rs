@@ -1,6 +1,6 @@
 //! The size of a pool, and the shares of it.
 
-use super::turns::CLIENTS_OF_PEER;
+use super::scheduler::CLIENTS_OF_PEER;
 
 /// Memory that an account with waiting transactions takes beside them, bytes.
 pub(crate) const SENDER_BYTES: usize = 2048;

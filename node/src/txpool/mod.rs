@@ -12,17 +12,17 @@
 mod account;
 mod admission;
 mod cost;
-mod holdings;
 mod limits;
 mod offer;
 mod pool;
 #[cfg(test)]
 mod pool_tests;
+mod quotas;
+mod scheduler;
 mod senders;
 mod shared;
 mod standstill;
 mod taken;
-mod turns;
 
 pub use account::Slot;
 pub use admission::{Admission, PoolError};
@@ -31,7 +31,7 @@ pub use limits::PoolLimits;
 pub(crate) use limits::SENDER_BYTES;
 pub use offer::Offer;
 pub use pool::{Pool, PoolSize};
+pub use scheduler::Origin;
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};
 pub use taken::taken_by;
-pub use turns::Origin;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::{NodeId, Recovered};
 
-use super::turns::{BURST, Origin, SLOW};
+use super::scheduler::{BURST, Origin, SLOW};
 
 /// Microseconds that the clients of one node may take after the shared allowance. A peer can invent a client for each transaction.
 const EXCESS_MAX: u64 = BURST / 4;

@@ -8,14 +8,14 @@ use althing_execution::InvalidReason;
 use althing_types::{Address, B256, Recovered, U256};
 use lru::LruCache;
 
-use super::account::{SenderQueue, Slot, Waiting};
+use super::account::{PooledTransaction, SenderQueue, Slot};
 use super::admission::PoolError;
 use super::cost::Cost;
-use super::holdings::Holdings;
 use super::limits::{PoolLimits, QUEUED_MIN, left_for_gossip};
 use super::offer::Offer;
+use super::quotas::ClientQuotas;
+use super::scheduler::{Origin, Scheduler};
 use super::standstill::Standstill;
-use super::turns::{Origin, Turns};
 
 /// How often a transaction may take too long.
 const TRIES: u8 = 3;
@@ -40,14 +40,14 @@ pub struct Pool {
     senders: HashMap<Address, SenderQueue>,
     by_hash: HashMap<B256, (Address, Slot)>,
     /// Those that could be included now.
-    turns: Turns,
+    scheduler: Scheduler,
     /// Those that wait for an earlier nonce: they have a share, and go first.
-    queued: Holdings<(Address, u64)>,
+    queued: ClientQuotas<(Address, u64)>,
     /// The keys of `senders`, by the client that brought each.
-    accounts: Holdings<Address>,
+    accounts: ClientQuotas<Address>,
     /// Executable transactions, by the client that delivered each. Queued ones are left out: they would use up the share of gossip that
     /// their missing nonce needs.
-    carried: Holdings<()>,
+    carried: ClientQuotas<()>,
     /// Block limits of those that have one.
     limits_of_blocks: BTreeSet<(u64, Address, U256)>,
     /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
@@ -67,10 +67,10 @@ impl Pool {
             limits,
             senders: HashMap::new(),
             by_hash: HashMap::new(),
-            turns: Turns::default(),
-            queued: Holdings::new(),
-            accounts: Holdings::new(),
-            carried: Holdings::new(),
+            scheduler: Scheduler::default(),
+            queued: ClientQuotas::new(),
+            accounts: ClientQuotas::new(),
+            carried: ClientQuotas::new(),
             limits_of_blocks: BTreeSet::new(),
             too_long: LruCache::new(DROPPED_KEPT),
             expired: LruCache::new(DROPPED_KEPT),
@@ -83,7 +83,7 @@ impl Pool {
 
     /// Tells it the time, in monotonic milliseconds.
     pub const fn set_now(&mut self, now_ms: u64) {
-        self.turns.now_ms = now_ms;
+        self.scheduler.now_ms = now_ms;
     }
 
     /// Whether a transaction waits here.
@@ -96,7 +96,7 @@ impl Pool {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
     }
 
-    fn waiting(&self, (sender, slot): &(Address, Slot)) -> Option<&Waiting> {
+    fn waiting(&self, (sender, slot): &(Address, Slot)) -> Option<&PooledTransaction> {
         self.senders.get(sender)?.get(slot)
     }
 
@@ -117,7 +117,7 @@ impl Pool {
 
     /// How much is here.
     pub fn size(&self) -> PoolSize {
-        let executable = self.turns.len();
+        let executable = self.scheduler.len();
         PoolSize {
             executable,
             queued: self.queued.len(),
@@ -201,7 +201,7 @@ impl Pool {
             }
             if !self.drop_queued(sender, slot)? {
                 let (sender, slot) = self
-                    .turns
+                    .scheduler
                     .last_of_longest(origin, weight(size))
                     .ok_or(PoolError::Full)?;
                 self.remove_at(sender, slot);
@@ -273,7 +273,7 @@ impl Pool {
             SenderQueue::new(next, origin, arrival)
         });
         let carrier = origin;
-        let waiting = Waiting {
+        let waiting = PooledTransaction {
             recovered,
             since_ms: now_ms,
             sequence: None,
@@ -285,8 +285,8 @@ impl Pool {
         match slot {
             Slot::RandomId(id) => {
                 let sequence = Some(self.next_sequence);
-                queue.unordered.insert(id, Waiting { sequence, ..waiting });
-                self.turns
+                queue.unordered.insert(id, PooledTransaction { sequence, ..waiting });
+                self.scheduler
                     .insert(origin, self.next_sequence, sender, slot, weight(size));
                 self.carried.insert(carrier, arrival, (), 1);
                 self.next_sequence += 1;
@@ -305,7 +305,7 @@ impl Pool {
                         new.sequence = old.sequence;
                     }
                     if let Some(sequence) = old.sequence {
-                        self.turns.insert(origin, sequence, sender, slot, weight(size));
+                        self.scheduler.insert(origin, sequence, sender, slot, weight(size));
                         self.queued.remove(origin, arrival);
                         self.carried.insert(carrier, arrival, (), 1);
                     }
@@ -327,7 +327,7 @@ impl Pool {
                 waiting.recovered.transaction.raw().len(),
             );
             waiting.sequence = Some(self.next_sequence);
-            self.turns
+            self.scheduler
                 .insert(queue.origin, self.next_sequence, sender, slot, weight(size));
             self.queued.remove(queue.origin, waiting.arrival);
             self.carried.insert(waiting.carrier, waiting.arrival, (), 1);
@@ -338,17 +338,17 @@ impl Pool {
 
     /// The executable transactions, also of clients that rest.
     pub fn pending(&self) -> impl Iterator<Item = &Recovered> {
-        let places = self.turns.all();
+        let places = self.scheduler.all();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
     /// The transactions for the next block, in order.
     pub fn executable(&self) -> impl Iterator<Item = &Recovered> {
-        self.in_turns(usize::MAX)
+        self.in_schedule_order(usize::MAX)
     }
 
-    fn in_turns(&self, of_node: usize) -> impl Iterator<Item = &Recovered> {
-        let places = self.turns.in_order(of_node);
+    fn in_schedule_order(&self, of_node: usize) -> impl Iterator<Item = &Recovered> {
+        let places = self.scheduler.in_order(of_node);
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
@@ -357,10 +357,10 @@ impl Pool {
         let with_client =
             |recovered: &Recovered| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
         let waiting = self
-            .in_turns(self.turns.limit_of_node(limit))
+            .in_schedule_order(self.scheduler.limit_of_node(limit))
             .take(limit)
             .filter_map(with_client);
-        Offer::new(waiting.collect(), self.turns.allowances()).with_slow(self.turns.slow_clients())
+        Offer::new(waiting.collect(), self.scheduler.allowances()).with_slow(self.scheduler.slow_clients())
     }
 
     /// Transactions that wait for an earlier nonce.
@@ -425,13 +425,13 @@ impl Pool {
         }
     }
 
-    fn forget(&mut self, origin: Origin, waiting: &Waiting) {
+    fn forget(&mut self, origin: Origin, waiting: &PooledTransaction) {
         self.bytes -= waiting.recovered.transaction.raw().len();
         self.by_hash.remove(&waiting.recovered.transaction.hash());
         self.queued.remove(origin, waiting.arrival);
         self.carried.remove(waiting.carrier, waiting.arrival);
         if let Some(sequence) = waiting.sequence {
-            self.turns.remove(origin, sequence);
+            self.scheduler.remove(origin, sequence);
         }
         if let Some(fisco) = waiting.recovered.transaction.fisco() {
             let request = &fisco.request;
@@ -469,9 +469,9 @@ impl Pool {
     /// executable transactions wait, `height` is what it was at the last call, and no quorum votes. No client should lose one to an outage of the sealers.
     pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
         self.standstill
-            .look(now_ms, height, self.turns.len() > 0 && !has_quorum);
+            .update(now_ms, height, self.scheduler.len() > 0 && !has_quorum);
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
-        let is_old = |waiting: &&Waiting| waiting.since_ms.max(self.standstill.last_seen_ms()) < deadline;
+        let is_old = |waiting: &&PooledTransaction| waiting.since_ms.max(self.standstill.last_seen_ms()) < deadline;
         let expired = self.senders.values().flat_map(|queue| {
             let ordered = queue.waiting.values().skip_while(|waiting| !is_old(waiting));
             ordered.chain(queue.unordered.values().filter(is_old))
@@ -496,7 +496,7 @@ impl Pool {
 
     /// Drops what asks for more gas than a transaction may be given now, with what comes after it from the same sender.
     pub fn drop_above_gas(&mut self, limit: u64) {
-        let above = |waiting: &Waiting| waiting.recovered.transaction.gas_limit() > Some(limit);
+        let above = |waiting: &PooledTransaction| waiting.recovered.transaction.gas_limit() > Some(limit);
         let first = self.senders.iter().filter_map(|(sender, queue)| {
             let first = queue.waiting.iter().find(|(_, waiting)| above(waiting));
             first.map(|(nonce, _)| (*sender, *nonce))
@@ -520,7 +520,7 @@ impl Pool {
 
     /// Executable transactions up to so many bytes, also of clients that rest; `is_wanted` chooses by origin and time of arrival.
     pub fn to_gossip(&self, bytes: usize, is_wanted: impl Fn(&Origin, u64) -> bool) -> Vec<(Origin, Recovered)> {
-        let places = self.turns.all().filter_map(|(sender, slot)| {
+        let places = self.scheduler.all().filter_map(|(sender, slot)| {
             let queue = self.senders.get(&sender)?;
             Some((queue.origin, queue.get(&slot)?))
         });
@@ -538,7 +538,7 @@ impl Pool {
     pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
         for (sender, cost) in taken {
             if let Some(queue) = self.senders.get(&sender) {
-                self.turns.charge(queue.origin, cost);
+                self.scheduler.charge(queue.origin, cost);
             }
         }
     }

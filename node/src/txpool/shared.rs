@@ -14,7 +14,7 @@ use super::cost::Cost;
 use super::limits::PoolLimits;
 use super::offer::Offer;
 use super::pool::{Pool, PoolSize};
-use super::turns::Origin;
+use super::scheduler::Origin;
 use crate::clock::Clock;
 use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;

@@ -11,7 +11,7 @@ pub(super) struct Standstill {
 
 impl Standstill {
     /// Notes one look.
-    pub(super) fn look(&mut self, now_ms: u64, height: u64, has_work: bool) {
+    pub(super) fn update(&mut self, now_ms: u64, height: u64, has_work: bool) {
         match self.height.replace(height) == Some(height) && has_work {
             true => self.stood_ms = now_ms,
             false => self.moved_ms = now_ms,
@@ -44,7 +44,7 @@ mod tests {
             (50, 2, true),
         ];
         let durations = looks.map(|(now_ms, height, has_work)| {
-            standstill.look(now_ms, height, has_work);
+            standstill.update(now_ms, height, has_work);
             standstill.duration_ms()
         });
         assert_eq!(durations, [0, 0, 10, 20, 0]);

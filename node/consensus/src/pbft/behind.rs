@@ -82,7 +82,7 @@ impl Pbft {
             .set(self.now, BEHIND_AGAIN_MS, Timer::Behind, &mut self.out);
     }
 
-    pub(super) fn keep_behind_timer(&mut self) {
+    pub(super) fn update_behind_timer(&mut self) {
         if self.is_behind() {
             self.timers
                 .behind
@@ -105,17 +105,18 @@ impl Pbft {
         };
         let now = self.now.monotonic_ms;
         if self
-            .helped_at_ms
+            .certificate_sent_ms
             .get(&sender)
             .is_some_and(|at| now < at.saturating_add(HELP_MS))
         {
             return;
         }
-        if self.helped_at_ms.len() >= SEALERS_MAX {
-            self.helped_at_ms.retain(|_, at| now < at.saturating_add(HELP_MS));
+        if self.certificate_sent_ms.len() >= SEALERS_MAX {
+            self.certificate_sent_ms
+                .retain(|_, at| now < at.saturating_add(HELP_MS));
         }
-        if self.helped_at_ms.len() < SEALERS_MAX {
-            self.helped_at_ms.insert(sender, now);
+        if self.certificate_sent_ms.len() < SEALERS_MAX {
+            self.certificate_sent_ms.insert(sender, now);
             self.send(To::One(sender), &Message::Committed(Committed { certificate }), None);
         }
     }

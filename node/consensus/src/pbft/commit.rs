@@ -7,7 +7,7 @@ use althing_types::{CommitCertificate, NodeId, SealerSet};
 
 use super::candidates::State;
 use super::{Pbft, Phase, VoteCertificate};
-use crate::{Head, Output, Recovered, Slot};
+use crate::{Head, Output, RecoveredHeight, Slot};
 
 impl Pbft {
     /// A certificate of the height in flight, relayed because this node showed that it is behind. One that proves nothing
@@ -21,6 +21,7 @@ impl Pbft {
     /// A quorum of COMMITs decides the height, in whatever view. The block must be at hand and have executed; certified
     /// but executing to something else it halts the group here; certified and unknown it is fetched.
     pub(super) fn rule_decide(&mut self) -> bool {
+        // A sealer that has left the view, or never voted in it, still accepts its decision.
         if self.round.decided.is_none() {
             let Some((view, block)) = self.round.commits.quorum(self.quorum()) else {
                 return false;
@@ -113,9 +114,9 @@ impl Pbft {
     }
 
     /// Records the recovery, if any, under which a synced block was certified, replacing any earlier one for that height.
-    pub(super) fn learn_recovery(&mut self, height: u64, recovery: Option<B256>) {
+    pub(super) fn set_recovery(&mut self, height: u64, recovery: Option<B256>) {
         let known = self.domains.recovered().filter(|known| known.height != height);
-        let learnt = recovery.map(|digest| Recovered { height, digest });
+        let learnt = recovery.map(|digest| RecoveredHeight { height, digest });
         self.domains = self.domains.with(learnt.or(known));
     }
 

@@ -8,9 +8,9 @@ use althing_crypto::{HashFn, NodeKey};
 use althing_types::{FaultModel, NodeId, SealerSet};
 
 use super::faults::Faults;
-use super::future::Future;
-use super::reasons::Reasons;
-use super::round::{Own, OwnChange, Round};
+use super::future::FutureMessages;
+use super::reasons::WorkReasons;
+use super::round::{Round, SentMessage, SentRoundChange};
 use super::timers::Timers;
 use super::{
     Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote, VoteCertificate,
@@ -23,7 +23,7 @@ use crate::{
 
 /// A message signed by this node, which counts locally only once it is durable.
 #[derive(Debug)]
-pub(super) enum Unsaved {
+pub(super) enum UnsavedMessage {
     Vote(Vote),
     RoundChange(RoundChange, Option<Arc<VoteCertificate>>),
 }
@@ -53,15 +53,15 @@ pub struct Pbft {
     pub(super) connected: BTreeSet<NodeId>,
     /// Leaders whose last round ended without a block.
     pub(super) missed: BTreeSet<NodeId>,
-    pub(super) reasons: Reasons,
-    pub(super) future: Future,
+    pub(super) reasons: WorkReasons,
+    pub(super) future: FutureMessages,
     /// The highest height each sealer has been seen at, while above this node's.
     pub(super) ahead: BTreeMap<NodeId, u64>,
     /// When a peer was last sent the head's certificate.
-    pub(super) helped_at_ms: BTreeMap<NodeId, u64>,
+    pub(super) certificate_sent_ms: BTreeMap<NodeId, u64>,
     /// Records of the vote log for heights not reached yet.
     pub(super) log: Vec<SignedRecord>,
-    pub(super) unsaved: BTreeMap<PersistId, Unsaved>,
+    pub(super) unsaved: BTreeMap<PersistId, UnsavedMessage>,
     pub(super) next_persist: u64,
     pub(super) timers: Timers,
     pub(super) out: Vec<Output>,
@@ -89,10 +89,10 @@ impl Pbft {
             round: Round::default(),
             connected: BTreeSet::new(),
             missed: BTreeSet::new(),
-            reasons: Reasons::default(),
-            future: Future::default(),
+            reasons: WorkReasons::default(),
+            future: FutureMessages::default(),
             ahead: BTreeMap::new(),
-            helped_at_ms: BTreeMap::new(),
+            certificate_sent_ms: BTreeMap::new(),
             log: Vec::new(),
             unsaved: BTreeMap::new(),
             next_persist: 0,
@@ -119,7 +119,7 @@ impl Pbft {
                 }
             }
             Input::Persisted(id) => self.on_persisted(id),
-            Input::Built { slot, fresh } => self.on_built(slot, fresh),
+            Input::Built { slot, built } => self.on_built(slot, built),
             Input::Executed { hash, outcome } => self.on_executed(hash, outcome),
             Input::Imported {
                 head,
@@ -128,7 +128,7 @@ impl Pbft {
                 next_sealers,
                 recovery,
             } => {
-                self.learn_recovery(head.height, recovery);
+                self.set_recovery(head.height, recovery);
                 self.on_imported(head, &certificate, &sealers, next_sealers);
             }
             Input::Work { reason, on } => self.on_work(reason, on),
@@ -149,7 +149,7 @@ impl Pbft {
         {
         }
         if !self.halted {
-            self.keep_timers();
+            self.update_timers();
         }
     }
 
@@ -181,7 +181,7 @@ impl Pbft {
     }
 
     /// f + 1: enough that one of them is honest.
-    pub(super) fn one_honest(&self) -> usize {
+    pub(super) fn weak_quorum(&self) -> usize {
         FaultModel::Byzantine.faults_tolerated(self.sealers.len()) + 1
     }
 
@@ -235,7 +235,7 @@ impl Pbft {
         }
     }
 
-    pub(super) fn persist(&mut self, record: impl Into<Record>, unsaved: Option<Unsaved>) -> PersistId {
+    pub(super) fn persist(&mut self, record: impl Into<Record>, unsaved: Option<UnsavedMessage>) -> PersistId {
         let record = record.into();
         let id = PersistId(self.next_persist);
         self.next_persist += 1;
@@ -263,7 +263,7 @@ impl Pbft {
         self.send(To::All, &message, Some(after));
         self.round.own.insert(
             phase,
-            Own {
+            SentMessage {
                 view,
                 message,
                 after: Some(after),
@@ -280,9 +280,9 @@ impl Pbft {
     }
 
     /// Counts this node's own durable vote like anybody's. One of a height already decided is of no use.
-    pub(super) fn count_own(&mut self, unsaved: Unsaved) {
+    pub(super) fn count_own(&mut self, unsaved: UnsavedMessage) {
         match unsaved {
-            Unsaved::Vote(vote) if vote.slot.height == self.round.slot.height => {
+            UnsavedMessage::Vote(vote) if vote.slot.height == self.round.slot.height => {
                 let votes = if vote.phase == Phase::Commit {
                     &mut self.round.commits
                 } else {
@@ -290,10 +290,10 @@ impl Pbft {
                 };
                 votes.add(vote.slot.view, vote.block, &vote.by);
             }
-            Unsaved::RoundChange(change, proof) if change.slot.height == self.round.slot.height => {
+            UnsavedMessage::RoundChange(change, proof) if change.slot.height == self.round.slot.height => {
                 self.round.round_changes.add(change, proof);
             }
-            Unsaved::Vote(_) | Unsaved::RoundChange(..) => {}
+            UnsavedMessage::Vote(_) | UnsavedMessage::RoundChange(..) => {}
         }
     }
 
@@ -325,7 +325,7 @@ impl Pbft {
     }
 
     /// A round change as it is sent: with proof and block for the leader of its view, the signed core for the others.
-    pub(super) fn change_message(&self, own: &OwnChange, for_leader: bool) -> Message {
+    pub(super) fn change_message(&self, own: &SentRoundChange, for_leader: bool) -> Message {
         let claimed = own.change.claim.filter(|_| for_leader);
         Message::RoundChange(Box::new(RoundChangeMessage {
             change: own.change,

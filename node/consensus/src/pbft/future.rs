@@ -17,9 +17,9 @@ const STRANGERS_MAX: usize = 4;
 
 /// The messages, by sender.
 #[derive(Debug, Default)]
-pub(super) struct Future(BTreeMap<NodeId, VecDeque<Message>>);
+pub(super) struct FutureMessages(BTreeMap<NodeId, VecDeque<Message>>);
 
-impl Future {
+impl FutureMessages {
     /// Keeps a message. A round change is kept without proof and block, which its sender repeats.
     pub(super) fn push(&mut self, sender: NodeId, mut message: Message, sealers: &SealerSet) {
         if let Message::RoundChange(change) = &mut message {
@@ -89,7 +89,7 @@ mod tests {
     fn buffered_future_messages_are_bounded_per_sender() {
         let [liar, honest] = [NodeId::new([1; 64]), NodeId::new([2; 64])];
         let sealers = SealerSet::new(vec![liar, honest]);
-        let mut future = Future::default();
+        let mut future = FutureMessages::default();
         future.push(honest, vote(honest, 5, 0), &sealers);
         for view in 0..1_000 {
             future.push(liar, vote(liar, 5, view), &sealers);
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn strangers_cannot_fill_the_buffer() {
         let sealers = SealerSet::new(vec![]);
-        let mut future = Future::default();
+        let mut future = FutureMessages::default();
         for n in 0..100 {
             let stranger = NodeId::new([n; 64]);
             future.push(stranger, vote(stranger, 5, 0), &sealers);
@@ -117,7 +117,7 @@ mod tests {
     fn passed_heights_are_dropped_and_later_ones_kept() {
         let sealer = NodeId::new([1; 64]);
         let sealers = SealerSet::new(vec![sealer]);
-        let mut future = Future::default();
+        let mut future = FutureMessages::default();
         for height in 4..7 {
             future.push(sealer, vote(sealer, height, 0), &sealers);
         }

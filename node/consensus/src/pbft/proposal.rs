@@ -5,13 +5,13 @@ use alloy_primitives::B256;
 use super::candidates::State;
 use super::round::Build;
 use super::{Message, Pbft, Phase, Proposal, SignedRecord};
-use crate::{Evidence, Fresh, Outcome, Output, Reason, Refusal, SignedTag, Slot, Timer};
+use crate::{BuiltBlock, Evidence, Outcome, Output, Refusal, SignedTag, Slot, Timer, WorkReason};
 
 impl Pbft {
-    pub(super) fn on_work(&mut self, reason: Reason, on: bool) {
+    pub(super) fn on_work(&mut self, reason: WorkReason, on: bool) {
         self.reasons.set(reason, on);
         // A block that could not be built before may be possible now.
-        if on && self.round.slot.view == 0 && self.round.fresh.is_none() {
+        if on && self.round.slot.view == 0 && self.round.built.is_none() {
             self.round.build = match self.round.build {
                 Build::Running | Build::Outdated => Build::Outdated,
                 Build::Open | Build::Ended => Build::Open,
@@ -19,7 +19,7 @@ impl Pbft {
         }
     }
 
-    pub(super) fn on_built(&mut self, slot: Slot, fresh: Option<Fresh>) {
+    pub(super) fn on_built(&mut self, slot: Slot, built: Option<BuiltBlock>) {
         let was_asked = slot == self.round.slot && self.round.build != Build::Open;
         if was_asked {
             self.round.build = match self.round.build {
@@ -27,15 +27,15 @@ impl Pbft {
                 _ => Build::Ended,
             };
         }
-        let Some(Fresh {
+        let Some(BuiltBlock {
             candidate,
             next_sealers,
-        }) = fresh
+        }) = built
         else {
             return;
         };
         let extends = candidate.height == slot.height && candidate.parent == self.head.hash;
-        let wanted = was_asked && self.round.fresh.is_none();
+        let wanted = was_asked && self.round.built.is_none();
         if !extends || !wanted {
             if self.round.candidates.get(&candidate.hash).is_none() {
                 self.out.push(Output::Discard(candidate.hash));
@@ -46,7 +46,7 @@ impl Pbft {
         self.round
             .candidates
             .set_state(&candidate.hash, State::Valid(next_sealers));
-        self.round.fresh = Some(candidate.hash);
+        self.round.built = Some(candidate.hash);
     }
 
     /// The leader's turn. In view 0: a block of what waits in the pool, no sooner than the pause after the parent's
@@ -58,9 +58,9 @@ impl Pbft {
             return false;
         }
         if slot.view == 0 {
-            return match self.round.fresh {
+            return match self.round.built {
                 Some(block) => self.propose(block, Vec::new(), None),
-                None => self.reasons.can_build() && self.pause_is_over() && self.ask_for_block(),
+                None => self.reasons.can_build() && self.pause_is_over() && self.request_block(),
             };
         }
         let Some(justification) = self
@@ -70,10 +70,11 @@ impl Pbft {
         else {
             return false;
         };
-        match (justification.highest, self.round.fresh) {
+        // QBFT: the highest prepared block must be proposed again, because it may already be decided.
+        match (justification.highest, self.round.built) {
             (Some((claim, proof)), _) => self.propose(claim.block, justification.changes, Some(proof)),
             (None, Some(block)) => self.propose(block, justification.changes, None),
-            (None, None) => self.ask_for_block(),
+            (None, None) => self.request_block(),
         }
     }
 
@@ -90,7 +91,7 @@ impl Pbft {
         false
     }
 
-    fn ask_for_block(&mut self) -> bool {
+    fn request_block(&mut self) -> bool {
         let slot = self.round.slot;
         if self.round.build != Build::Open {
             return false;
@@ -156,11 +157,13 @@ impl Pbft {
             self.round.round_changes.add(*change, None);
         }
         let block = proposal.candidate.hash;
+        // Recorded before the remaining checks, so that a second proposal after a refused one is still evidence.
         self.round.proposed = Some((view, block, proposal.by));
-        if let Some(reason) = self.objection(&proposal) {
+        if let Some(reason) = self.refusal_of(&proposal) {
             self.refuse(sender, reason);
-            return self.give_up_view();
+            return self.abandon_view();
         }
+        // After a restart the vote log may already bind this node to a block of this view.
         if self.round.accepted.is_some() && !self.faults.stale_view {
             return;
         }
@@ -215,6 +218,7 @@ impl Pbft {
         let from_sealers = round_changes
             .iter()
             .all(|change| self.sealers.contains(&change.by.sealer));
+        // `verify_message` has checked that the senders ascend, so the length counts distinct sealers.
         if !from_sealers || round_changes.len() < self.quorum() {
             return false;
         }
@@ -244,7 +248,7 @@ impl Pbft {
     }
 
     /// Why a justified proposal is not voted for all the same.
-    fn objection(&self, proposal: &Proposal) -> Option<Refusal> {
+    fn refusal_of(&self, proposal: &Proposal) -> Option<Refusal> {
         // The least time that a block can have is acceptable, or a head that is ahead of the clocks would stop the group until they reach it.
         let least = self.head.unix_ms.saturating_add(1);
         let latest = self.now.unix_ms.saturating_add(self.settings.ahead_ms_max).max(least);
@@ -263,7 +267,7 @@ impl Pbft {
         self.round.proposal_seen = true;
         self.execute(block);
         if matches!(self.round.candidates.state(&block), Some(State::Invalid(_))) {
-            return self.give_up_view();
+            return self.abandon_view();
         }
         self.extend_round_timer();
     }
@@ -275,8 +279,9 @@ impl Pbft {
         };
         let known = self.round.candidates.set_state(&block, state);
         let current = self.round.accepted.is_some_and(|(_, accepted)| accepted == block);
+        // No honest sealer prepares an invalid block, so there is no need to wait for the timer.
         if known && invalid && current {
-            self.give_up_view();
+            self.abandon_view();
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
 use althing_types::DecodeError;
 
-use super::wire::{WireCertificate, WireRoundChange, WireSigned, WireVote, at_most_one, exact};
+use super::wire::{WireCertificate, WireRoundChange, WireSigned, WireVote, at_most_one, decode_exact};
 use super::{Proposal, RoundChange, Vote, VoteCertificate, WireError};
 use crate::{Candidate, Record};
 
@@ -128,7 +128,7 @@ impl SignedRecord {
         let (kind, body) = bytes.split_first().ok_or(RecordError::Kind(None))?;
         match *kind {
             KIND_PROPOSED => {
-                let stored: StoredProposal = exact("a proposal record", body)?;
+                let stored: StoredProposal = decode_exact("a proposal record", body)?;
                 Ok(Self::Proposed(Box::new(Proposal {
                     view: stored.view,
                     candidate: stored.candidate,
@@ -137,9 +137,11 @@ impl SignedRecord {
                     certificate: at_most_one(stored.certificate)?,
                 })))
             }
-            KIND_PREPARE => Ok(Self::Prepare(exact::<WireVote>("a prepare record", body)?.try_into()?)),
+            KIND_PREPARE => Ok(Self::Prepare(
+                decode_exact::<WireVote>("a prepare record", body)?.try_into()?,
+            )),
             KIND_COMMIT => {
-                let stored: StoredCommit = exact("a commit record", body)?;
+                let stored: StoredCommit = decode_exact("a commit record", body)?;
                 Ok(Self::Commit {
                     vote: stored.vote.try_into()?,
                     certificate: Arc::new(stored.certificate.try_into()?),
@@ -147,7 +149,7 @@ impl SignedRecord {
                 })
             }
             KIND_ROUND_CHANGE => Ok(Self::RoundChange(
-                exact::<WireRoundChange>("a round change record", body)?.into(),
+                decode_exact::<WireRoundChange>("a round change record", body)?.into(),
             )),
             kind => Err(RecordError::Kind(Some(kind))),
         }

@@ -13,7 +13,7 @@ use crate::{PersistId, Slot};
 
 /// A message this node signed, re-sent as it is.
 #[derive(Debug)]
-pub(super) struct Own {
+pub(super) struct SentMessage {
     pub(super) view: u64,
     pub(super) message: Message,
     /// The record it must wait for; none when it was read from the log.
@@ -22,7 +22,7 @@ pub(super) struct Own {
 
 /// This node's latest round change.
 #[derive(Clone, Debug)]
-pub(super) struct OwnChange {
+pub(super) struct SentRoundChange {
     pub(super) change: RoundChange,
     pub(super) proof: Option<Arc<VoteCertificate>>,
     pub(super) after: Option<PersistId>,
@@ -51,12 +51,12 @@ pub(super) struct Round {
     /// Proof that the height is decided, from commits or from a relayed certificate.
     pub(super) decided: Option<Arc<VoteCertificate>>,
     /// The newest message of each phase that this node signed.
-    pub(super) own: BTreeMap<Phase, Own>,
-    pub(super) own_change: Option<OwnChange>,
+    pub(super) own: BTreeMap<Phase, SentMessage>,
+    pub(super) own_change: Option<SentRoundChange>,
     /// The building of this view's block.
     pub(super) build: Build,
     /// The block built for the current slot.
-    pub(super) fresh: Option<B256>,
+    pub(super) built: Option<B256>,
     /// Candidates whose block stands in the vote log already.
     pub(super) logged: Vec<B256>,
     /// Whether the decided block was asked of sync.
@@ -80,7 +80,7 @@ impl Round {
     pub(super) fn needed(&self) -> Vec<B256> {
         let lock = self.lock.as_ref().map(|lock| lock.block);
         let decided = self.decided.as_ref().map(|certificate| certificate.block);
-        [self.accepted.map(|(_, block)| block), lock, decided, self.fresh]
+        [self.accepted.map(|(_, block)| block), lock, decided, self.built]
             .into_iter()
             .flatten()
             .collect()

@@ -1,9 +1,9 @@
 //! Leaving a view: round changes given and taken.
 
-use super::core::Unsaved;
+use super::core::UnsavedMessage;
 use super::round::Build;
-use super::round::OwnChange;
-use super::round_changes::Added;
+use super::round::SentRoundChange;
+use super::round_changes::Insertion;
 use super::{Pbft, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedRecord};
 use crate::{Evidence, Output, Refusal, SignedTag, Slot, To};
 
@@ -19,6 +19,7 @@ impl Pbft {
             return self.refuse(sender, Refusal::NotASealer);
         }
         let view = change.slot.view;
+        // View 0 is entered without a round change, and a lock can only come from an earlier view.
         let possible = view > 0 && change.claim.is_none_or(|claim| claim.view < view);
         let proven = certificate
             .as_deref()
@@ -26,12 +27,12 @@ impl Pbft {
         if !possible || !proven {
             return self.refuse(sender, Refusal::Unjustified);
         }
-        // Only who leads that view needs the block, and only with its proof: nobody fills this node with blocks.
+        // Only the leader of that view needs the block. Without the proof a sealer could fill this node with blocks.
         let leads = self.sealers.leader(change.slot.height, view) == Some(&self.me);
         if let Some(candidate) = candidate.filter(|_| leads && certificate.is_some() && view >= self.round.slot.view) {
             self.hold(&candidate, view);
         }
-        if let Added::Conflict(first) = self.round.round_changes.add(change, certificate) {
+        if let Insertion::Conflict(first) = self.round.round_changes.add(change, certificate) {
             let evidence = self.conflicting_changes(&first, &change);
             self.out.push(Output::Evidence(Box::new(evidence)));
         }
@@ -54,7 +55,7 @@ impl Pbft {
     /// f + 1 distinct sealers in higher views: at least one honest sealer has given up this one. Going to the view that
     /// all f + 1 have reached leaves nobody behind, and a single liar moves nobody, however huge its view.
     pub(super) fn rule_jump(&mut self) -> bool {
-        match self.round.round_changes.view_reached_by(self.one_honest()) {
+        match self.round.round_changes.view_reached_by(self.weak_quorum()) {
             Some(view) if view > self.round.slot.view => {
                 self.enter_view(view);
                 true
@@ -64,7 +65,7 @@ impl Pbft {
     }
 
     /// The round leads nowhere: a bad proposal, or the timer.
-    pub(super) fn give_up_view(&mut self) {
+    pub(super) fn abandon_view(&mut self) {
         if self.may_vote() {
             self.enter_view(self.round.slot.view.saturating_add(1));
         }
@@ -81,7 +82,7 @@ impl Pbft {
         round.accepted = None;
         round.proposed = None;
         round.build = Build::Open;
-        round.fresh = None;
+        round.built = None;
         self.timers.end_round(&mut self.out);
     }
 
@@ -95,15 +96,16 @@ impl Pbft {
             height: self.round.slot.height,
             view,
         };
+        // The locked block may be decided elsewhere. Any quorum of round changes includes an honest claim of it.
         let lock = self.round.lock.clone();
         let claim = lock.as_ref().map(|lock| PreparedClaim {
             view: lock.slot.view,
             block: lock.block,
         });
         let change = self.sign_change(slot, claim);
-        let unsaved = Unsaved::RoundChange(change, lock.clone());
+        let unsaved = UnsavedMessage::RoundChange(change, lock.clone());
         let id = self.persist(SignedRecord::RoundChange(change), Some(unsaved));
-        self.round.own_change = Some(OwnChange {
+        self.round.own_change = Some(SentRoundChange {
             change,
             proof: lock,
             after: Some(id),

@@ -11,7 +11,7 @@ use super::{PreparedClaim, RoundChange, VoteCertificate};
 
 /// The result of adding a round change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Added {
+pub(super) enum Insertion {
     /// Kept, or completed by its proof.
     Kept,
     /// Its sender has been in a higher view.
@@ -40,21 +40,21 @@ pub(super) struct Justification {
 }
 
 impl RoundChanges {
-    pub(super) fn add(&mut self, change: RoundChange, proof: Option<Arc<VoteCertificate>>) -> Added {
+    pub(super) fn add(&mut self, change: RoundChange, proof: Option<Arc<VoteCertificate>>) -> Insertion {
         match self.0.get_mut(&change.by.sealer) {
-            Some(entry) if entry.change.slot.view > change.slot.view => Added::Old,
+            Some(entry) if entry.change.slot.view > change.slot.view => Insertion::Old,
             Some(entry) if entry.change.slot.view == change.slot.view => {
                 if entry.change.claim != change.claim {
-                    return Added::Conflict(entry.change);
+                    return Insertion::Conflict(entry.change);
                 }
                 if entry.proof.is_none() {
                     entry.proof = proof;
                 }
-                Added::Kept
+                Insertion::Kept
             }
             _ => {
                 self.0.insert(change.by.sealer, Entry { change, proof });
-                Added::Kept
+                Insertion::Kept
             }
         }
     }

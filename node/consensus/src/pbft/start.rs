@@ -6,8 +6,8 @@ use alloy_primitives::B256;
 use althing_types::SealerSet;
 
 use super::candidates::State;
-use super::core::Unsaved;
-use super::round::{Own, OwnChange, Round};
+use super::core::UnsavedMessage;
+use super::round::{Round, SentMessage, SentRoundChange};
 use super::{Message, Pbft, Phase, Proposal, RoundChange, SignedRecord, Vote, VoteCertificate};
 use crate::{Candidate, Head, Output, Record, Start};
 
@@ -22,10 +22,10 @@ impl Pbft {
             now,
             ..
         } = self;
-        let fresh = Self::new(key.clone(), *hash, B256::ZERO, *settings).with_faults(*faults);
+        let initial = Self::new(key.clone(), *hash, B256::ZERO, *settings).with_faults(*faults);
         let domains = domains.with(start.recovered);
         let now = *now;
-        for timer in std::mem::replace(self, fresh).timers.running() {
+        for timer in std::mem::replace(self, initial).timers.running() {
             self.out.push(Output::Cancel { timer });
         }
         self.now = now;
@@ -33,7 +33,7 @@ impl Pbft {
         self.started = true;
         self.restore_abstention(&start);
         for record in Record::in_force(start.log) {
-            // Skipping a record could make this node sign twice, and `Record::decode` has validated it.
+            // Skipping a record could make this node sign twice, and `Protocol::decode_record` has validated it.
             #[allow(clippy::expect_used, reason = "the panic halts the group")]
             self.log
                 .push(SignedRecord::decode(&record.encode()).expect("a record of PBFT"));
@@ -55,7 +55,7 @@ impl Pbft {
     pub(super) fn enter_height(&mut self, head: Head, sealers: SealerSet) {
         let height = head.height.saturating_add(1);
         if self.round.timed_out {
-            self.reasons.round_was_fruitless();
+            self.reasons.count_timeout();
         }
         self.head = head;
         self.sealers = sealers;
@@ -102,7 +102,7 @@ impl Pbft {
         let message = Message::Proposal(Box::new(proposal));
         self.round.own.insert(
             Phase::Propose,
-            Own {
+            SentMessage {
                 view,
                 message,
                 after: None,
@@ -112,10 +112,10 @@ impl Pbft {
 
     fn restore_vote(&mut self, vote: Vote) {
         self.reach(vote.slot.view);
-        self.count_own(Unsaved::Vote(vote));
+        self.count_own(UnsavedMessage::Vote(vote));
         self.round.own.insert(
             vote.phase,
-            Own {
+            SentMessage {
                 view: vote.slot.view,
                 message: Message::Vote(vote),
                 after: None,
@@ -139,8 +139,8 @@ impl Pbft {
                 .claim
                 .is_some_and(|claim| claim.view == lock.slot.view && claim.block == lock.block)
         });
-        self.count_own(Unsaved::RoundChange(change, proof.clone()));
-        self.round.own_change = Some(OwnChange {
+        self.count_own(UnsavedMessage::RoundChange(change, proof.clone()));
+        self.round.own_change = Some(SentRoundChange {
             change,
             proof,
             after: None,

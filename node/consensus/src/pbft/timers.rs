@@ -9,11 +9,11 @@ use crate::{Now, Output, PersistId, Settings, Timer, To};
 
 /// One timer, with the moment it was set to. A wake that comes early (rounding) or late (overtaken) is known as such.
 #[derive(Debug, Default)]
-pub(super) struct Alarm {
+pub(super) struct Deadline {
     due_ms: Option<u64>,
 }
 
-impl Alarm {
+impl Deadline {
     pub(super) fn set(&mut self, now: Now, after_ms: u64, timer: Timer, out: &mut Vec<Output>) {
         self.due_ms = Some(now.monotonic_ms.saturating_add(after_ms));
         out.push(Output::Timer { timer, after_ms });
@@ -57,10 +57,10 @@ impl Alarm {
 
 #[derive(Debug, Default)]
 pub(super) struct Timers {
-    pub(super) round: Alarm,
-    pub(super) seal: Alarm,
-    pub(super) resend: Alarm,
-    pub(super) behind: Alarm,
+    pub(super) round: Deadline,
+    pub(super) seal: Deadline,
+    pub(super) resend: Deadline,
+    pub(super) behind: Deadline,
 }
 
 impl Timers {
@@ -91,7 +91,7 @@ impl Timers {
 
 impl Pbft {
     /// Brings the timers in line with the state, after the rules.
-    pub(super) fn keep_timers(&mut self) {
+    pub(super) fn update_timers(&mut self) {
         if self.round_timer_runs() {
             let after_ms = self.round_ms();
             self.timers
@@ -108,7 +108,7 @@ impl Pbft {
         } else {
             self.timers.resend.cancel(Timer::Resend, &mut self.out);
         }
-        self.keep_behind_timer();
+        self.update_behind_timer();
     }
 
     /// The round timer runs only when a valid proposal was seen at this height, or an executable transaction forwarded to
@@ -116,7 +116,7 @@ impl Pbft {
     /// there (PBFT 4.5.2): a node that cannot reach the others does not run away from them, view after view.
     fn round_timer_runs(&self) -> bool {
         let view = self.round.slot.view;
-        let changed = self.round.round_changes.count_from(view.max(1)) >= self.one_honest();
+        let changed = self.round.round_changes.count_from(view.max(1)) >= self.weak_quorum();
         let reason = self.round.proposal_seen || self.reasons.wait_for_leader() || changed;
         let together = view == 0 || self.round.accepted.is_some() || self.present_from(view) >= self.quorum();
         self.may_vote() && reason && together
@@ -178,7 +178,7 @@ impl Pbft {
         if let Some(leader) = self.leader().filter(|leader| *leader != self.me) {
             self.missed.insert(leader);
         }
-        self.give_up_view();
+        self.abandon_view();
     }
 
     /// In a later view, where the network or the leader has failed before, what this node said there is repeated: a round

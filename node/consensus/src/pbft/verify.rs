@@ -9,7 +9,7 @@ use crate::{Domains, Slot, Verified};
 
 /// Why a message is refused before the consensus sees it. Only a liar sends such a message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Refused {
+pub enum VerifyError {
     /// A signature that does not hold.
     #[error("the {what} of height {height} view {view} is not signed by {}", sealer.short())]
     Signature {
@@ -40,7 +40,7 @@ pub enum Refused {
     },
 }
 
-impl Refused {
+impl VerifyError {
     /// A short fixed name, for metric labels.
     pub const fn name(&self) -> &'static str {
         match self {
@@ -56,8 +56,12 @@ impl Refused {
 ///
 /// It needs no sealer set: senders are named by nodeID, and whether they seal at that height is judged by `step`, which
 /// knows the set. So a message of a height to come is verified like any other.
-pub fn verify_message(message: Message, suite: &dyn Suite, domains: impl Into<Domains>) -> Result<Verified, Refused> {
-    let check = Check {
+pub fn verify_message(
+    message: Message,
+    suite: &dyn Suite,
+    domains: impl Into<Domains>,
+) -> Result<Verified, VerifyError> {
+    let check = Verifier {
         suite,
         domains: domains.into(),
     };
@@ -72,12 +76,12 @@ pub fn verify_message(message: Message, suite: &dyn Suite, domains: impl Into<Do
     Ok(Verified::new(message))
 }
 
-struct Check<'a> {
+struct Verifier<'a> {
     suite: &'a dyn Suite,
     domains: Domains,
 }
 
-impl Check<'_> {
+impl Verifier<'_> {
     fn digest(&self, Slot { height, view }: Slot, phase: Phase, subject: B256) -> B256 {
         Tag {
             genesis: self.domains.at(height, self.suite.hash_fn()),
@@ -89,9 +93,9 @@ impl Check<'_> {
         .digest(self.suite.hash_fn())
     }
 
-    fn signed(&self, what: &'static str, slot: Slot, digest: &B256, by: &SignedBy) -> Result<(), Refused> {
+    fn signed(&self, what: &'static str, slot: Slot, digest: &B256, by: &SignedBy) -> Result<(), VerifyError> {
         let Slot { height, view } = slot;
-        let bad = |_| Refused::Signature {
+        let bad = |_| VerifyError::Signature {
             what,
             height,
             view,
@@ -102,17 +106,24 @@ impl Check<'_> {
             .map_err(bad)
     }
 
-    fn signature(&self, what: &'static str, slot: Slot, p: Phase, block: B256, by: &SignedBy) -> Result<(), Refused> {
+    fn signature(
+        &self,
+        what: &'static str,
+        slot: Slot,
+        p: Phase,
+        block: B256,
+        by: &SignedBy,
+    ) -> Result<(), VerifyError> {
         self.signed(what, slot, &self.digest(slot, p, block), by)
     }
 
-    fn certificate(&self, what: &'static str, phase: Phase, certificate: &VoteCertificate) -> Result<(), Refused> {
+    fn certificate(&self, what: &'static str, phase: Phase, certificate: &VoteCertificate) -> Result<(), VerifyError> {
         let slot @ Slot { height, view } = certificate.slot;
         if certificate.phase != phase {
-            return Err(Refused::Foreign { what, height, view });
+            return Err(VerifyError::Foreign { what, height, view });
         }
         if !certificate.is_ordered() {
-            return Err(Refused::Unordered { what, height, view });
+            return Err(VerifyError::Unordered { what, height, view });
         }
         let digest = self.digest(slot, phase, certificate.block);
         certificate
@@ -121,12 +132,12 @@ impl Check<'_> {
             .try_for_each(|by| self.signed(what, slot, &digest, by))
     }
 
-    fn round_change(&self, change: &RoundChange) -> Result<(), Refused> {
+    fn round_change(&self, change: &RoundChange) -> Result<(), VerifyError> {
         let subject = change.subject(self.suite.hash_fn());
         self.signature("round change", change.slot, Phase::RoundChange, subject, &change.by)
     }
 
-    fn round_change_message(&self, message: &RoundChangeMessage) -> Result<(), Refused> {
+    fn round_change_message(&self, message: &RoundChangeMessage) -> Result<(), VerifyError> {
         let what = "prepared certificate";
         let change = &message.change;
         let Slot { height, view } = change.slot;
@@ -141,12 +152,12 @@ impl Check<'_> {
                     && certificate.block == claim.block
             });
             if !claimed {
-                return Err(Refused::Foreign { what, height, view });
+                return Err(VerifyError::Foreign { what, height, view });
             }
             self.certificate(what, Phase::Prepare, certificate)?;
         }
         match &message.candidate {
-            Some(candidate) if candidate.height != height => Err(Refused::Foreign {
+            Some(candidate) if candidate.height != height => Err(VerifyError::Foreign {
                 what: "block",
                 height,
                 view,
@@ -155,19 +166,19 @@ impl Check<'_> {
         }
     }
 
-    fn proposal(&self, proposal: &Proposal) -> Result<(), Refused> {
+    fn proposal(&self, proposal: &Proposal) -> Result<(), VerifyError> {
         let slot @ Slot { height, view } = proposal.slot();
         let block = proposal.candidate.hash;
         self.signature("proposal", slot, Phase::Propose, block, &proposal.by)?;
         if !proposal.round_changes.is_sorted_by(|a, b| a.by.sealer < b.by.sealer) {
-            return Err(Refused::Unordered {
+            return Err(VerifyError::Unordered {
                 what: "round changes",
                 height,
                 view,
             });
         }
         if proposal.round_changes.iter().any(|change| change.slot != slot) {
-            return Err(Refused::Foreign {
+            return Err(VerifyError::Foreign {
                 what: "round change",
                 height,
                 view,
@@ -179,7 +190,7 @@ impl Check<'_> {
             .try_for_each(|change| self.round_change(change))?;
         if let Some(certificate) = &proposal.certificate {
             if certificate.slot.height != height || certificate.slot.view >= view || certificate.block != block {
-                return Err(Refused::Foreign {
+                return Err(VerifyError::Foreign {
                     what: "prepared certificate",
                     height,
                     view,

@@ -14,7 +14,7 @@ const VIEWS_MAX: usize = 8;
 
 /// The result of adding a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Added {
+pub(super) enum Insertion {
     /// It counts.
     New,
     /// It was known, or is older than what is kept.
@@ -32,13 +32,13 @@ pub(super) struct Votes {
 
 impl Votes {
     /// Takes a vote of a sealer of this height.
-    pub(super) fn add(&mut self, view: u64, block: B256, by: &SignedBy) -> Added {
+    pub(super) fn add(&mut self, view: u64, block: B256, by: &SignedBy) -> Insertion {
         let views = self.by_sealer.entry(by.sealer).or_default();
         if let Some(first) = views.get(&view) {
             return if first.subject == block {
-                Added::Old
+                Insertion::Old
             } else {
-                Added::Conflict(*first)
+                Insertion::Conflict(*first)
             };
         }
         if views.len() >= VIEWS_MAX {
@@ -53,7 +53,7 @@ impl Votes {
                         }
                     }
                 }
-                _ => return Added::Old,
+                _ => return Insertion::Old,
             }
         }
         views.insert(
@@ -64,7 +64,7 @@ impl Votes {
             },
         );
         *self.counts.entry((view, block)).or_default() += 1;
-        Added::New
+        Insertion::New
     }
 
     /// The sealers that voted in this view or a later one.
@@ -123,11 +123,11 @@ mod tests {
     fn first_vote_in_a_view_counts_and_second_conflicts() {
         let (a, b) = (B256::repeat_byte(1), B256::repeat_byte(2));
         let mut votes = Votes::default();
-        assert_eq!(votes.add(0, a, &by(1)), Added::New);
-        assert_eq!(votes.add(0, a, &by(1)), Added::Old);
+        assert_eq!(votes.add(0, a, &by(1)), Insertion::New);
+        assert_eq!(votes.add(0, a, &by(1)), Insertion::Old);
         assert_eq!(
             votes.add(0, b, &by(1)),
-            Added::Conflict(SignedTag {
+            Insertion::Conflict(SignedTag {
                 subject: a,
                 signature: [1; 64]
             })
@@ -145,7 +145,7 @@ mod tests {
         }
         assert_eq!(votes.count(0, block), 1, "the other sealer's vote stands");
         assert_eq!(votes.counts.len(), VIEWS_MAX + 1);
-        assert_eq!(votes.add(1, block, &by(1)), Added::Old, "too old to be kept");
+        assert_eq!(votes.add(1, block, &by(1)), Insertion::Old, "too old to be kept");
     }
 
     #[test]

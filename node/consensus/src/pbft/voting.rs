@@ -5,8 +5,8 @@ use std::sync::Arc;
 use alloy_primitives::B256;
 
 use super::candidates::State;
-use super::core::Unsaved;
-use super::votes::Added;
+use super::core::UnsavedMessage;
+use super::votes::Insertion;
 use super::{Message, Pbft, Phase, SignedRecord, Vote};
 use crate::{Evidence, Output, Refusal, SignedTag, Slot};
 
@@ -24,7 +24,7 @@ impl Pbft {
             // COMMITs of any view may still complete a certificate.
             _ => self.round.commits.add(view, vote.block, &vote.by),
         };
-        if let Added::Conflict(first) = added {
+        if let Insertion::Conflict(first) = added {
             let second = SignedTag {
                 subject: vote.block,
                 signature: vote.by.signature,
@@ -45,6 +45,7 @@ impl Pbft {
         let Some((view, block)) = self.round.accepted else {
             return false;
         };
+        // Execution comes before PREPARE, so a certificate also proves that a quorum computed the same state.
         if !self.may_vote() || !matches!(self.round.candidates.state(&block), Some(State::Valid(_))) {
             return false;
         }
@@ -84,7 +85,7 @@ impl Pbft {
     /// Durable before PREPARE leaves: the vote.
     fn cast_prepare(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Prepare, view, block);
-        let id = self.persist(SignedRecord::Prepare(vote), Some(Unsaved::Vote(vote)));
+        let id = self.persist(SignedRecord::Prepare(vote), Some(UnsavedMessage::Vote(vote)));
         self.send_own(Phase::Prepare, view, Message::Vote(vote), id);
     }
 
@@ -96,6 +97,7 @@ impl Pbft {
             view,
         };
         let certificate = Arc::new(self.round.prepares.certificate(slot, Phase::Prepare, block));
+        // A block is written once per height: later locks on it refer to the first record.
         let logged = self.round.logged.contains(&block);
         let candidate = self.round.candidates.get(&block).filter(|_| !logged).cloned();
         let record = SignedRecord::Commit {
@@ -103,7 +105,7 @@ impl Pbft {
             certificate: certificate.clone(),
             candidate,
         };
-        let id = self.persist(record, Some(Unsaved::Vote(vote)));
+        let id = self.persist(record, Some(UnsavedMessage::Vote(vote)));
         self.round.lock = Some(certificate);
         if !logged {
             self.round.logged.push(block);

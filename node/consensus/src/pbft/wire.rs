@@ -12,7 +12,7 @@ use super::{
     Committed, Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Vote,
     VoteCertificate, verify_message,
 };
-use crate::{BlockRole, Blocks, Candidate, Domains, Limits, MessageRefusal, Slot, Unverified, Verified};
+use crate::{BlockDecoder, BlockRole, Candidate, Domains, Limits, MessageRefusal, Slot, Unverified, Verified};
 
 /// Bytes one signature with its sealer takes, and one round change, rounded up.
 const SIGNED_BY_BYTES: usize = 160;
@@ -208,7 +208,7 @@ impl TryFrom<WireCertificate> for VoteCertificate {
             block,
             votes,
         } = certificate;
-        few("a certificate", votes.len())?;
+        check_count("a certificate", votes.len())?;
         let votes = votes.into_iter().map(Into::into).collect();
         Ok(Self {
             slot: Slot { height, view },
@@ -266,7 +266,7 @@ impl From<&Proposal> for WireProposal {
     }
 }
 
-fn few(what: &'static str, found: usize) -> Result<(), WireError> {
+fn check_count(what: &'static str, found: usize) -> Result<(), WireError> {
     if found > SEALERS_MAX {
         Err(WireError::TooMany { what, found })
     } else {
@@ -288,7 +288,7 @@ pub(super) fn at_most_one(certificates: Vec<WireCertificate>) -> Result<Option<A
         .transpose()
 }
 
-fn claimed_block(bytes: Bytes, claimed: B256, blocks: &dyn Blocks) -> Result<Candidate, WireError> {
+fn claimed_block(bytes: Bytes, claimed: B256, blocks: &dyn BlockDecoder) -> Result<Candidate, WireError> {
     let candidate = Candidate::describe(bytes, blocks).ok_or(WireError::Block)?;
     match candidate.hash {
         found if found != claimed => Err(WireError::OtherBlock { found, claimed }),
@@ -335,10 +335,10 @@ pub(super) fn read_message(bytes: &[u8], limits: Limits) -> Result<ParsedMessage
     althing_types::codec::bounded("a consensus message", bytes, message_bytes_max(limits))?;
     let (kind, body) = bytes.split_first().ok_or(WireError::Kind(None))?;
     Ok(ParsedMessage(match *kind {
-        KIND_PROPOSAL => Wire::Proposal(exact("a proposal", body)?),
-        KIND_VOTE => Wire::Vote(exact("a vote", body)?),
-        KIND_ROUND_CHANGE => Wire::RoundChange(exact("a round change", body)?),
-        KIND_COMMITTED => Wire::Committed(exact("a commit certificate", body)?),
+        KIND_PROPOSAL => Wire::Proposal(decode_exact("a proposal", body)?),
+        KIND_VOTE => Wire::Vote(decode_exact("a vote", body)?),
+        KIND_ROUND_CHANGE => Wire::RoundChange(decode_exact("a round change", body)?),
+        KIND_COMMITTED => Wire::Committed(decode_exact("a commit certificate", body)?),
         kind => return Err(WireError::Kind(Some(kind))),
     }))
 }
@@ -377,7 +377,7 @@ impl Unverified for ParsedMessage {
     fn verify(
         self: Box<Self>,
         recovery: Option<B256>,
-        blocks: &dyn Blocks,
+        blocks: &dyn BlockDecoder,
         suite: &dyn Suite,
         domains: Domains,
     ) -> Result<Verified, MessageRefusal> {
@@ -401,10 +401,10 @@ impl From<WireError> for MessageRefusal {
 
 impl ParsedMessage {
     /// Decodes the block and compares it with the hash in the message.
-    fn describe(self, blocks: &dyn Blocks) -> Result<Message, WireError> {
+    fn describe(self, blocks: &dyn BlockDecoder) -> Result<Message, WireError> {
         match self.0 {
             Wire::Proposal(wire) => {
-                few("a proposal", wire.round_changes.len())?;
+                check_count("a proposal", wire.round_changes.len())?;
                 Ok(Message::Proposal(Box::new(Proposal {
                     view: wire.view,
                     candidate: claimed_block(wire.block, wire.hash, blocks)?,
@@ -434,10 +434,10 @@ impl ParsedMessage {
 }
 
 /// Decodes a whole message without verifying it.
-pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn Blocks) -> Result<Message, WireError> {
+pub fn decode_message(bytes: &[u8], limits: Limits, blocks: &dyn BlockDecoder) -> Result<Message, WireError> {
     read_message(bytes, limits)?.describe(blocks)
 }
 
-pub(super) fn exact<T: Decodable>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError> {
+pub(super) fn decode_exact<T: Decodable>(what: &'static str, bytes: &[u8]) -> Result<T, DecodeError> {
     alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed(what, e))
 }

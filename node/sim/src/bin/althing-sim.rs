@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use althing_sim::{Counts, Options, Planted, Report, run};
+use althing_sim::{Counts, Options, PlantedBug, Report, run};
 use clap::{Parser, ValueEnum};
 
 /// Runs the consensus under seeded faults and liars, and checks its invariants.
@@ -21,14 +21,14 @@ struct Arguments {
     replay: Option<u64>,
     /// Plant a mistake, to see that it is found.
     #[arg(long, value_enum)]
-    planted: Option<Mistake>,
+    planted: Option<BugName>,
     /// Threads to run on; by default one for each processor.
     #[arg(long)]
     threads: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
-enum Mistake {
+enum BugName {
     QuorumTooSmall,
     LockNotPersisted,
     SignatureUnchecked,
@@ -37,15 +37,15 @@ enum Mistake {
     BodyUnchecked,
 }
 
-impl From<Mistake> for Planted {
-    fn from(mistake: Mistake) -> Self {
+impl From<BugName> for PlantedBug {
+    fn from(mistake: BugName) -> Self {
         match mistake {
-            Mistake::QuorumTooSmall => Self::QuorumTooSmall,
-            Mistake::LockNotPersisted => Self::LockNotPersisted,
-            Mistake::SignatureUnchecked => Self::SignatureUnchecked,
-            Mistake::StaleView => Self::StaleView,
-            Mistake::UnjustifiedView => Self::UnjustifiedView,
-            Mistake::BodyUnchecked => Self::BodyUnchecked,
+            BugName::QuorumTooSmall => Self::QuorumTooSmall,
+            BugName::LockNotPersisted => Self::LockNotPersisted,
+            BugName::SignatureUnchecked => Self::SignatureUnchecked,
+            BugName::StaleView => Self::StaleView,
+            BugName::UnjustifiedView => Self::UnjustifiedView,
+            BugName::BodyUnchecked => Self::BodyUnchecked,
         }
     }
 }
@@ -117,7 +117,7 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
 
 /// Totals across all threads.
 #[derive(Default)]
-struct Sum {
+struct Totals {
     runs: u64,
     events: u64,
     blocks: u64,
@@ -132,7 +132,7 @@ struct Sum {
 fn run_all(arguments: &Arguments, options: &Options) -> std::io::Result<ExitCode> {
     let began = Instant::now();
     let next = AtomicU64::new(arguments.seeds.start);
-    let sum = Mutex::new(Sum::default());
+    let sum = Mutex::new(Totals::default());
     let available = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let threads = arguments.threads.unwrap_or(available).max(1);
     std::thread::scope(|scope| {
@@ -162,8 +162,8 @@ fn run_all(arguments: &Arguments, options: &Options) -> std::io::Result<ExitCode
     })
 }
 
-fn summary(out: &mut impl Write, sum: &Sum, threads: usize, seconds: f64) -> std::io::Result<()> {
-    let Sum {
+fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> std::io::Result<()> {
+    let Totals {
         runs, events, blocks, ..
     } = *sum;
     let (rate, slowest) = (runs as f64 / seconds, sum.slowest_ms as f64 / 1_000.0);
@@ -189,7 +189,7 @@ fn summary(out: &mut impl Write, sum: &Sum, threads: usize, seconds: f64) -> std
     }
 }
 
-fn add(sum: &Mutex<Sum>, report: &Report, arguments: &Arguments) {
+fn add(sum: &Mutex<Totals>, report: &Report, arguments: &Arguments) {
     let mut sum = sum.lock().unwrap_or_else(PoisonError::into_inner);
     sum.runs += 1;
     sum.traces = sum.traces.wrapping_add(report.trace_hash);

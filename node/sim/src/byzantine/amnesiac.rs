@@ -6,7 +6,7 @@ use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Message, Phase};
 
-use super::{Liar, Said, Whom, World};
+use super::{Liar, LiarContext, Outbox, Recipient};
 
 /// The bound on remembered echoes, which keep several amnesiacs from echoing each other indefinitely.
 const ECHOES_MAX: usize = 64;
@@ -28,36 +28,36 @@ impl Amnesiac {
 }
 
 impl Liar for Amnesiac {
-    fn outgoing(&mut self, world: &mut World<'_>, to: Whom, message: &Message, bytes: Bytes) -> Said {
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
         match message {
-            Message::RoundChange(change) => vec![(to, world.round_change(change.change.slot, None, None))],
+            Message::RoundChange(change) => vec![(to, context.round_change(change.change.slot, None, None))],
             Message::Proposal(proposal) if proposal.view > 0 => {
                 // Hides the round changes that claim something, as far as that leaves a quorum, and proposes afresh.
                 let mut changes = proposal.round_changes.clone();
                 changes.retain(|change| change.claim.is_none());
-                let fresh = world.block().candidate(world.hash);
-                vec![(to, world.proposal(proposal.view, fresh, changes, None)), (to, bytes)]
+                let fresh = context.block().candidate(context.hash);
+                vec![(to, context.proposal(proposal.view, fresh, changes, None)), (to, bytes)]
             }
             _ => vec![(to, bytes)],
         }
     }
 
-    fn incoming(&mut self, world: &mut World<'_>, message: &Message) -> Said {
+    fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
         let (slot, block) = match message {
             Message::Proposal(proposal) => (proposal.slot(), proposal.candidate.hash),
             Message::Vote(vote) => (vote.slot, vote.block),
-            Message::RoundChange(change) if world.dice.per_mille(300) => {
+            Message::RoundChange(change) if context.random.per_mille(300) => {
                 if !self.echoes(change.change.slot, None) {
                     return Vec::new();
                 }
-                return vec![(Whom::All, world.round_change(change.change.slot, None, None))];
+                return vec![(Recipient::All, context.round_change(change.change.slot, None, None))];
             }
             _ => return Vec::new(),
         };
-        if !world.dice.per_mille(400) || !self.echoes(slot, Some(block)) {
+        if !context.random.per_mille(400) || !self.echoes(slot, Some(block)) {
             return Vec::new();
         }
-        let votes = [Phase::Prepare, Phase::Commit].map(|phase| world.vote(slot, phase, block));
-        votes.into_iter().map(|vote| (Whom::All, vote)).collect()
+        let votes = [Phase::Prepare, Phase::Commit].map(|phase| context.vote(slot, phase, block));
+        votes.into_iter().map(|vote| (Recipient::All, vote)).collect()
     }
 }

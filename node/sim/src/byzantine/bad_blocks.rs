@@ -3,7 +3,7 @@
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::Message;
 
-use super::{Liar, Said, Whom, World};
+use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::block::Block;
 
 /// Spoils most of its proposals.
@@ -11,14 +11,14 @@ use crate::block::Block;
 pub struct BadBlocks;
 
 impl Liar for BadBlocks {
-    fn outgoing(&mut self, world: &mut World<'_>, to: Whom, message: &Message, bytes: Bytes) -> Said {
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
         let Message::Proposal(proposal) = message else {
             return vec![(to, bytes)];
         };
         let Some(block) = Block::decode(&proposal.candidate.bytes) else {
             return vec![(to, bytes)];
         };
-        let bad = match world.dice.below(6) {
+        let bad = match context.random.below(6) {
             0 => Block { corrupt: true, ..block },
             1 => Block {
                 unix_ms: block.unix_ms + 60_000,
@@ -42,7 +42,7 @@ impl Liar for BadBlocks {
         let changes = proposal.round_changes.clone();
         vec![(
             to,
-            world.proposal(proposal.view, bad.candidate(world.hash), changes, certificate),
+            context.proposal(proposal.view, bad.candidate(context.hash), changes, certificate),
         )]
     }
 }

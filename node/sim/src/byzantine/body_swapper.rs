@@ -4,7 +4,7 @@
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, encode_message};
 
-use super::{Liar, Said, Whom, World};
+use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::block::Block;
 
 /// Swaps the bodies of the blocks it sends.
@@ -12,7 +12,7 @@ use crate::block::Block;
 pub struct BodySwapper;
 
 impl Liar for BodySwapper {
-    fn outgoing(&mut self, world: &mut World<'_>, to: Whom, message: &Message, bytes: Bytes) -> Said {
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
         let mut lie = message.clone();
         let candidate = match &mut lie {
             Message::Proposal(proposal) => Some(&mut proposal.candidate),
@@ -27,16 +27,16 @@ impl Liar for BodySwapper {
         };
         candidate.bytes = block.encode_with(vec![u64::MAX]);
         let lie = encode_message(&lie);
-        world.counts.swapped_bodies += 1;
-        let victim = world.dice.index(world.plan.ids.len());
+        context.counts.swapped_bodies += 1;
+        let victim = context.random.index(context.plan.ids.len());
         let meant: Vec<usize> = match to {
-            Whom::All => (0..world.plan.ids.len()).collect(),
-            Whom::One(one) => vec![one],
+            Recipient::All => (0..context.plan.ids.len()).collect(),
+            Recipient::One(one) => vec![one],
         };
         let said = |identity: usize| if identity == victim { lie.clone() } else { bytes.clone() };
         meant
             .into_iter()
-            .map(|identity| (Whom::One(identity), said(identity)))
+            .map(|identity| (Recipient::One(identity), said(identity)))
             .collect()
     }
 }

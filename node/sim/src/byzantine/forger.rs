@@ -6,23 +6,23 @@ use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Message, Phase, PreparedClaim, RoundChange, Vote, VoteCertificate, encode_message};
 
-use super::{Liar, Said, Whom, World};
+use super::{Liar, LiarContext, Outbox, Recipient};
 
 /// Keeps old messages to replay.
 #[derive(Debug, Default)]
 pub struct Forger {
-    heard: VecDeque<Bytes>,
+    received: VecDeque<Bytes>,
     seen: VecDeque<(Slot, B256)>,
 }
 
 impl Forger {
     fn remember(&mut self, message: &Message) {
-        self.heard.push_back(encode_message(message));
+        self.received.push_back(encode_message(message));
         if let Message::Proposal(proposal) = message {
             self.seen.push_back((proposal.slot(), proposal.candidate.hash));
         }
-        if self.heard.len() > 64 {
-            self.heard.pop_front();
+        if self.received.len() > 64 {
+            self.received.pop_front();
         }
         if self.seen.len() > 16 {
             self.seen.pop_front();
@@ -30,68 +30,68 @@ impl Forger {
     }
 
     /// A new view without the round changes it needs: none, its own over and over, or others' with made-up signatures.
-    fn new_view(world: &mut World<'_>) -> Option<Bytes> {
-        let view = world.view_it_leads(world.slot.view.max(1))?;
-        world.counts.forged_views += 1;
+    fn new_view(context: &mut LiarContext<'_>) -> Option<Bytes> {
+        let view = context.view_it_leads(context.slot.view.max(1))?;
+        context.counts.forged_views += 1;
         let slot = Slot {
-            height: world.slot.height,
+            height: context.slot.height,
             view,
         };
-        let mine = world.change(slot, None);
-        let changes = match world.dice.below(4) {
+        let mine = context.change(slot, None);
+        let changes = match context.random.below(4) {
             0 => Vec::new(),
             1 => vec![mine; 5],
             2 => vec![mine],
             _ => {
-                let others = world.sealers.clone();
-                let forged = |world: &mut World<'_>, id| RoundChange {
-                    by: world.forge(id),
+                let others = context.sealers.clone();
+                let forged = |context: &mut LiarContext<'_>, id| RoundChange {
+                    by: context.forge(id),
                     ..mine
                 };
-                others.as_slice().iter().map(|id| forged(world, *id)).collect()
+                others.as_slice().iter().map(|id| forged(context, *id)).collect()
             }
         };
-        let block = world.block().candidate(world.hash);
-        Some(world.proposal(view, block, changes, None))
+        let block = context.block().candidate(context.hash);
+        Some(context.proposal(view, block, changes, None))
     }
 
     /// Votes of all others for a block of its own, each signature made up.
-    fn votes_of_others(world: &mut World<'_>, block: B256, slot: Slot) -> Vec<Bytes> {
-        let sealers = world.sealers.clone();
-        let phase = if world.dice.per_mille(500) {
+    fn votes_of_others(context: &mut LiarContext<'_>, block: B256, slot: Slot) -> Vec<Bytes> {
+        let sealers = context.sealers.clone();
+        let phase = if context.random.per_mille(500) {
             Phase::Prepare
         } else {
             Phase::Commit
         };
-        let vote = |world: &mut World<'_>, id| {
+        let vote = |context: &mut LiarContext<'_>, id| {
             encode_message(&Message::Vote(Vote {
                 slot,
                 phase,
                 block,
-                by: world.forge(id),
+                by: context.forge(id),
             }))
         };
-        sealers.as_slice().iter().map(|id| vote(world, *id)).collect()
+        sealers.as_slice().iter().map(|id| vote(context, *id)).collect()
     }
 
     /// A claim to have been prepared, with a certificate of made-up or repeated signatures.
-    fn forged_claim(&self, world: &mut World<'_>) -> Option<Bytes> {
-        let (at, block) = *self.seen.get(world.dice.index(self.seen.len()))?;
+    fn forged_claim(&self, context: &mut LiarContext<'_>) -> Option<Bytes> {
+        let (at, block) = *self.seen.get(context.random.index(self.seen.len()))?;
         let slot = Slot {
             height: at.height,
-            view: at.view + 1 + world.dice.below(2),
+            view: at.view + 1 + context.random.below(2),
         };
         let claim = PreparedClaim { view: at.view, block };
-        let mine = world.sign(at, Phase::Prepare, block);
-        let votes = match world.dice.below(3) {
+        let mine = context.sign(at, Phase::Prepare, block);
+        let votes = match context.random.below(3) {
             0 => vec![mine; 5],
             1 => vec![mine],
-            _ => world
+            _ => context
                 .sealers
                 .as_slice()
                 .to_vec()
                 .into_iter()
-                .map(|id| world.forge(id))
+                .map(|id| context.forge(id))
                 .collect(),
         };
         let certificate = VoteCertificate {
@@ -100,79 +100,79 @@ impl Forger {
             block,
             votes,
         };
-        Some(world.round_change(slot, Some(claim), Some(certificate)))
+        Some(context.round_change(slot, Some(claim), Some(certificate)))
     }
 
-    fn garbage(&self, world: &mut World<'_>) -> Option<Bytes> {
-        let mut bytes = self.heard.get(world.dice.index(self.heard.len()))?.to_vec();
-        for _ in 0..=world.dice.below(3) {
-            let at = world.dice.index(bytes.len());
+    fn garbage(&self, context: &mut LiarContext<'_>) -> Option<Bytes> {
+        let mut bytes = self.received.get(context.random.index(self.received.len()))?.to_vec();
+        for _ in 0..=context.random.below(3) {
+            let at = context.random.index(bytes.len());
             if let Some(byte) = bytes.get_mut(at) {
-                *byte ^= u8::try_from(1 + world.dice.below(255)).unwrap_or(1);
+                *byte ^= u8::try_from(1 + context.random.below(255)).unwrap_or(1);
             }
         }
-        if world.dice.per_mille(300) {
-            bytes.truncate(world.dice.index(bytes.len()));
+        if context.random.per_mille(300) {
+            bytes.truncate(context.random.index(bytes.len()));
         }
         Some(bytes.into())
     }
 
     /// A second proposal for a view left behind, which only a node that takes stale views answers.
-    fn stale_proposal(world: &mut World<'_>) -> Option<Bytes> {
-        let Slot { height, view } = world.slot;
+    fn stale_proposal(context: &mut LiarContext<'_>) -> Option<Bytes> {
+        let Slot { height, view } = context.slot;
         let led = (0..view)
             .rev()
-            .find(|view| world.sealers.leader(height, *view) == Some(&world.id()))?;
-        let block = world.block().candidate(world.hash);
+            .find(|view| context.sealers.leader(height, *view) == Some(&context.id()))?;
+        let block = context.block().candidate(context.hash);
         let changes = if led == 0 {
             Vec::new()
         } else {
-            vec![world.change(Slot { height, view: led }, None)]
+            vec![context.change(Slot { height, view: led }, None)]
         };
-        Some(world.proposal(led, block, changes, None))
+        Some(context.proposal(led, block, changes, None))
     }
 }
 
 impl Liar for Forger {
-    fn incoming(&mut self, world: &mut World<'_>, message: &Message) -> Said {
+    fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
         self.remember(message);
-        if !world.dice.per_mille(120) {
+        if !context.random.per_mille(120) {
             return Vec::new();
         }
-        let whom = if world.dice.per_mille(500) {
-            Whom::All
+        let recipient = if context.random.per_mille(500) {
+            Recipient::All
         } else {
-            Whom::One(world.dice.index(world.plan.ids.len()))
+            Recipient::One(context.random.index(context.plan.ids.len()))
         };
-        let Slot { height, view } = world.slot;
-        let lies: Vec<Bytes> = match world.dice.below(8) {
+        let Slot { height, view } = context.slot;
+        let lies: Vec<Bytes> = match context.random.below(8) {
             lie @ 0..2 => {
                 let view = if lie == 0 {
-                    u64::MAX - world.dice.below(3)
+                    u64::MAX - context.random.below(3)
                 } else {
-                    view + 1 + world.dice.below(50)
+                    view + 1 + context.random.below(50)
                 };
-                vec![world.round_change(Slot { height, view }, None, None)]
+                vec![context.round_change(Slot { height, view }, None, None)]
             }
-            2 => Self::new_view(world).into_iter().collect(),
-            3 => self.forged_claim(world).into_iter().collect(),
-            4 => self.garbage(world).into_iter().collect(),
+            2 => Self::new_view(context).into_iter().collect(),
+            3 => self.forged_claim(context).into_iter().collect(),
+            4 => self.garbage(context).into_iter().collect(),
             5 => self
-                .heard
-                .get(world.dice.index(self.heard.len()))
+                .received
+                .get(context.random.index(self.received.len()))
                 .cloned()
                 .into_iter()
                 .collect(),
-            6 => Self::stale_proposal(world).into_iter().collect(),
+            6 => Self::stale_proposal(context).into_iter().collect(),
             _ => {
-                let block = world.block().candidate(world.hash);
+                let block = context.block().candidate(context.hash);
                 let slot = Slot { height, view };
-                let mut lies = Self::votes_of_others(world, block.hash, slot);
+                let mut lies = Self::votes_of_others(context, block.hash, slot);
                 let changes = Vec::new();
-                lies.insert(0, world.proposal(view, block, changes, None));
+                lies.insert(0, context.proposal(view, block, changes, None));
                 lies
             }
         };
-        lies.into_iter().map(|lie| (whom, lie)).collect()
+        lies.into_iter().map(|lie| (recipient, lie)).collect()
     }
 }

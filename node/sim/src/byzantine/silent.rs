@@ -3,36 +3,39 @@
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::Message;
 
-use super::{Liar, Said, Whom, World};
-use crate::dice::Dice;
+use super::{Liar, LiarContext, Outbox, Recipient};
+use crate::random::Random;
 
 /// Speaks to a fixed part of the others, perhaps to nobody.
 #[derive(Debug)]
 pub struct Silent {
-    spoken_to: Vec<bool>,
+    recipients: Vec<bool>,
 }
 
 impl Silent {
     /// Among so many identities.
-    pub fn new(dice: &mut Dice, identities: usize) -> Self {
-        let nobody = dice.per_mille(500);
+    pub fn new(random: &mut Random, identities: usize) -> Self {
+        let nobody = random.per_mille(500);
         Self {
-            spoken_to: if nobody {
+            recipients: if nobody {
                 vec![false; identities]
             } else {
-                dice.subset(identities)
+                random.subset(identities)
             },
         }
     }
 }
 
 impl Liar for Silent {
-    fn outgoing(&mut self, _: &mut World<'_>, to: Whom, _: &Message, bytes: Bytes) -> Said {
-        let speaks = |n: usize| self.spoken_to.get(n) == Some(&true);
-        let heard: Vec<usize> = match to {
-            Whom::All => (0..self.spoken_to.len()).filter(|n| speaks(*n)).collect(),
-            Whom::One(one) => Some(one).filter(|n| speaks(*n)).into_iter().collect(),
+    fn outgoing(&mut self, _: &mut LiarContext<'_>, to: Recipient, _: &Message, bytes: Bytes) -> Outbox {
+        let sends_to = |n: usize| self.recipients.get(n) == Some(&true);
+        let received: Vec<usize> = match to {
+            Recipient::All => (0..self.recipients.len()).filter(|n| sends_to(*n)).collect(),
+            Recipient::One(one) => Some(one).filter(|n| sends_to(*n)).into_iter().collect(),
         };
-        heard.into_iter().map(|n| (Whom::One(n), bytes.clone())).collect()
+        received
+            .into_iter()
+            .map(|n| (Recipient::One(n), bytes.clone()))
+            .collect()
     }
 }

@@ -6,7 +6,7 @@ use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Message, Phase, RoundChange};
 
-use super::{Liar, Said, Whom, World};
+use super::{Liar, LiarContext, Outbox, Recipient};
 
 /// Round changes kept.
 const CHANGES_MAX: usize = 32;
@@ -16,28 +16,28 @@ const CHANGES_MAX: usize = 32;
 #[derive(Debug, Default)]
 pub struct Usurper {
     /// Round changes heard, whatever they are for.
-    heard: BTreeMap<Slot, Vec<RoundChange>>,
+    received: BTreeMap<Slot, Vec<RoundChange>>,
     /// The slots it has committed in.
     done: BTreeSet<Slot>,
 }
 
 impl Usurper {
     fn remember(&mut self, change: &RoundChange) {
-        let of_slot = self.heard.entry(change.slot).or_default();
+        let of_slot = self.received.entry(change.slot).or_default();
         if of_slot.len() < CHANGES_MAX && !of_slot.iter().any(|known| known.by.sealer == change.by.sealer) {
             of_slot.push(*change);
             of_slot.sort_by_key(|change| change.by.sealer);
         }
-        while self.heard.len() > CHANGES_MAX {
-            self.heard.pop_first();
+        while self.received.len() > CHANGES_MAX {
+            self.received.pop_first();
         }
     }
 
     /// Picks a bogus justification: no round change, its own once or repeated, those without a claim, or those of another view.
-    fn excuse(&self, world: &mut World<'_>, slot: Slot) -> Vec<RoundChange> {
-        let mine = world.change(slot, None);
-        let of_slot = self.heard.get(&slot).cloned().unwrap_or_default();
-        match world.dice.below(5) {
+    fn excuse(&self, context: &mut LiarContext<'_>, slot: Slot) -> Vec<RoundChange> {
+        let mine = context.change(slot, None);
+        let of_slot = self.received.get(&slot).cloned().unwrap_or_default();
+        match context.random.below(5) {
             0 => Vec::new(),
             1 => vec![mine],
             2 => vec![mine; 5],
@@ -48,29 +48,29 @@ impl Usurper {
                 changes.sort_by_key(|change| change.by.sealer);
                 changes
             }
-            _ => self.heard.values().next_back().cloned().unwrap_or_default(),
+            _ => self.received.values().next_back().cloned().unwrap_or_default(),
         }
     }
 
     /// The proposal of another block, and its own votes for it.
-    fn usurp(&self, world: &mut World<'_>, slot: Slot, not: B256) -> Option<Vec<Bytes>> {
-        let view = world.view_it_leads(slot.view + 1)?;
+    fn usurp(&self, context: &mut LiarContext<'_>, slot: Slot, not: B256) -> Option<Vec<Bytes>> {
+        let view = context.view_it_leads(slot.view + 1)?;
         let slot = Slot { view, ..slot };
-        let block = world.block().candidate(world.hash);
+        let block = context.block().candidate(context.hash);
         if block.hash == not || block.height != slot.height {
             return None;
         }
-        let excuse = self.excuse(world, slot);
-        world.counts.forged_views += 1;
-        let votes = [Phase::Prepare, Phase::Commit].map(|phase| world.vote(slot, phase, block.hash));
-        let mut said = vec![world.proposal(view, block, excuse, None)];
+        let excuse = self.excuse(context, slot);
+        context.counts.forged_views += 1;
+        let votes = [Phase::Prepare, Phase::Commit].map(|phase| context.vote(slot, phase, block.hash));
+        let mut said = vec![context.proposal(view, block, excuse, None)];
         said.extend(votes);
         Some(said)
     }
 }
 
 impl Liar for Usurper {
-    fn outgoing(&mut self, world: &mut World<'_>, to: Whom, message: &Message, bytes: Bytes) -> Said {
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
         let Message::Vote(vote) = message else {
             return vec![(to, bytes)];
         };
@@ -80,25 +80,25 @@ impl Liar for Usurper {
         while self.done.len() > CHANGES_MAX {
             self.done.pop_first();
         }
-        let chosen = world.dice.index(world.plan.ids.len());
-        let mut said = vec![(Whom::One(chosen), bytes)];
-        if let Some(lies) = self.usurp(world, vote.slot, vote.block) {
-            let others = (0..world.plan.ids.len()).filter(|n| *n != chosen);
-            said.extend(others.flat_map(|n| lies.iter().map(move |lie| (Whom::One(n), lie.clone()))));
+        let chosen = context.random.index(context.plan.ids.len());
+        let mut said = vec![(Recipient::One(chosen), bytes)];
+        if let Some(lies) = self.usurp(context, vote.slot, vote.block) {
+            let others = (0..context.plan.ids.len()).filter(|n| *n != chosen);
+            said.extend(others.flat_map(|n| lies.iter().map(move |lie| (Recipient::One(n), lie.clone()))));
         }
         said
     }
 
-    fn incoming(&mut self, world: &mut World<'_>, message: &Message) -> Said {
+    fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
         match message {
             Message::RoundChange(change) => self.remember(&change.change),
             // Others are about to decide: the earlier of the two may win.
-            Message::Vote(vote) if vote.phase == Phase::Commit && world.dice.per_mille(100) => {
-                let lies = self.usurp(world, vote.slot, vote.block);
+            Message::Vote(vote) if vote.phase == Phase::Commit && context.random.per_mille(100) => {
+                let lies = self.usurp(context, vote.slot, vote.block);
                 return lies
                     .unwrap_or_default()
                     .into_iter()
-                    .map(|lie| (Whom::All, lie))
+                    .map(|lie| (Recipient::All, lie))
                     .collect();
             }
             _ => {}

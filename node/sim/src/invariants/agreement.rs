@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::B256;
 
-use crate::oracle::{Commitment, Verdict, Violation};
+use super::{Commitment, Verdict, Violation};
 
 /// The first block any honest node committed at each height.
 #[derive(Debug, Default)]

@@ -5,7 +5,7 @@ use alloy_primitives::B256;
 use althing_consensus::Protocol;
 use althing_types::SealerSet;
 
-use crate::oracle::{Commitment, Verdict, Violation};
+use super::{Commitment, Verdict, Violation};
 use crate::suite::Crypto;
 
 /// Checks that commit certificates are signed by a quorum.

@@ -6,6 +6,7 @@ mod no_double_vote;
 mod no_false_accusation;
 mod progress;
 mod validity;
+mod verdict;
 
 pub use agreement::Agreement;
 pub use certificate_quorum::CertificateQuorum;
@@ -13,3 +14,4 @@ pub use no_double_vote::NoDoubleVote;
 pub use no_false_accusation::NoFalseAccusation;
 pub use progress::Progress;
 pub use validity::Validity;
+pub use verdict::{Commitment, Verdict, Violation};

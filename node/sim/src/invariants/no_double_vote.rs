@@ -7,10 +7,10 @@ use alloy_primitives::B256;
 use althing_consensus::Slot;
 use althing_consensus::pbft::{Message, Phase, PreparedClaim};
 
-use crate::oracle::{Verdict, Violation};
+use super::{Verdict, Violation};
 
 #[derive(Debug, Default)]
-struct Promises {
+struct SignedVotes {
     signed: BTreeMap<(Slot, Phase), Option<(u64, B256)>>,
     /// By height: the view last announced.
     announced: BTreeMap<u64, u64>,
@@ -20,7 +20,7 @@ struct Promises {
 
 /// The messages signed by each node.
 #[derive(Debug, Default)]
-pub struct NoDoubleVote(BTreeMap<usize, Promises>);
+pub struct NoDoubleVote(BTreeMap<usize, SignedVotes>);
 
 impl NoDoubleVote {
     /// Records that this node lost its votes before its group began.

@@ -4,7 +4,7 @@
 use althing_consensus::{Evidence, Refusal};
 use althing_types::NodeId;
 
-use crate::oracle::{Verdict, Violation};
+use super::{Verdict, Violation};
 use crate::plan::Plan;
 
 /// Checks that no honest node is accused.
@@ -39,7 +39,7 @@ impl NoFalseAccusation {
         if evidence.slot.height == 1 && self.anew.contains(&evidence.offender) {
             return Ok(());
         }
-        self.judge(
+        self.check(
             by,
             evidence.offender,
             &format!("of having signed twice {:?} {:?}", evidence.phase, evidence.slot),
@@ -49,13 +49,13 @@ impl NoFalseAccusation {
     /// A node refused a message.
     pub fn refused(&self, by: usize, sender: NodeId, reason: Refusal) -> Verdict {
         if reason.is_malice() {
-            self.judge(by, sender, reason.name())
+            self.check(by, sender, reason.name())
         } else {
             Ok(())
         }
     }
 
-    fn judge(&self, by: usize, accused: NodeId, of: &str) -> Verdict {
+    fn check(&self, by: usize, accused: NodeId, of: &str) -> Verdict {
         if !self.honest.contains(&accused) {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! Progress after healing: once the network is good and every honest node is up, every honest node commits further
 //! blocks within bounded time, liars or not (Castro and Liskov 1999, section 4.5.2).
 
-use crate::oracle::{Verdict, Violation};
+use super::{Verdict, Violation};
 
 /// Blocks every honest node must add after healing.
 const BLOCKS: u64 = 3;
@@ -26,7 +26,7 @@ impl Progress {
     }
 
     /// When time is up.
-    pub fn judge(&self, heights: impl Iterator<Item = (usize, u64)>, after_ms: u64) -> Verdict {
+    pub fn check(&self, heights: impl Iterator<Item = (usize, u64)>, after_ms: u64) -> Verdict {
         let late: Vec<String> = heights
             .filter(|(_, height)| *height < self.goal)
             .map(|(n, height)| format!("node {n} at {height}"))

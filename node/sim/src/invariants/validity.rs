@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
 
-use crate::oracle::{Commitment, Verdict, Violation};
+use super::{Commitment, Verdict, Violation};
 use crate::plan::Plan;
 
 /// The chain so far.

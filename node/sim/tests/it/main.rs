@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_sim::suite::IDENTITIES_MAX;
-use althing_sim::{Counts, Crypto, Options, Planted, Report, run};
+use althing_sim::{Counts, Crypto, Options, PlantedBug, Report, run};
 use p256::pkcs8::{EncodePrivateKey, LineEnding};
 
 /// Seeds of every run of the tests; `althing-sim --seeds 0..20000` runs many more.
@@ -130,7 +130,7 @@ fn keeping_the_lines_changes_nothing_of_the_run() {
 }
 
 /// The first violation that the mistake leads to, of an invariant that is about such mistakes.
-fn found(planted: Planted, invariants: &[&str]) {
+fn found(planted: PlantedBug, invariants: &[&str]) {
     let options = Options {
         planted: Some(planted),
         ..Options::toy()
@@ -147,31 +147,31 @@ fn found(planted: Planted, invariants: &[&str]) {
 
 #[test]
 fn a_quorum_one_too_small_is_found() {
-    found(Planted::QuorumTooSmall, &["certificate quorum", "agreement"]);
+    found(PlantedBug::QuorumTooSmall, &["certificate quorum", "agreement"]);
 }
 
 #[test]
 fn a_lock_that_is_not_persisted_is_found() {
-    found(Planted::LockNotPersisted, &["no double vote", "agreement"]);
+    found(PlantedBug::LockNotPersisted, &["no double vote", "agreement"]);
 }
 
 #[test]
 fn signatures_that_nobody_checks_are_found() {
     let invariants = ["no false accusation", "certificate quorum", "agreement"];
-    found(Planted::SignatureUnchecked, &invariants);
+    found(PlantedBug::SignatureUnchecked, &invariants);
 }
 
 #[test]
 fn a_stale_view_that_is_accepted_is_found() {
-    found(Planted::StaleView, &["no double vote", "agreement"]);
+    found(PlantedBug::StaleView, &["no double vote", "agreement"]);
 }
 
 #[test]
 fn a_new_view_without_justification_is_found() {
-    found(Planted::UnjustifiedView, &["agreement"]);
+    found(PlantedBug::UnjustifiedView, &["agreement"]);
 }
 
 #[test]
 fn a_body_that_nobody_compares_with_its_header_is_found() {
-    found(Planted::BodyUnchecked, &["agreement"]);
+    found(PlantedBug::BodyUnchecked, &["agreement"]);
 }

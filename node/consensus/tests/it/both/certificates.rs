@@ -5,7 +5,7 @@ use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_types::SealerSet;
 
-use super::house::*;
+use super::harness::*;
 use super::suite;
 
 const SLOT: Slot = Slot { height: 1, view: 0 };
@@ -13,20 +13,20 @@ const BLOCK: B256 = B256::repeat_byte(1);
 
 #[test]
 fn certificate_requires_a_quorum_of_its_heights_sealers() {
-    let house = House::new(4, 0);
+    let harness = Harness::new(4, 0);
     let check =
         |c: &althing_types::CommitCertificate, sealers: &SealerSet| verify_certificate(c, suite(), GENESIS, sealers);
-    let sealers = house.sealers();
-    let good = house
+    let sealers = harness.sealers();
+    let good = harness
         .certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK)
         .to_commit_certificate(&sealers);
     assert_eq!(check(&good, &sealers), Ok(()));
 
-    let few = house
+    let check_count = harness
         .certificate(&[0, 1], SLOT, Phase::Commit, BLOCK)
         .to_commit_certificate(&sealers);
     assert_eq!(
-        check(&few, &sealers),
+        check(&check_count, &sealers),
         Err(CertificateError::TooFew {
             height: 1,
             found: 2,
@@ -59,7 +59,7 @@ fn certificate_requires_a_quorum_of_its_heights_sealers() {
         })
     );
 
-    let prepares = house
+    let prepares = harness
         .certificate(&[0, 1, 2], SLOT, Phase::Prepare, BLOCK)
         .to_commit_certificate(&sealers);
     assert!(
@@ -70,17 +70,17 @@ fn certificate_requires_a_quorum_of_its_heights_sealers() {
 
 #[test]
 fn certificate_validity_uses_only_sealers_of_its_height() {
-    let house = House::new(4, 0);
-    let certificate = house.certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK);
-    let stored = certificate.to_commit_certificate(&house.sealers());
-    let other = SealerSet::new(house.ids[1..].to_vec());
-    assert!(verify_certificate(&stored, suite(), GENESIS, &house.sealers()).is_ok());
+    let harness = Harness::new(4, 0);
+    let certificate = harness.certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK);
+    let stored = certificate.to_commit_certificate(&harness.sealers());
+    let other = SealerSet::new(harness.ids[1..].to_vec());
+    assert!(verify_certificate(&stored, suite(), GENESIS, &harness.sealers()).is_ok());
     assert!(
         verify_certificate(&stored, suite(), GENESIS, &other).is_err(),
         "another height's set refuses it"
     );
     assert!(
-        verify_certificate(&stored, suite(), B256::ZERO, &house.sealers()).is_err(),
+        verify_certificate(&stored, suite(), B256::ZERO, &harness.sealers()).is_err(),
         "and another ledger"
     );
     let empty = SealerSet::new(vec![]);
@@ -92,12 +92,12 @@ fn certificate_validity_uses_only_sealers_of_its_height() {
 
 #[test]
 fn a_vote_is_over_genesis_height_view_phase_and_block() {
-    let house = House::new(4, 0);
+    let harness = Harness::new(4, 0);
     let good = Vote {
         slot: SLOT,
         phase: Phase::Prepare,
         block: BLOCK,
-        by: house.by(1, SLOT, Phase::Prepare, BLOCK),
+        by: harness.by(1, SLOT, Phase::Prepare, BLOCK),
     };
     let check = |vote: Vote, genesis| verify_message(Message::Vote(vote), suite(), genesis).map(|_| ());
     assert_eq!(check(good, GENESIS), Ok(()));
@@ -120,7 +120,7 @@ fn a_vote_is_over_genesis_height_view_phase_and_block() {
         },
         Vote {
             by: SignedBy {
-                sealer: house.ids[2],
+                sealer: harness.ids[2],
                 ..good.by
             },
             ..good
@@ -128,7 +128,7 @@ fn a_vote_is_over_genesis_height_view_phase_and_block() {
     ];
     for vote in changed {
         assert!(
-            matches!(check(vote, GENESIS), Err(Refused::Signature { .. })),
+            matches!(check(vote, GENESIS), Err(VerifyError::Signature { .. })),
             "{vote:?}"
         );
     }
@@ -137,26 +137,26 @@ fn a_vote_is_over_genesis_height_view_phase_and_block() {
 
 #[test]
 fn a_certificate_inside_a_message_names_each_sealer_once() {
-    let house = House::new(4, 0);
-    let mut certificate = house.certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK);
+    let harness = Harness::new(4, 0);
+    let mut certificate = harness.certificate(&[0, 1, 2], SLOT, Phase::Commit, BLOCK);
     certificate.votes[1] = certificate.votes[0];
     let message = Message::Committed(Committed {
         certificate: certificate.into(),
     });
     assert!(matches!(
         verify_message(message, suite(), GENESIS),
-        Err(Refused::Unordered { .. })
+        Err(VerifyError::Unordered { .. })
     ));
 }
 
 #[test]
 fn a_proof_belongs_to_the_message_around_it() {
-    let house = House::new(4, 0);
+    let harness = Harness::new(4, 0);
     let at = Slot { height: 1, view: 2 };
     let claim = PreparedClaim { view: 0, block: BLOCK };
-    let proof = |slot, block| Some(house.certificate(&[0, 1, 2], slot, Phase::Prepare, block).into());
+    let proof = |slot, block| Some(harness.certificate(&[0, 1, 2], slot, Phase::Prepare, block).into());
     let message = |certificate| {
-        let change = house.change(1, at, Some(claim));
+        let change = harness.change(1, at, Some(claim));
         Message::RoundChange(Box::new(RoundChangeMessage {
             change,
             certificate,
@@ -170,6 +170,6 @@ fn a_proof_belongs_to_the_message_around_it() {
         proof(SLOT, B256::ZERO),
         proof(Slot { height: 2, view: 0 }, BLOCK),
     ] {
-        assert!(matches!(check(message(foreign)), Err(Refused::Foreign { .. })));
+        assert!(matches!(check(message(foreign)), Err(VerifyError::Foreign { .. })));
     }
 }

@@ -5,22 +5,22 @@ use althing_consensus::pbft::*;
 use althing_consensus::*;
 use althing_types::{GroupId, Recovery};
 
-use super::house::*;
+use super::harness::*;
 use super::suite;
 
 #[test]
 fn before_prepare_leaves_the_vote_is_durable() {
-    let mut house = House::follower(4, 0);
-    let candidate = house.child(1);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    let asked = house.message(proposal);
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    let asked = harness.message(proposal);
     assert!(
         asked
             .iter()
             .any(|o| matches!(o, Output::Execute { candidate: c, .. } if *c == candidate))
     );
     assert!(votes(&asked, Phase::Prepare).is_empty(), "not executed yet");
-    let out = house.executed(candidate.hash);
+    let out = harness.executed(candidate.hash);
     let (vote, after) = votes(&out, Phase::Prepare)[0];
     let (id, record) = records(&out)[0].clone();
     assert_eq!((record, after), (SignedRecord::Prepare(vote).into(), Some(id)));
@@ -28,9 +28,9 @@ fn before_prepare_leaves_the_vote_is_durable() {
 
 #[test]
 fn block_and_prepared_certificate_are_durable_before_commit() {
-    let mut house = House::follower(4, 0);
-    let candidate = house.child(1);
-    let out = house.up_to_commit(&candidate);
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let out = harness.up_to_commit(&candidate);
     let (vote, after) = votes(&out, Phase::Commit)[0];
     let (id, record) = records(&out).pop().unwrap();
     let SignedRecord::Commit {
@@ -43,16 +43,16 @@ fn block_and_prepared_certificate_are_durable_before_commit() {
     };
     assert_eq!((logged, after, block), (vote, Some(id), Some(candidate.clone())));
     assert_eq!((certificate.block, certificate.phase), (candidate.hash, Phase::Prepare));
-    assert!(certificate.signers_in(&house.sealers()) >= 3);
+    assert!(certificate.signers_in(&harness.sealers()) >= 3);
 }
 
 #[test]
 fn before_round_change_leaves_the_new_view_is_durable() {
-    let mut house = House::follower(4, 1);
-    let candidate = house.child(1);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    house.message(proposal);
-    let out = house.wake(Timer::Round, 3_000);
+    let mut harness = Harness::follower(4, 1);
+    let candidate = harness.child(1);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    harness.message(proposal);
+    let out = harness.wake(Timer::Round, 3_000);
     let (id, record) = records(&out)[0].clone();
     let SignedRecord::RoundChange(change) = SignedRecord::decode(&record.encode()).unwrap() else {
         panic!("{record:?}")
@@ -64,24 +64,24 @@ fn before_round_change_leaves_the_new_view_is_durable() {
 
 #[test]
 fn own_votes_count_only_once_they_are_durable() {
-    let mut house = House::new(1, 0);
-    house.step(Input::Work {
-        reason: Reason::Pool,
+    let mut harness = Harness::new(1, 0);
+    harness.step(Input::Work {
+        reason: WorkReason::Pool,
         on: true,
     });
-    let candidate = house.child(1);
-    let fresh = Fresh {
+    let candidate = harness.child(1);
+    let built = BuiltBlock {
         candidate: candidate.clone(),
-        next_sealers: house.sealers(),
+        next_sealers: harness.sealers(),
     };
-    let built = house.step(Input::Built {
+    let built = harness.step(Input::Built {
         slot: Slot { height: 1, view: 0 },
-        fresh: Some(fresh),
+        built: Some(built),
     });
     assert!(committed(&built).is_none());
-    let prepared = house.persist(&built);
+    let prepared = harness.persist(&built);
     assert!(committed(&prepared).is_none(), "the COMMIT is not on the disk");
-    let done = house.persist(&prepared);
+    let done = harness.persist(&prepared);
     assert_eq!(
         committed(&done).unwrap().0,
         candidate.hash,
@@ -91,9 +91,9 @@ fn own_votes_count_only_once_they_are_durable() {
 
 #[test]
 fn persisted_records_are_resent_verbatim_after_a_restart() {
-    let mut house = House::follower(4, 0);
-    let candidate = house.child(1);
-    let before = house.up_to_commit(&candidate);
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let before = harness.up_to_commit(&candidate);
     let log: Vec<Record> = records(&before).into_iter().map(|(_, record)| record).collect();
     let bytes = |outputs: &[Output], phase| {
         let mine = |message: &Message| matches!(message, Message::Vote(vote) if vote.phase == phase);
@@ -103,9 +103,9 @@ fn persisted_records_are_resent_verbatim_after_a_restart() {
             .map(|(_, m, _)| encode_message(&m))
             .unwrap()
     };
-    let me = house.me;
-    house = House::unstarted(4, me);
-    let after = house.start(log, None);
+    let me = harness.me;
+    harness = Harness::unstarted(4, me);
+    let after = harness.start(log, None);
     for phase in [Phase::Prepare, Phase::Commit] {
         assert_eq!(bytes(&before, phase), bytes(&after, phase));
     }
@@ -119,59 +119,59 @@ fn persisted_records_are_resent_verbatim_after_a_restart() {
 
 #[test]
 fn a_node_signs_once_per_height_view_and_phase_across_a_restart() {
-    let mut house = House::follower(4, 0);
-    let [first, second] = [house.child(1), house.child(2)];
-    let proposal = house.proposal(0, &first, vec![], None);
-    house.message(proposal);
-    let voted = house.executed(first.hash);
+    let mut harness = Harness::follower(4, 0);
+    let [first, second] = [harness.child(1), harness.child(2)];
+    let proposal = harness.proposal(0, &first, vec![], None);
+    harness.message(proposal);
+    let voted = harness.executed(first.hash);
     let log = records(&voted).into_iter().map(|(_, record)| record).collect();
-    let me = house.me;
-    house = House::unstarted(4, me);
-    house.start(log, None);
-    let proposal = house.proposal(0, &second, vec![], None);
-    house.message(proposal);
-    let out = house.executed(second.hash);
+    let me = harness.me;
+    harness = Harness::unstarted(4, me);
+    harness.start(log, None);
+    let proposal = harness.proposal(0, &second, vec![], None);
+    harness.message(proposal);
+    let out = harness.executed(second.hash);
     assert!(votes(&out, Phase::Prepare).is_empty());
 }
 
 #[test]
 fn a_restarted_leader_repeats_its_proposal_and_makes_no_other() {
-    let mut house = House::led_in(4, 0);
-    let candidate = house.child(1);
-    house.step(Input::Work {
-        reason: Reason::Pool,
+    let mut harness = Harness::led_in(4, 0);
+    let candidate = harness.child(1);
+    harness.step(Input::Work {
+        reason: WorkReason::Pool,
         on: true,
     });
-    let fresh = Fresh {
+    let built = BuiltBlock {
         candidate,
-        next_sealers: house.sealers(),
+        next_sealers: harness.sealers(),
     };
-    let out = house.step(Input::Built {
+    let out = harness.step(Input::Built {
         slot: Slot { height: 1, view: 0 },
-        fresh: Some(fresh),
+        built: Some(built),
     });
     let log = records(&out).into_iter().map(|(_, record)| record).collect();
-    let me = house.me;
-    house = House::unstarted(4, me);
-    let again = house.start(log, None);
+    let me = harness.me;
+    harness = Harness::unstarted(4, me);
+    let again = harness.start(log, None);
     assert_eq!(proposals(&again)[0], proposals(&out)[0]);
-    assert!(!builds(&house.step(Input::Work {
-        reason: Reason::Pool,
+    assert!(!builds(&harness.step(Input::Work {
+        reason: WorkReason::Pool,
         on: true
     })));
 }
 
 #[test]
 fn node_still_claims_its_lock_after_restart() {
-    let mut house = House::follower(4, 1);
-    let candidate = house.child(1);
-    let before = house.up_to_commit(&candidate);
+    let mut harness = Harness::follower(4, 1);
+    let candidate = harness.child(1);
+    let before = harness.up_to_commit(&candidate);
     let log = records(&before).into_iter().map(|(_, record)| record).collect();
-    let me = house.me;
-    house = House::unstarted(4, me);
-    house.start(log, None);
-    house.executed(candidate.hash);
-    let out = house.wake(Timer::Round, 3_000);
+    let me = harness.me;
+    harness = Harness::unstarted(4, me);
+    harness.start(log, None);
+    harness.executed(candidate.hash);
+    let out = harness.wake(Timer::Round, 3_000);
     let changes = round_changes(&out);
     assert!(changes.iter().all(|c| c.change.claim
         == Some(PreparedClaim {
@@ -188,25 +188,25 @@ fn node_still_claims_its_lock_after_restart() {
 
 #[test]
 fn node_abstains_through_given_height_without_vote_log() {
-    let mut house = House::follower(4, 0);
-    let started = house.start(vec![], Some(1));
+    let mut harness = Harness::follower(4, 0);
+    let started = harness.start(vec![], Some(1));
     assert_eq!(records(&started)[0].1, Record::Abstain { through: 1 });
-    assert_eq!(house.core.status().abstaining_through, Some(1));
-    let candidate = house.child(1);
-    let out = house.up_to_commit(&candidate);
+    assert_eq!(harness.core.status().abstaining_through, Some(1));
+    let candidate = harness.child(1);
+    let out = harness.up_to_commit(&candidate);
     assert!(sent(&out).is_empty(), "no vote leaves");
     let slot = Slot { height: 1, view: 0 };
-    let decided: Vec<Output> = house
+    let decided: Vec<Output> = harness
         .others()
         .into_iter()
         .flat_map(|other| {
-            let vote = house.vote(other, slot, Phase::Commit, candidate.hash);
-            house.message(vote)
+            let vote = harness.vote(other, slot, Phase::Commit, candidate.hash);
+            harness.message(vote)
         })
         .collect();
     assert_eq!(committed(&decided).unwrap().0, candidate.hash, "it follows");
     assert_eq!(
-        house.core.status().abstaining_through,
+        harness.core.status().abstaining_through,
         None,
         "and votes again at height 2"
     );
@@ -214,13 +214,13 @@ fn node_abstains_through_given_height_without_vote_log() {
 
 #[test]
 fn a_node_that_crashes_while_it_abstains_goes_on_abstaining() {
-    let mut house = House::follower(4, 0);
-    house.start(
+    let mut harness = Harness::follower(4, 0);
+    harness.start(
         vec![Record::Abstain { through: u64::MAX }, Record::Abstain { through: 5 }],
         None,
     );
     assert_eq!(
-        house.core.status().abstaining_through,
+        harness.core.status().abstaining_through,
         Some(5),
         "the last word of the log holds"
     );
@@ -228,16 +228,16 @@ fn a_node_that_crashes_while_it_abstains_goes_on_abstaining() {
 
 #[test]
 fn every_record_is_read_back_as_it_was_written() {
-    let house = House::new(4, 0);
+    let harness = Harness::new(4, 0);
     let slot = Slot { height: 1, view: 2 };
-    let candidate = house.child(3);
-    let Message::Vote(vote) = house.vote(1, slot, Phase::Commit, candidate.hash) else {
+    let candidate = harness.child(3);
+    let Message::Vote(vote) = harness.vote(1, slot, Phase::Commit, candidate.hash) else {
         unreachable!()
     };
-    let certificate: std::sync::Arc<_> = house
+    let certificate: std::sync::Arc<_> = harness
         .certificate(&[0, 1, 2], slot, Phase::Prepare, candidate.hash)
         .into();
-    let change = house.change(
+    let change = harness.change(
         1,
         slot,
         Some(PreparedClaim {
@@ -245,7 +245,7 @@ fn every_record_is_read_back_as_it_was_written() {
             block: candidate.hash,
         }),
     );
-    let by = house.by(1, slot, Phase::Propose, candidate.hash);
+    let by = harness.by(1, slot, Phase::Propose, candidate.hash);
     let proposal = Proposal {
         view: 2,
         candidate: candidate.clone(),
@@ -273,32 +273,32 @@ fn every_record_is_read_back_as_it_was_written() {
         SignedRecord::RoundChange(RoundChange { claim: None, ..change }),
     ] {
         assert_eq!(SignedRecord::decode(&record.encode()), Ok(record.clone()));
-        assert_eq!(Record::decode(&record.encode(), &PbftProtocol), Ok(record.into()));
+        assert_eq!(PbftProtocol.decode_record(&record.encode()), Ok(record.into()));
     }
     let abstention = Record::Abstain { through: u64::MAX };
-    assert_eq!(Record::decode(&abstention.encode(), &PbftProtocol), Ok(abstention));
-    assert!(Record::decode(&[2, 0xC0], &PbftProtocol).is_err());
+    assert_eq!(PbftProtocol.decode_record(&abstention.encode()), Ok(abstention));
+    assert!(PbftProtocol.decode_record(&[2, 0xC0]).is_err());
     assert_eq!(SignedRecord::decode(&[]), Err(RecordError::Kind(None)));
     assert_eq!(SignedRecord::decode(&[9, 1]), Err(RecordError::Kind(Some(9))));
     assert!(matches!(SignedRecord::decode(&[2, 0xC0]), Err(RecordError::Decode(_))));
 }
 
 /// A recovery from block 0.
-fn recovery(house: &House) -> Recovery {
+fn recovery(harness: &Harness) -> Recovery {
     Recovery {
         genesis: GENESIS,
         group: GroupId::try_from(1).unwrap(),
         height: 0,
         block: GENESIS,
         replaces: None,
-        sealers: house.sealers(),
+        sealers: harness.sealers(),
         signatures: vec![],
     }
 }
 
-fn prepare(house: &House, height: u64, block: B256) -> Record {
+fn prepare(harness: &Harness, height: u64, block: B256) -> Record {
     let slot = Slot { height, view: 0 };
-    let Message::Vote(vote) = house.vote(house.me, slot, Phase::Prepare, block) else {
+    let Message::Vote(vote) = harness.vote(harness.me, slot, Phase::Prepare, block) else {
         panic!("a vote is a vote")
     };
     SignedRecord::Prepare(vote).into()
@@ -306,16 +306,16 @@ fn prepare(house: &House, height: u64, block: B256) -> Record {
 
 #[test]
 fn recovery_voids_only_earlier_votes_of_its_height() {
-    let house = House::unstarted(4, 0);
+    let harness = Harness::unstarted(4, 0);
     let (before, since) = (
-        prepare(&house, 1, B256::repeat_byte(1)),
-        prepare(&house, 1, B256::repeat_byte(2)),
+        prepare(&harness, 1, B256::repeat_byte(1)),
+        prepare(&harness, 1, B256::repeat_byte(2)),
     );
-    let above = prepare(&house, 2, B256::repeat_byte(3));
-    let taken = Record::Recovered(Box::new(recovery(&house)));
-    assert_eq!(Record::decode(&taken.encode(), &PbftProtocol), Ok(taken.clone()));
+    let above = prepare(&harness, 2, B256::repeat_byte(3));
+    let taken = Record::Recovered(Box::new(recovery(&harness)));
+    assert_eq!(PbftProtocol.decode_record(&taken.encode()), Ok(taken.clone()));
     let log = vec![before.clone(), above.clone(), taken.clone(), since.clone()];
-    assert_eq!(Record::recovery(&log, 1), Some(&recovery(&house)));
+    assert_eq!(Record::recovery(&log, 1), Some(&recovery(&harness)));
     assert_eq!(Record::recovery(&log, 2), None);
     assert_eq!(Record::in_force(log), [above, since]);
     assert!(Record::in_force(vec![before, taken]).is_empty());
@@ -324,23 +324,23 @@ fn recovery_voids_only_earlier_votes_of_its_height() {
 #[test]
 fn old_sealer_votes_again_under_the_recovery_domain() {
     let slot = Slot { height: 1, view: 0 };
-    let leader = House::unstarted(4, 0).leader(slot);
-    let mut house = House::unstarted(4, (leader + 1) % 4);
-    let digest = recovery(&house).digest(suite().hash_fn());
-    let recovered = Some(Recovered { height: 1, digest });
-    let old = prepare(&house, 1, B256::repeat_byte(1));
+    let leader = Harness::unstarted(4, 0).leader(slot);
+    let mut harness = Harness::unstarted(4, (leader + 1) % 4);
+    let digest = recovery(&harness).digest(suite().hash_fn());
+    let recovered = Some(RecoveredHeight { height: 1, digest });
+    let old = prepare(&harness, 1, B256::repeat_byte(1));
     let start = Start {
-        head: house.head,
-        sealers: house.sealers(),
-        log: vec![old, Record::Recovered(Box::new(recovery(&house)))],
+        head: harness.head,
+        sealers: harness.sealers(),
+        log: vec![old, Record::Recovered(Box::new(recovery(&harness)))],
         abstain_through: None,
         recovered,
     };
-    house.step(Input::Start(start));
-    let candidate = house.child(2);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    house.message(proposal);
-    let out = house.executed(candidate.hash);
+    harness.step(Input::Start(start));
+    let candidate = harness.child(2);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    harness.message(proposal);
+    let out = harness.executed(candidate.hash);
     let sent = out.iter().find_map(|output| match output {
         Output::Send { message, .. } => Some(open_envelope(message)),
         _ => None,

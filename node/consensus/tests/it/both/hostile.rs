@@ -3,31 +3,31 @@
 use althing_consensus::pbft::*;
 use althing_consensus::*;
 
-use super::house::*;
+use super::harness::*;
 use super::suite;
 
 fn samples() -> Vec<Message> {
-    let house = House::new(4, 0);
-    let candidate = house.child(1);
+    let harness = Harness::new(4, 0);
+    let candidate = harness.child(1);
     let slot = Slot { height: 1, view: 2 };
     let claim = PreparedClaim {
         view: 0,
         block: candidate.hash,
     };
-    let proof = house.certificate(&[0, 1, 2], Slot { height: 1, view: 0 }, Phase::Prepare, candidate.hash);
-    let changes = vec![house.change(1, slot, Some(claim)), house.change(2, slot, None)];
+    let proof = harness.certificate(&[0, 1, 2], Slot { height: 1, view: 0 }, Phase::Prepare, candidate.hash);
+    let changes = vec![harness.change(1, slot, Some(claim)), harness.change(2, slot, None)];
     let full = RoundChangeMessage {
         change: changes[0],
         certificate: Some(proof.clone().into()),
         candidate: Some(candidate.clone()),
     };
-    let commits = house.certificate(&[0, 1, 2], slot, Phase::Commit, candidate.hash);
+    let commits = harness.certificate(&[0, 1, 2], slot, Phase::Commit, candidate.hash);
     vec![
-        house.proposal(0, &candidate, vec![], None),
-        house.proposal(2, &candidate, changes, Some(proof)),
-        house.vote(1, slot, Phase::Prepare, candidate.hash),
-        house.vote(1, slot, Phase::Commit, candidate.hash),
-        house.round_change(1, slot),
+        harness.proposal(0, &candidate, vec![], None),
+        harness.proposal(2, &candidate, changes, Some(proof)),
+        harness.vote(1, slot, Phase::Prepare, candidate.hash),
+        harness.vote(1, slot, Phase::Commit, candidate.hash),
+        harness.round_change(1, slot),
         Message::RoundChange(Box::new(full)),
         Message::Committed(Committed {
             certificate: commits.into(),
@@ -47,7 +47,7 @@ fn every_message_round_trips_with_canonical_encoding() {
 
 #[test]
 fn mutilated_messages_never_cause_a_panic() {
-    let mut house = House::follower(4, 0);
+    let mut harness = Harness::follower(4, 0);
     for message in samples() {
         let bytes = encode_message(&message);
         for end in 0..bytes.len() {
@@ -66,7 +66,7 @@ fn mutilated_messages_never_cause_a_panic() {
                 let Ok(verified) = verify_message(message, suite(), GENESIS) else {
                     continue;
                 };
-                house.step(Input::Message(verified));
+                harness.step(Input::Message(verified));
             }
         }
     }
@@ -85,9 +85,9 @@ fn a_message_is_bounded_before_anything_is_allocated() {
 
 #[test]
 fn a_proposals_block_must_be_the_one_it_names() {
-    let house = House::new(4, 0);
-    let [one, other] = [house.child(1), house.child(2)];
-    let Message::Proposal(mut proposal) = house.proposal(0, &one, vec![], None) else {
+    let harness = Harness::new(4, 0);
+    let [one, other] = [harness.child(1), harness.child(2)];
+    let Message::Proposal(mut proposal) = harness.proposal(0, &one, vec![], None) else {
         unreachable!()
     };
     proposal.candidate.bytes = other.bytes.clone();
@@ -104,16 +104,19 @@ fn a_proposals_block_must_be_the_one_it_names() {
 
 #[test]
 fn huge_numbers_do_no_harm() {
-    let mut house = House::follower(4, 0);
-    let [a, ..] = house.others()[..] else { unreachable!() };
+    let mut harness = Harness::follower(4, 0);
+    let [a, ..] = harness.others()[..] else { unreachable!() };
     for height in [0, 1, 2, u64::MAX - 1, u64::MAX] {
         for view in [0, 1, u64::MAX] {
             let slot = Slot { height, view };
-            for message in [house.vote(a, slot, Phase::Commit, GENESIS), house.round_change(a, slot)] {
-                house.message(message);
+            for message in [
+                harness.vote(a, slot, Phase::Commit, GENESIS),
+                harness.round_change(a, slot),
+            ] {
+                harness.message(message);
             }
         }
     }
-    assert_eq!(house.core.status().height, 1);
-    assert_eq!(house.core.status().view, 0);
+    assert_eq!(harness.core.status().height, 1);
+    assert_eq!(harness.core.status().view, 0);
 }

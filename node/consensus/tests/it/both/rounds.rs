@@ -4,7 +4,7 @@ use alloy_primitives::B256;
 use althing_consensus::pbft::*;
 use althing_consensus::*;
 
-use super::house::*;
+use super::harness::*;
 
 fn at(view: u64) -> Slot {
     Slot { height: 1, view }
@@ -12,11 +12,11 @@ fn at(view: u64) -> Slot {
 
 #[test]
 fn round_changes_without_vote_when_execution_differs() {
-    let mut house = House::follower(4, 1);
-    let candidate = house.child(1);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    house.message(proposal);
-    let out = house.step(Input::Executed {
+    let mut harness = Harness::follower(4, 1);
+    let candidate = harness.child(1);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    harness.message(proposal);
+    let out = harness.step(Input::Executed {
         hash: candidate.hash,
         outcome: Outcome::Invalid {
             reason: "state root".to_owned(),
@@ -28,30 +28,30 @@ fn round_changes_without_vote_when_execution_differs() {
 
 #[test]
 fn group_halts_when_certified_block_executes_differently() {
-    let mut house = House::follower(4, 0);
-    let candidate = house.child(1);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    house.message(proposal);
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    harness.message(proposal);
     let outcome = Outcome::Invalid {
         reason: "state root".to_owned(),
     };
-    house.step(Input::Executed {
+    harness.step(Input::Executed {
         hash: candidate.hash,
         outcome,
     });
     let mut out = Vec::new();
-    for other in house.others() {
-        let vote = house.vote(other, at(0), Phase::Commit, candidate.hash);
-        out.extend(house.message(vote));
+    for other in harness.others() {
+        let vote = harness.vote(other, at(0), Phase::Commit, candidate.hash);
+        out.extend(harness.message(vote));
     }
     assert!(committed(&out).is_none());
     assert!(
         matches!(out.last(), Some(Output::Halt { height: 1, hash, .. }) if *hash == candidate.hash),
         "{out:?}"
     );
-    assert!(house.core.status().halted);
+    assert!(harness.core.status().halted);
     assert!(
-        house.wake(Timer::Round, 60_000).is_empty(),
+        harness.wake(Timer::Round, 60_000).is_empty(),
         "nothing is answered after it"
     );
 }
@@ -60,10 +60,10 @@ fn group_halts_when_certified_block_executes_differently() {
 fn voter_refuses_time_only_when_over_15_s_ahead() {
     let now = UNIX_MS + 1_000;
     for (unix_ms, taken) in [(now + 15_001, false), (now + 15_000, true), (1, true)] {
-        let mut house = House::follower(4, 1);
+        let mut harness = Harness::follower(4, 1);
         let candidate = block(1, GENESIS, unix_ms, 1);
-        let proposal = house.proposal(0, &candidate, vec![], None);
-        let out = house.message(proposal);
+        let proposal = harness.proposal(0, &candidate, vec![], None);
+        let out = harness.message(proposal);
         assert_eq!(
             out.iter().any(|o| matches!(o, Output::Execute { .. })),
             taken,
@@ -79,78 +79,80 @@ fn voter_refuses_time_only_when_over_15_s_ahead() {
 
 #[test]
 fn only_the_leader_of_view_plus_height_proposes() {
-    let mut house = House::follower(4, 0);
-    let candidate = house.child(1);
-    let Message::Proposal(proposal) = house.proposal(0, &candidate, vec![], None) else {
+    let mut harness = Harness::follower(4, 0);
+    let candidate = harness.child(1);
+    let Message::Proposal(proposal) = harness.proposal(0, &candidate, vec![], None) else {
         unreachable!()
     };
-    let liar = house
+    let liar = harness
         .others()
         .into_iter()
-        .find(|other| *other != house.leader(at(0)))
+        .find(|other| *other != harness.leader(at(0)))
         .unwrap();
-    let by = house.by(liar, at(0), Phase::Propose, candidate.hash);
-    let out = house.message(Message::Proposal(Box::new(Proposal { by, ..*proposal })));
+    let by = harness.by(liar, at(0), Phase::Propose, candidate.hash);
+    let out = harness.message(Message::Proposal(Box::new(Proposal { by, ..*proposal })));
     assert_eq!(
         out,
         [Output::Refused {
-            sender: house.ids[liar],
+            sender: harness.ids[liar],
             reason: Refusal::NotTheLeader
         }]
     );
     assert_eq!(
-        house.core.status().leader,
-        house.sealers().get(1).copied(),
+        harness.core.status().leader,
+        harness.sealers().get(1).copied(),
         "(0 + 1) mod 4"
     );
 }
 
 #[test]
 fn a_jump_to_a_higher_view_needs_f_plus_one_distinct_sealers() {
-    let mut house = House::follower(4, 2);
-    let [a, b, _] = house.others()[..] else { unreachable!() };
+    let mut harness = Harness::follower(4, 2);
+    let [a, b, _] = harness.others()[..] else {
+        unreachable!()
+    };
     for view in [u64::MAX, u64::MAX - 1] {
-        let message = house.round_change(a, at(view));
-        let out = house.message(message);
+        let message = harness.round_change(a, at(view));
+        let out = harness.message(message);
         assert!(
             round_changes(&out).is_empty(),
             "one sealer, however often and however high"
         );
     }
-    let message = house.round_change(b, at(2));
-    let out = house.message(message);
-    assert_eq!(house.core.status().view, 2, "as far as both have got");
+    let message = harness.round_change(b, at(2));
+    let out = harness.message(message);
+    assert_eq!(harness.core.status().view, 2, "as far as both have got");
     assert_eq!(round_changes(&out)[0].change.slot, at(2));
 }
 
 /// A new view of the node's own, with a quorum of round changes in which one claims a prepared block.
-fn lead(view: u64, claimant: bool) -> (House, Candidate, Vec<Output>) {
-    let mut house = House::led_in(4, view);
-    let candidate = house.child(1);
-    let others = house.others();
+fn lead(view: u64, claimant: bool) -> (Harness, Candidate, Vec<Output>) {
+    let mut harness = Harness::led_in(4, view);
+    let candidate = harness.child(1);
+    let others = harness.others();
     let mut out = Vec::new();
     for (n, other) in others.iter().enumerate() {
         let claim = (n == 0 && claimant).then_some(PreparedClaim {
             view: 0,
             block: candidate.hash,
         });
-        let proof = house.certificate(&others, at(0), Phase::Prepare, candidate.hash);
-        let change = house.change(*other, at(view), claim);
+        let proof = harness.certificate(&others, at(0), Phase::Prepare, candidate.hash);
+        let change = harness.change(*other, at(view), claim);
         let message = RoundChangeMessage {
             change,
             certificate: claim.map(|_| proof.into()),
             candidate: claim.map(|_| candidate.clone()),
         };
-        out.extend(house.message(Message::RoundChange(Box::new(message))));
+        out.extend(harness.message(Message::RoundChange(Box::new(message))));
     }
-    let persisted = house.persist(&out.clone());
+    let persisted = harness.persist(&out.clone());
     out.extend(persisted);
-    (house, candidate, out)
+    (harness, candidate, out)
 }
 
 #[test]
 fn later_view_reproposes_highest_justified_prepared_block() {
-    let (house, candidate, out) = lead(2, true);
+    let (harness, candidate, out) = lead(2, true);
     let proposal = &proposals(&out)[0];
     assert_eq!(
         (proposal.view, &proposal.candidate),
@@ -158,49 +160,50 @@ fn later_view_reproposes_highest_justified_prepared_block() {
         "with its old hash"
     );
     assert!(proposal.certificate.is_some());
-    assert!(proposal.round_changes.len() >= house.sealers().quorum());
+    assert!(proposal.round_changes.len() >= harness.sealers().quorum());
 }
 
 #[test]
 fn later_view_builds_even_empty_block_when_none_is_prepared() {
-    let (mut house, candidate, out) = lead(2, false);
+    let (mut harness, candidate, out) = lead(2, false);
     assert!(
         out.iter()
             .any(|o| matches!(o, Output::Build { slot, .. } if *slot == at(2))),
         "without any work"
     );
-    let fresh = Fresh {
+    let built = BuiltBlock {
         candidate: candidate.clone(),
-        next_sealers: house.sealers(),
+        next_sealers: harness.sealers(),
     };
-    let built = house.step(Input::Built {
+    let built = harness.step(Input::Built {
         slot: at(2),
-        fresh: Some(fresh),
+        built: Some(built),
     });
     assert_eq!(proposals(&built)[0].candidate, candidate);
     assert!(proposals(&built)[0].certificate.is_none());
 }
 
 /// The justification of a proposal in a later view.
-type Reasons = (Vec<RoundChange>, Option<VoteCertificate>);
+type WorkReasons = (Vec<RoundChange>, Option<VoteCertificate>);
 
 #[test]
 fn a_proposal_of_a_later_view_is_followed_only_when_justified() {
-    let me_of = |house: &House| house.me;
-    let build = |changes: &dyn Fn(&House, &Candidate) -> Reasons| {
-        let mut house = House::follower(4, 1);
-        let candidate = house.child(1);
-        let (changes, proof) = changes(&house, &candidate);
-        let proposal = house.proposal(1, &candidate, changes, proof);
-        let out = house.message(proposal);
-        (house, out)
+    let me_of = |harness: &Harness| harness.me;
+    let build = |changes: &dyn Fn(&Harness, &Candidate) -> WorkReasons| {
+        let mut harness = Harness::follower(4, 1);
+        let candidate = harness.child(1);
+        let (changes, proof) = changes(&harness, &candidate);
+        let proposal = harness.proposal(1, &candidate, changes, proof);
+        let out = harness.message(proposal);
+        (harness, out)
     };
-    let all = |house: &House| (0..4).filter(|n| *n != me_of(house)).collect::<Vec<_>>();
-    let plain = |house: &House, who: &[usize]| who.iter().map(|n| house.change(*n, at(1), None)).collect::<Vec<_>>();
-    let claiming = |house: &House, block: B256| {
+    let all = |harness: &Harness| (0..4).filter(|n| *n != me_of(harness)).collect::<Vec<_>>();
+    let plain =
+        |harness: &Harness, who: &[usize]| who.iter().map(|n| harness.change(*n, at(1), None)).collect::<Vec<_>>();
+    let claiming = |harness: &Harness, block: B256| {
         let claim = Some(PreparedClaim { view: 0, block });
-        let mut changes = plain(house, &all(house)[1..]);
-        changes.push(house.change(all(house)[0], at(1), claim));
+        let mut changes = plain(harness, &all(harness)[1..]);
+        changes.push(harness.change(all(harness)[0], at(1), claim));
         changes
     };
     let refused = |out: &[Output]| {
@@ -215,9 +218,9 @@ fn a_proposal_of_a_later_view_is_followed_only_when_justified() {
         })
     };
 
-    let (house, out) = build(&|h, _| (plain(h, &all(h)), None));
+    let (harness, out) = build(&|h, _| (plain(h, &all(h)), None));
     assert!(
-        !refused(&out) && house.core.status().view == 1,
+        !refused(&out) && harness.core.status().view == 1,
         "a quorum that claims nothing"
     );
     let (_, out) = build(&|h, _| (plain(h, &all(h)[1..]), None));
@@ -237,14 +240,14 @@ fn a_proposal_of_a_later_view_is_followed_only_when_justified() {
         )
     });
     assert!(refused(&out), "a certificate below quorum");
-    let (house, out) = build(&|h, c| {
+    let (harness, out) = build(&|h, c| {
         (
             claiming(h, c.hash),
             Some(h.certificate(&[0, 1, 2], at(0), Phase::Prepare, c.hash)),
         )
     });
     assert!(
-        !refused(&out) && house.core.status().view == 1,
+        !refused(&out) && harness.core.status().view == 1,
         "a proven claim for this block"
     );
     let (_, out) = build(&|h, _| (claiming(h, B256::repeat_byte(9)), None));
@@ -253,25 +256,27 @@ fn a_proposal_of_a_later_view_is_followed_only_when_justified() {
 
 #[test]
 fn a_round_change_with_a_false_proof_counts_for_nothing() {
-    let mut house = House::led_in(4, 2);
-    let candidate = house.child(1);
-    let [a, b, _] = house.others()[..] else { unreachable!() };
+    let mut harness = Harness::led_in(4, 2);
+    let candidate = harness.child(1);
+    let [a, b, _] = harness.others()[..] else {
+        unreachable!()
+    };
     let claim = Some(PreparedClaim {
         view: 0,
         block: candidate.hash,
     });
-    let proof = house.certificate(&[a, b], at(0), Phase::Prepare, candidate.hash);
-    let change = house.change(a, at(2), claim);
+    let proof = harness.certificate(&[a, b], at(0), Phase::Prepare, candidate.hash);
+    let change = harness.change(a, at(2), claim);
     let message = RoundChangeMessage {
         change,
         certificate: Some(proof.into()),
         candidate: Some(candidate),
     };
-    let out = house.message(Message::RoundChange(Box::new(message)));
+    let out = harness.message(Message::RoundChange(Box::new(message)));
     assert_eq!(
         out,
         [Output::Refused {
-            sender: house.ids[a],
+            sender: harness.ids[a],
             reason: Refusal::Unjustified
         }]
     );
@@ -279,49 +284,49 @@ fn a_round_change_with_a_false_proof_counts_for_nothing() {
 
 #[test]
 fn after_leaving_a_view_nothing_is_signed_in_it() {
-    let mut house = House::follower(4, 1);
-    let candidate = house.child(1);
-    let proposal = house.proposal(0, &candidate, vec![], None);
-    house.message(proposal.clone());
-    house.wake(Timer::Round, 3_000);
-    let mut out = house.executed(candidate.hash);
-    out.extend(house.message(proposal));
-    for other in house.others() {
-        let vote = house.vote(other, at(0), Phase::Prepare, candidate.hash);
-        out.extend(house.message(vote));
+    let mut harness = Harness::follower(4, 1);
+    let candidate = harness.child(1);
+    let proposal = harness.proposal(0, &candidate, vec![], None);
+    harness.message(proposal.clone());
+    harness.wake(Timer::Round, 3_000);
+    let mut out = harness.executed(candidate.hash);
+    out.extend(harness.message(proposal));
+    for other in harness.others() {
+        let vote = harness.vote(other, at(0), Phase::Prepare, candidate.hash);
+        out.extend(harness.message(vote));
     }
     assert!(sent(&out).is_empty(), "{out:?}");
 }
 
 #[test]
 fn commits_of_a_view_left_behind_still_decide() {
-    let mut house = House::follower(4, 1);
-    let candidate = house.child(1);
-    house.up_to_commit(&candidate);
-    house.wake(Timer::Round, 3_000);
-    assert_eq!(house.core.status().view, 1);
+    let mut harness = Harness::follower(4, 1);
+    let candidate = harness.child(1);
+    harness.up_to_commit(&candidate);
+    harness.wake(Timer::Round, 3_000);
+    assert_eq!(harness.core.status().view, 1);
     let mut out = Vec::new();
-    for other in house.others() {
-        let vote = house.vote(other, at(0), Phase::Commit, candidate.hash);
-        out.extend(house.message(vote));
+    for other in harness.others() {
+        let vote = harness.vote(other, at(0), Phase::Commit, candidate.hash);
+        out.extend(harness.message(vote));
     }
     let (hash, certificate) = committed(&out).unwrap();
     assert_eq!((hash, certificate.view), (candidate.hash, 0));
-    assert_eq!((house.core.status().height, house.core.status().view), (2, 0));
+    assert_eq!((harness.core.status().height, harness.core.status().view), (2, 0));
 }
 
 #[test]
 fn signing_two_things_of_one_round_is_evidence() {
-    let mut house = House::follower(4, 0);
-    let [first, second] = [house.child(1), house.child(2)];
-    let leader = house.leader(at(0));
+    let mut harness = Harness::follower(4, 0);
+    let [first, second] = [harness.child(1), harness.child(2)];
+    let leader = harness.leader(at(0));
     let mut out = Vec::new();
     for candidate in [&first, &second] {
-        let proposal = house.proposal(0, candidate, vec![], None);
-        out.extend(house.message(proposal));
+        let proposal = harness.proposal(0, candidate, vec![], None);
+        out.extend(harness.message(proposal));
         for phase in [Phase::Prepare, Phase::Commit] {
-            let vote = house.vote(leader, at(0), phase, candidate.hash);
-            out.extend(house.message(vote));
+            let vote = harness.vote(leader, at(0), phase, candidate.hash);
+            out.extend(harness.message(vote));
         }
     }
     let evidence: Vec<_> = out
@@ -339,7 +344,7 @@ fn signing_two_things_of_one_round_is_evidence() {
         ["propose", "prepare", "commit"]
     );
     for evidence in evidence {
-        assert_eq!((evidence.offender, evidence.slot), (house.ids[leader], at(0)));
+        assert_eq!((evidence.offender, evidence.slot), (harness.ids[leader], at(0)));
         assert_eq!(
             (evidence.first.subject, evidence.second.subject),
             (first.hash, second.hash)

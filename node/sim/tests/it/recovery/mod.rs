@@ -29,19 +29,19 @@ fn run(seed: u64, seen: &mut Seen) {
     let count = world.peers.len();
     let (quorum, blocks) = (
         althing_types::FaultModel::Byzantine.quorum(world.old_sealers().len()),
-        world.dice.between(1, 4),
+        world.random.between(1, 4),
     );
     assert!(
         world.run_until(|world| (0..count).any(|node| world.head(node).height >= blocks)),
         "seed {seed}"
     );
     // Somewhere in the middle of a height the quorum is gone.
-    let moment = world.dice.below(400);
+    let moment = world.random.below(400);
     world.run_for(moment);
-    let alive = 1 + world.dice.index(quorum - 1);
+    let alive = 1 + world.random.index(quorum - 1);
     let mut order: Vec<usize> = (0..count).collect();
     for n in (1..count).rev() {
-        order.swap(n, world.dice.index(n + 1));
+        order.swap(n, world.random.index(n + 1));
     }
     let (live, lost) = order.split_at(alive);
     for node in lost {
@@ -67,19 +67,19 @@ fn run(seed: u64, seen: &mut Seen) {
     });
     let mut last = 0;
     for node in live {
-        let at = world.dice.below(20_000);
+        let at = world.random.below(20_000);
         last = last.max(at);
         world.after(at, Event::Install { node: *node });
-        if world.dice.per_mille(400) {
-            let at = world.dice.below(25_000);
+        if world.random.per_mille(400) {
+            let at = world.random.below(25_000);
             world.after(at, Event::Restart { node: *node });
         }
     }
-    let is_early = world.dice.per_mille(300);
+    let is_early = world.random.per_mille(300);
     for node in lost {
         let at = match is_early {
-            true => world.dice.below(last + 1),
-            false => last + 1 + world.dice.below(20_000),
+            true => world.random.below(last + 1),
+            false => last + 1 + world.random.below(20_000),
         };
         world.after(at, Event::Return { node: *node });
     }
@@ -94,11 +94,11 @@ fn run(seed: u64, seen: &mut Seen) {
     }
     seen.lost_blocks += u64::from(!before.is_empty());
     seen.early_returns += u64::from(is_early);
-    judge(seed, &mut world, live, &before, is_early, seen);
+    check(seed, &mut world, live, &before, is_early, seen);
 }
 
 /// Asserts that nodes that adopted the recovery agree, and that all nodes progress if the lost ones returned only after all had.
-fn judge(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>, is_early: bool, seen: &mut Seen) {
+fn check(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>, is_early: bool, seen: &mut Seen) {
     let recovery = world.recovery.clone().unwrap();
     let at = usize::try_from(recovery.height).unwrap();
     let goal = recovery.height + 3;

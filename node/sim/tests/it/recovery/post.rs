@@ -2,7 +2,7 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::{Message, Phase, decode_message, verify_certificate, verify_message};
-use althing_consensus::{Domains, Input, Recovered, To, open_envelope};
+use althing_consensus::{Domains, Input, RecoveredHeight, To, open_envelope};
 use althing_sim::block::Reader;
 
 use super::world::*;
@@ -16,13 +16,13 @@ impl World {
                 To::One(id) => self.ids[other] == id,
             };
             // A few are lost, a few come twice.
-            let copies = if self.dice.per_mille(30) {
+            let copies = if self.random.per_mille(30) {
                 0
             } else {
-                1 + usize::from(self.dice.per_mille(30))
+                1 + usize::from(self.random.per_mille(30))
             };
             for _ in 0..if meant { copies } else { 0 } {
-                let delay = self.dice.between(1, 80);
+                let delay = self.random.between(1, 80);
                 let (from, bytes) = (node, bytes.clone());
                 self.after(delay, Event::Mail { from, to: other, bytes });
             }
@@ -72,7 +72,7 @@ impl World {
         let height = self.head(node).height;
         let higher = |other: &usize| self.peers[*other].up && self.head(*other).height > height;
         let higher: Vec<usize> = (0..self.peers.len()).filter(higher).collect();
-        let Some(other) = higher.get(self.dice.index(higher.len().max(1))) else {
+        let Some(other) = higher.get(self.random.index(higher.len().max(1))) else {
             return;
         };
         let stored = self.peers[*other].chain[usize::try_from(height).unwrap()].clone();
@@ -87,18 +87,18 @@ impl World {
             Some(_) => self.recovery.as_ref().unwrap().sealers.clone(),
             None => self.sealers_after(&self.peers[node].chain),
         };
-        let recovered = carried.map(|digest| Recovered {
+        let recovered = carried.map(|digest| RecoveredHeight {
             height: stored.block.height,
             digest,
         });
         let domains = Domains::new(GENESIS, recovered);
-        let Stored { block, certificate, .. } = stored.clone();
+        let StoredBlock { block, certificate, .. } = stored.clone();
         verify_certificate(&certificate, self.crypto.suite.as_ref(), domains, &sealers).unwrap();
         for other in [
             Domains::from(GENESIS),
             Domains::new(
                 GENESIS,
-                Some(Recovered {
+                Some(RecoveredHeight {
                     height: block.height,
                     digest: B256::ZERO,
                 }),

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::{Pbft, PbftProtocol, Phase};
 use althing_consensus::{
-    Consensus, Domains, Fresh, Head, Input, Limits, Now, Outcome, Output, Reason, Record, Recovered, Settings, Slot,
-    Start, Timer,
+    BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record, RecoveredHeight,
+    Settings, Slot, Start, Timer, WorkReason,
 };
 use althing_sim::Crypto;
 use althing_sim::block::Block;
-use althing_sim::dice::Dice;
+use althing_sim::random::Random;
 use althing_types::{CommitCertificate, NodeId, Recovery, SealerSet};
 
 pub(super) const LIMITS: Limits = Limits { block_bytes: 4_096 };
@@ -22,7 +22,7 @@ pub(super) const UNIX_MS: u64 = 1_800_000_000_000;
 pub(super) const END_MS: u64 = 600_000;
 
 #[derive(Clone)]
-pub(super) struct Stored {
+pub(super) struct StoredBlock {
     pub(super) block: Block,
     pub(super) hash: B256,
     pub(super) certificate: CommitCertificate,
@@ -33,7 +33,7 @@ pub(super) struct Peer {
     pub(super) up: bool,
     pub(super) life: u64,
     pub(super) log: Vec<Record>,
-    pub(super) chain: Vec<Stored>,
+    pub(super) chain: Vec<StoredBlock>,
     /// Whether its folder holds the recovery.
     pub(super) holds: bool,
     /// Whether it has taken it up.
@@ -71,7 +71,7 @@ pub(super) enum Event {
 
 pub(super) struct World {
     pub(super) crypto: Crypto,
-    pub(super) dice: Dice,
+    pub(super) random: Random,
     pub(super) now_ms: u64,
     pub(super) queue: BTreeMap<(u64, u64), Event>,
     pub(super) count: u64,
@@ -89,11 +89,11 @@ pub(super) fn carries(block: &Block) -> bool {
 /// There is always something to do: one transaction waits until its block, and the next one after it.
 pub(super) fn reasons(height: u64) -> [Input; 3] {
     let waiting = |height: u64, on| Input::Work {
-        reason: Reason::Waiting(B256::with_last_byte(u8::try_from(height % 256).unwrap())),
+        reason: WorkReason::Waiting(B256::with_last_byte(u8::try_from(height % 256).unwrap())),
         on,
     };
     let pool = Input::Work {
-        reason: Reason::Pool,
+        reason: WorkReason::Pool,
         on: true,
     };
     [waiting(height.wrapping_sub(1), false), waiting(height, true), pool]
@@ -101,9 +101,9 @@ pub(super) fn reasons(height: u64) -> [Input; 3] {
 
 impl World {
     pub(super) fn new(seed: u64) -> Self {
-        let mut dice = Dice::new(seed);
+        let mut random = Random::new(seed);
         let crypto = Crypto::toy();
-        let count = usize::try_from(dice.between(4, 7)).unwrap();
+        let count = usize::try_from(random.between(4, 7)).unwrap();
         let ids: Vec<NodeId> = crypto
             .keys
             .iter()
@@ -126,7 +126,7 @@ impl World {
         let peers = peers.collect();
         let mut world = Self {
             crypto,
-            dice,
+            random,
             now_ms: 0,
             queue: BTreeMap::new(),
             count: 0,
@@ -158,7 +158,7 @@ impl World {
     }
 
     /// The sealers of the block after `chain`, unless that block itself carries a recovery.
-    pub(super) fn sealers_after(&self, chain: &[Stored]) -> SealerSet {
+    pub(super) fn sealers_after(&self, chain: &[StoredBlock]) -> SealerSet {
         match &self.recovery {
             Some(recovery) if chain.iter().any(|stored| carries(&stored.block)) => recovery.sealers.clone(),
             _ => self.old_sealers(),
@@ -170,17 +170,17 @@ impl World {
     }
 
     /// The height that a node decides under the recovery, if it is the next one.
-    pub(super) fn recovers(&self, node: usize) -> Option<Recovered> {
+    pub(super) fn recovers(&self, node: usize) -> Option<RecoveredHeight> {
         let recovery = self.recovery.as_ref().filter(|_| self.peers[node].taken)?;
         let digest = self.digest()?;
         let height = recovery.decides();
-        (self.head(node).height == recovery.height).then_some(Recovered { height, digest })
+        (self.head(node).height == recovery.height).then_some(RecoveredHeight { height, digest })
     }
 
     /// The recovery under which the newest block was decided, if any.
-    pub(super) fn recovered_head(&self, node: usize) -> Option<Recovered> {
+    pub(super) fn recovered_head(&self, node: usize) -> Option<RecoveredHeight> {
         let newest = self.peers[node].chain.last().filter(|stored| carries(&stored.block))?;
-        Some(Recovered {
+        Some(RecoveredHeight {
             height: newest.block.height,
             digest: self.digest()?,
         })
@@ -262,17 +262,15 @@ impl World {
                 unix_ms: UNIX_MS + self.now_ms,
             };
             for output in peer.core.step(now, input) {
-                inputs.extend(self.carry_out(node, output));
+                inputs.extend(self.apply_output(node, output));
             }
         }
     }
 
-    pub(super) fn carry_out(&mut self, node: usize, output: Output) -> Vec<Input> {
+    pub(super) fn apply_output(&mut self, node: usize, output: Output) -> Vec<Input> {
         match output {
             Output::Persist { id, record, .. } => {
-                self.peers[node]
-                    .log
-                    .push(Record::decode(&record, &PbftProtocol).unwrap());
+                self.peers[node].log.push(PbftProtocol.decode_record(&record).unwrap());
                 return vec![Input::Persisted(id)];
             }
             Output::Send { to, message, .. } => self.send(node, to, &message),
@@ -317,7 +315,7 @@ impl World {
             } => {
                 let block = Block::decode(&candidate.bytes).unwrap();
                 let height = block.height;
-                self.peers[node].chain.push(Stored {
+                self.peers[node].chain.push(StoredBlock {
                     block,
                     hash,
                     certificate,
@@ -344,17 +342,17 @@ impl World {
             parent: parent.hash,
             unix_ms: (UNIX_MS + self.now_ms).max(parent.unix_ms + 1),
             proposer: u8::try_from(node).unwrap(),
-            salt: self.dice.below(1 << 30),
+            salt: self.random.below(1 << 30),
             corrupt: false,
             transactions: if recovers { vec![RECOVERS] } else { vec![slot.height] },
         };
         let candidate = block.candidate(self.crypto.suite.hash_fn());
         let next_sealers = self.next_sealers(node, &block);
-        let fresh = Some(Fresh {
+        let built = Some(BuiltBlock {
             candidate,
             next_sealers,
         });
-        Input::Built { slot, fresh }
+        Input::Built { slot, built }
     }
 
     /// Models the shell: a node that holds the recovery adopts it permanently on reaching its block.
@@ -370,7 +368,7 @@ impl World {
         }
     }
 
-    pub(super) fn happen(&mut self) {
+    pub(super) fn handle(&mut self) {
         let ((at, _), event) = self.queue.pop_first().unwrap();
         self.now_ms = at;
         match event {
@@ -408,7 +406,7 @@ impl World {
             if self.now_ms > END_MS {
                 return false;
             }
-            self.happen();
+            self.handle();
         }
         true
     }

@@ -37,9 +37,9 @@ struct Debt {
 impl BlockDebts {
     /// Whether a block of this peer is read now. Debts run down so that all `sealers` together take two thirds of the time at most.
     pub(super) fn admits(&mut self, debtor: Debtor, sealers: usize, now_ms: u64) -> bool {
-        let parts = 3 * sealers.max(1) as u64;
+        let context = 3 * sealers.max(1) as u64;
         self.debts.retain(|_, debt| {
-            let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / parts;
+            let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / context;
             (debt.micros, debt.at_ms) = (debt.micros.saturating_sub(paid), now_ms);
             debt.micros > 0
         });

@@ -36,10 +36,10 @@ pub(crate) fn block(height: u64, parent: B256, unix_ms: u64, content: u8) -> Can
     }
 }
 
-pub(crate) fn describe(bytes: &Bytes) -> Option<Described> {
+pub(crate) fn describe(bytes: &Bytes) -> Option<BlockSummary> {
     let number = |range: std::ops::Range<usize>| Some(u64::from_be_bytes(bytes.get(range)?.try_into().ok()?));
     (bytes.len() == 49).then_some(())?;
-    Some(Described {
+    Some(BlockSummary {
         height: number(0..8)?,
         parent: B256::from_slice(bytes.get(8..40)?),
         hash: keccak256(bytes),
@@ -56,7 +56,7 @@ pub(crate) fn decoded(bytes: &[u8]) -> Message {
 }
 
 /// One node, and the world around it.
-pub(crate) struct House {
+pub(crate) struct Harness {
     pub(crate) keys: Vec<Arc<dyn NodeKey>>,
     pub(crate) ids: Vec<NodeId>,
     pub(crate) me: usize,
@@ -65,12 +65,12 @@ pub(crate) struct House {
     pub(crate) head: Head,
 }
 
-impl House {
+impl Harness {
     /// Node `me` among `n` sealers, started on block 0, everybody connected.
     pub(crate) fn new(n: u8, me: usize) -> Self {
-        let mut house = Self::unstarted(n, me);
-        house.start(Vec::new(), None);
-        house
+        let mut harness = Self::unstarted(n, me);
+        harness.start(Vec::new(), None);
+        harness
     }
 
     pub(crate) fn unstarted(n: u8, me: usize) -> Self {
@@ -250,8 +250,8 @@ impl House {
     /// The node, if it does not lead height 1 in view 0 nor the views up to `views`.
     pub(crate) fn follower(n: u8, views: u64) -> Self {
         let me = (0..usize::from(n)).find(|me| {
-            let house = Self::unstarted(n, *me);
-            (0..=views).all(|view| house.leader(Slot { height: 1, view }) != *me)
+            let harness = Self::unstarted(n, *me);
+            (0..=views).all(|view| harness.leader(Slot { height: 1, view }) != *me)
         });
         Self::new(n, me.unwrap())
     }
@@ -329,7 +329,7 @@ pub(crate) fn proposals(outputs: &[Output]) -> Vec<Proposal> {
 
 pub(crate) fn records(outputs: &[Output]) -> Vec<(PersistId, Record)> {
     let one = |output: &Output| match output {
-        Output::Persist { id, record, .. } => Some((*id, Record::decode(record, &PbftProtocol).unwrap())),
+        Output::Persist { id, record, .. } => Some((*id, PbftProtocol.decode_record(record).unwrap())),
         _ => None,
     };
     outputs.iter().filter_map(one).collect()

@@ -13,14 +13,14 @@ use althing_types::{NodeId, SealerSet};
 
 use crate::block::Block;
 use crate::counts::Counts;
-use crate::dice::Dice;
 use crate::plan::Plan;
+use crate::random::Random;
 
 /// A liar's view of the run.
 #[derive(Debug)]
-pub struct World<'a> {
+pub struct LiarContext<'a> {
     /// Its choices.
-    pub dice: &'a mut Dice,
+    pub random: &'a mut Random,
     /// Counters of Byzantine actions.
     pub counts: &'a mut Counts,
     /// The plan, which liars know.
@@ -42,7 +42,7 @@ pub struct World<'a> {
     pub unix_ms: u64,
 }
 
-impl World<'_> {
+impl LiarContext<'_> {
     /// Its nodeID.
     pub fn id(&self) -> NodeId {
         NodeId::new(self.key.public_key())
@@ -77,7 +77,7 @@ impl World<'_> {
         let mut signature = [0; 64];
         signature
             .iter_mut()
-            .for_each(|byte| *byte = u8::try_from(self.dice.below(256)).unwrap_or_default());
+            .for_each(|byte| *byte = u8::try_from(self.random.below(256)).unwrap_or_default());
         SignedBy { sealer, signature }
     }
 
@@ -146,7 +146,7 @@ impl World<'_> {
             parent: self.head.hash,
             unix_ms: self.unix_ms.max(self.head.unix_ms + 1),
             proposer: u8::try_from(self.me).unwrap_or_default(),
-            salt: self.dice.any(),
+            salt: self.random.any(),
             corrupt: false,
             transactions: Vec::new(),
         }

@@ -11,13 +11,13 @@ use arc_swap::ArcSwap;
 
 /// The configuration in force. Clones share it.
 #[derive(Clone, Debug)]
-pub struct InForce {
+pub struct ActiveConfig {
     genesis: SystemConfig,
     block_bytes: u64,
     next: Arc<ArcSwap<SystemConfig>>,
 }
 
-impl InForce {
+impl ActiveConfig {
     /// Reads the configuration from the state after the head.
     pub(super) fn of(ledger: &Ledger) -> Result<Self, StateError> {
         let genesis = SystemConfig::from(ledger.genesis());

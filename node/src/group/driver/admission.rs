@@ -2,30 +2,30 @@
 
 use std::cell::Cell;
 
-use althing_consensus::{Blocks, Input, MessageRefusal, Verified, open_envelope};
+use althing_consensus::{BlockDecoder, Input, MessageRefusal, Verified, open_envelope};
 use althing_types::{Bytes, NodeId};
 use tracing::warn;
 
+use super::Driver;
 use super::block_debts::Debtor;
-use super::core::Core;
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
 
 /// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
 const FOREIGN_SIGNATURES_MAX: usize = 4;
 
-impl Core {
+impl Driver {
     pub(super) fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
         let cpu = CpuTimer::start();
         let verified = self.admit(peer, payload);
-        self.parts.metrics.stage("consensus_verify", cpu.seconds());
+        self.context.metrics.stage("consensus_verify", cpu.seconds());
         match verified {
             Ok(verified) => self.step(Input::Message(verified)),
             Err(refusal) => {
-                self.parts.metrics.message_refused(refusal.name());
+                self.context.metrics.message_refused(refusal.name());
                 if refusal.is_malice() {
                     warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
-                    self.parts.outlet.punish(peer);
+                    self.context.outlet.punish(peer);
                 }
                 Ok(())
             }
@@ -33,9 +33,9 @@ impl Core {
     }
 
     fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, MessageRefusal> {
-        let parts = &self.parts;
+        let context = &self.context;
         let (recovery, payload) = open_envelope(payload);
-        let message = parts.protocol.read_message(&payload, parts.limits)?;
+        let message = context.protocol.read_message(&payload, context.limits)?;
         if message.signer().is_some_and(|signer| signer != *peer) {
             return Err(MessageRefusal::Relayed);
         }
@@ -44,9 +44,9 @@ impl Core {
             return Err(MessageRefusal::ForeignSigners);
         }
         let Some(role) = message.block_role() else {
-            return message.verify(recovery, &|_: &Bytes| None, parts.suite.as_ref(), self.domains);
+            return message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains);
         };
-        let (debtor, now_ms) = (Debtor { peer: *peer, role }, parts.clock.monotonic_ms());
+        let (debtor, now_ms) = (Debtor { peer: *peer, role }, context.clock.monotonic_ms());
         // Another member may have become a sealer in a block that this node lacks.
         let may_send = sealers.contains(peer) || self.blocks_of_others.admits(*peer, now_ms);
         if !may_send || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
@@ -55,12 +55,12 @@ impl Core {
         let (hash, micros) = (Cell::new(None), Cell::new(0));
         let metered = |bytes: &Bytes| {
             let cpu = CpuTimer::start();
-            let block = parts.blocks.describe(bytes);
+            let block = context.blocks.describe(bytes);
             hash.set(block.map(|block| block.hash));
             micros.set(micros.get() + (cpu.seconds() * 1e6) as u64);
             block
         };
-        let verified = message.verify(recovery, &metered, parts.suite.as_ref(), self.domains);
+        let verified = message.verify(recovery, &metered, context.suite.as_ref(), self.domains);
         // The debt for a forged message stays even if its block is committed.
         let hash = hash
             .get()

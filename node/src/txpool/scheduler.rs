@@ -94,8 +94,8 @@ impl Origin {
 
 /// The transactions that could be included now, in a line for each client.
 #[derive(Debug, Default)]
-pub(super) struct Turns {
-    lines: BTreeMap<Origin, Line>,
+pub(super) struct Scheduler {
+    queues: BTreeMap<Origin, ClientQueue>,
     /// The room that all clients of a node took together, so that a peer gains nothing by inventing clients.
     taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
@@ -108,10 +108,10 @@ pub(super) struct Turns {
 
 /// `taken` and `usual` are room, `over` is time ([`Cost`]).
 #[derive(Debug, Default)]
-struct Line {
-    places: BTreeMap<u64, Place>,
+struct ClientQueue {
+    places: BTreeMap<u64, QueueEntry>,
     bytes: usize,
-    /// It counts as no less than [`Turns::least_taken`].
+    /// It counts as no less than [`Scheduler::least_taken`].
     taken: u64,
     /// Estimated cost of the client's next transaction: the larger of the last cost and the moving average.
     usual: u64,
@@ -123,52 +123,52 @@ struct Line {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Place {
+struct QueueEntry {
     sender: Address,
     slot: Slot,
     bytes: usize,
 }
 
-impl Line {
+impl ClientQueue {
     /// The excess that remains at `now_ms`.
     fn over_at(&self, now_ms: u64) -> u64 {
         let since_ms = now_ms.saturating_sub(self.taken_ms.unwrap_or(now_ms));
         self.over.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
     }
 
-    fn worked_lately(&self, now_ms: u64) -> bool {
+    fn was_active(&self, now_ms: u64) -> bool {
         self.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < LATELY_MS)
     }
 
-    fn rests(&self, now_ms: u64) -> bool {
+    fn is_throttled(&self, now_ms: u64) -> bool {
         self.over_at(now_ms) > BURST
     }
 }
 
-impl Turns {
+impl Scheduler {
     pub(super) const fn len(&self) -> usize {
         self.len
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {
-        let line = self.lines.entry(origin).or_insert_with(|| {
+        let line = self.queues.entry(origin).or_insert_with(|| {
             self.idle += 1;
-            Line {
+            ClientQueue {
                 usual: USUAL,
-                ..Line::default()
+                ..ClientQueue::default()
             }
         });
         self.idle -= usize::from(line.places.is_empty());
         line.bytes += bytes;
         self.len += 1;
-        if let Some(replaced) = line.places.insert(sequence, Place { sender, slot, bytes }) {
+        if let Some(replaced) = line.places.insert(sequence, QueueEntry { sender, slot, bytes }) {
             line.bytes -= replaced.bytes;
             self.len -= 1;
         }
     }
 
     pub(super) fn remove(&mut self, origin: Origin, sequence: u64) {
-        let Some(line) = self.lines.get_mut(&origin) else {
+        let Some(line) = self.queues.get_mut(&origin) else {
             return;
         };
         let Some(place) = line.places.remove(&sequence) else {
@@ -178,7 +178,7 @@ impl Turns {
         self.len -= 1;
         self.idle += usize::from(line.places.is_empty());
         if self.idle > IDLE_MAX {
-            self.lines.retain(|_, line| !line.places.is_empty());
+            self.queues.retain(|_, line| !line.places.is_empty());
             self.idle = 0;
         }
     }
@@ -187,11 +187,11 @@ impl Turns {
     pub(super) fn charge(&mut self, origin: Origin, Cost { time, room }: Cost) {
         let now_ms = self.now_ms;
         let has_others = self
-            .lines
+            .queues
             .iter()
-            .any(|(other, line)| *other != origin && line.worked_lately(now_ms));
+            .any(|(other, line)| *other != origin && line.was_active(now_ms));
         let least = self.least_taken(origin.peer);
-        let Some(line) = self.lines.get_mut(&origin) else {
+        let Some(line) = self.queues.get_mut(&origin) else {
             return;
         };
         let over = line.over_at(now_ms).saturating_add(if has_others { time } else { 0 });
@@ -221,16 +221,16 @@ impl Turns {
 
     /// All of them, clients with few bytes first.
     pub(super) fn all(&self) -> impl Iterator<Item = (Address, Slot)> {
-        let mut lines: Vec<&Line> = self.lines.values().collect();
-        lines.sort_by_key(|line| line.bytes);
-        let places = lines.into_iter().flat_map(|line| line.places.values());
+        let mut queues: Vec<&ClientQueue> = self.queues.values().collect();
+        queues.sort_by_key(|line| line.bytes);
+        let places = queues.into_iter().flat_map(|line| line.places.values());
         places.map(|place| (place.sender, place.slot))
     }
 
     /// The clients that have transactions waiting, or had some in a block lately.
-    fn present(&self) -> impl Iterator<Item = (&Origin, &Line)> {
-        let lines = self.lines.iter();
-        lines.filter(|(_, line)| !line.places.is_empty() || line.worked_lately(self.now_ms))
+    fn present(&self) -> impl Iterator<Item = (&Origin, &ClientQueue)> {
+        let queues = self.queues.iter();
+        queues.filter(|(_, line)| !line.places.is_empty() || line.was_active(self.now_ms))
     }
 
     /// How many of a block's `limit` transactions the clients of one node may have: half while another node has clients too. Those wait
@@ -247,7 +247,7 @@ impl Turns {
     /// Microseconds that each client may take of the next block. The only client has no more: the next one to come waits for that block.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
         // A client that does not rest begins one transaction at least.
-        let allowance = |line: &Line| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
+        let allowance = |line: &ClientQueue| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
         self.present()
             .map(|(origin, line)| (*origin, allowance(line)))
             .collect()
@@ -265,14 +265,14 @@ impl Turns {
     /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.
     pub(super) fn in_order(&self, of_node: usize) -> impl Iterator<Item = (Address, Slot)> {
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
-        let awake = self.lines.iter().filter(|(_, line)| !line.rests(self.now_ms));
+        let awake = self.queues.iter().filter(|(_, line)| !line.is_throttled(self.now_ms));
         for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
             let round = rounds.entry(origin.peer).or_default();
             let taken = line.taken.max(self.least_taken(origin.peer));
             round
                 .next
-                .push(Reverse((taken.saturating_add(line.usual), round.lines.len())));
-            round.lines.push(Turn {
+                .push(Reverse((taken.saturating_add(line.usual), round.queues.len())));
+            round.queues.push(Turn {
                 places: line.places.values(),
                 usual: line.usual,
             });
@@ -298,15 +298,15 @@ impl Turns {
     /// None where that node, or within the client's own node that line, would not have more than the client's.
     pub(super) fn last_of_longest(&self, than: Origin, more: usize) -> Option<(Address, Slot)> {
         let mut nodes = BTreeMap::from([(than.peer, more)]);
-        for (origin, line) in &self.lines {
+        for (origin, line) in &self.queues {
             *nodes.entry(origin.peer).or_default() += line.bytes;
         }
         let (fullest, _) = nodes
             .into_iter()
             .max_by_key(|(node, bytes)| (*bytes, *node == than.peer))?;
-        let lines = self.lines.iter().filter(|(origin, _)| origin.peer == fullest);
-        let (_, longest) = lines.max_by_key(|(_, line)| line.bytes)?;
-        let own = self.lines.get(&than).map_or(0, |line| line.bytes);
+        let queues = self.queues.iter().filter(|(origin, _)| origin.peer == fullest);
+        let (_, longest) = queues.max_by_key(|(_, line)| line.bytes)?;
+        let own = self.queues.get(&than).map_or(0, |line| line.bytes);
         let (_, last) = longest.places.last_key_value()?;
         (fullest != than.peer || longest.bytes > own + more).then_some((last.sender, last.slot))
     }
@@ -314,27 +314,27 @@ impl Turns {
 
 /// A client in a block.
 struct Turn<'a> {
-    places: std::collections::btree_map::Values<'a, u64, Place>,
+    places: std::collections::btree_map::Values<'a, u64, QueueEntry>,
     usual: u64,
 }
 
 /// The turns among the clients of one node.
 #[derive(Default)]
 struct Round<'a> {
-    lines: Vec<Turn<'a>>,
+    queues: Vec<Turn<'a>>,
     next: BinaryHeap<Reverse<(u64, usize)>>,
     count: usize,
 }
 
 impl Round<'_> {
     /// The next transaction, and what it is taken to need; none after `most`.
-    fn take(&mut self, most: usize) -> Option<(Place, u64)> {
+    fn take(&mut self, most: usize) -> Option<(QueueEntry, u64)> {
         if self.count == most {
             return None;
         }
         self.count += 1;
         while let Some(Reverse((taken, number))) = self.next.pop() {
-            let turn = self.lines.get_mut(number)?;
+            let turn = self.queues.get_mut(number)?;
             let Some(place) = turn.places.next() else { continue };
             self.next.push(Reverse((taken.saturating_add(turn.usual), number)));
             return Some((*place, turn.usual));
@@ -347,37 +347,40 @@ impl Round<'_> {
 mod tests {
     use super::*;
 
-    fn insert(turns: &mut Turns, origin: Origin, sequence: u64, client: u8) {
+    fn insert(scheduler: &mut Scheduler, origin: Origin, sequence: u64, client: u8) {
         let sender = Address::with_last_byte(client);
-        turns.insert(origin, sequence, sender, Slot::Nonce(sequence), 100);
+        scheduler.insert(origin, sequence, sender, Slot::Nonce(sequence), 100);
     }
 
     const fn of_time(time: u64) -> Cost {
         Cost { time, room: time }
     }
 
-    fn turns(lines: &[(u8, u64)]) -> Turns {
-        let mut turns = Turns::default();
+    fn scheduler(queues: &[(u8, u64)]) -> Scheduler {
+        let mut scheduler = Scheduler::default();
         let mut sequence = 0;
-        for (client, count) in lines {
+        for (client, count) in queues {
             for _ in 0..*count {
-                insert(&mut turns, Origin::client(u64::from(*client)), sequence, *client);
+                insert(&mut scheduler, Origin::client(u64::from(*client)), sequence, *client);
                 sequence += 1;
             }
         }
-        turns
+        scheduler
     }
 
-    fn order(turns: &Turns) -> Vec<u8> {
-        turns.in_order(usize::MAX).map(|(sender, _)| sender.0.0[19]).collect()
+    fn order(scheduler: &Scheduler) -> Vec<u8> {
+        scheduler
+            .in_order(usize::MAX)
+            .map(|(sender, _)| sender.0.0[19])
+            .collect()
     }
 
     #[test]
     fn clients_take_turns_and_keep_their_own_order() {
-        let turns = turns(&[(1, 4), (2, 2)]);
-        assert_eq!(order(&turns), [1, 2, 1, 2, 1, 1]);
+        let scheduler = scheduler(&[(1, 4), (2, 2)]);
+        assert_eq!(order(&scheduler), [1, 2, 1, 2, 1, 1]);
         let of_first = |(sender, _): &(Address, Slot)| sender.0.0[19] == 1;
-        let own: Vec<Slot> = turns
+        let own: Vec<Slot> = scheduler
             .in_order(usize::MAX)
             .filter(of_first)
             .map(|(_, slot)| slot)
@@ -387,43 +390,43 @@ mod tests {
 
     #[test]
     fn client_with_short_transactions_goes_first() {
-        let mut turns = turns(&[(1, 3), (2, 3)]);
-        turns.charge(Origin::client(1), of_time(30_000));
-        turns.charge(Origin::client(2), of_time(30));
-        assert_eq!(order(&turns), [2, 2, 2, 1, 1, 1]);
+        let mut scheduler = scheduler(&[(1, 3), (2, 3)]);
+        scheduler.charge(Origin::client(1), of_time(30_000));
+        scheduler.charge(Origin::client(2), of_time(30));
+        assert_eq!(order(&scheduler), [2, 2, 2, 1, 1, 1]);
     }
 
     #[test]
     fn client_over_its_share_pauses_while_others_are_active() {
-        let mut turns = turns(&[(1, 2), (2, 2)]);
-        (0..20).for_each(|_| turns.charge(Origin::client(1), of_time(100_000)));
-        assert!(order(&turns).contains(&1), "nobody else was there");
-        turns.charge(Origin::client(2), of_time(30));
-        (0..20).for_each(|_| turns.charge(Origin::client(1), of_time(100_000)));
-        assert_eq!(order(&turns), [2, 2]);
-        assert_eq!(turns.all().count(), 4, "peers are told of all");
-        turns.now_ms += REST_MS_MAX;
-        assert_eq!(order(&turns), [2, 2, 1, 1]);
-        assert_eq!(turns.allowances()[&Origin::client(1)], 1);
+        let mut scheduler = scheduler(&[(1, 2), (2, 2)]);
+        (0..20).for_each(|_| scheduler.charge(Origin::client(1), of_time(100_000)));
+        assert!(order(&scheduler).contains(&1), "nobody else was there");
+        scheduler.charge(Origin::client(2), of_time(30));
+        (0..20).for_each(|_| scheduler.charge(Origin::client(1), of_time(100_000)));
+        assert_eq!(order(&scheduler), [2, 2]);
+        assert_eq!(scheduler.all().count(), 4, "peers are told of all");
+        scheduler.now_ms += REST_MS_MAX;
+        assert_eq!(order(&scheduler), [2, 2, 1, 1]);
+        assert_eq!(scheduler.allowances()[&Origin::client(1)], 1);
     }
 
     #[test]
     fn client_has_an_allowance_also_when_it_is_alone() {
-        let mut turns = turns(&[(1, 9)]);
-        assert_eq!(turns.allowances(), [(Origin::client(1), BURST)].into());
-        insert(&mut turns, Origin::client(2), 100, 2);
-        turns.charge(Origin::client(2), of_time(0));
-        turns.charge(Origin::client(1), of_time(40_000));
+        let mut scheduler = scheduler(&[(1, 9)]);
+        assert_eq!(scheduler.allowances(), [(Origin::client(1), BURST)].into());
+        insert(&mut scheduler, Origin::client(2), 100, 2);
+        scheduler.charge(Origin::client(2), of_time(0));
+        scheduler.charge(Origin::client(1), of_time(40_000));
         let expected = [(Origin::client(1), BURST - 40_000), (Origin::client(2), BURST)];
-        assert_eq!(turns.allowances(), expected.into());
+        assert_eq!(scheduler.allowances(), expected.into());
     }
 
     #[test]
     fn client_goes_last_without_a_rest_when_it_fills_blocks() {
-        let mut turns = turns(&[(1, 3), (2, 2)]);
-        turns.charge(Origin::client(2), of_time(20_000));
-        (0..5).for_each(|_| turns.charge(Origin::client(1), Cost { time: 5, room: 150_000 }));
-        assert_eq!(order(&turns), [2, 2, 1, 1, 1]);
+        let mut scheduler = scheduler(&[(1, 3), (2, 2)]);
+        scheduler.charge(Origin::client(2), of_time(20_000));
+        (0..5).for_each(|_| scheduler.charge(Origin::client(1), Cost { time: 5, room: 150_000 }));
+        assert_eq!(order(&scheduler), [2, 2, 1, 1, 1]);
     }
 
     #[test]
@@ -435,105 +438,105 @@ mod tests {
         let peer = Origin::of_peer(NodeId::new([1; 64]), 2);
         let attackers = [Origin::client(1), Origin::client(2), peer];
         for (blocks_before, own_use) in [(0, 50), (1, 50), (100, 0), (100, 50)] {
-            let (mut turns, honest) = (Turns::default(), Origin::client(3));
-            insert(&mut turns, honest, 0, 3);
-            (0..own_use).for_each(|_| turns.charge(honest, of_time(20_000)));
-            turns.remove(honest, 0);
+            let (mut scheduler, honest) = (Scheduler::default(), Origin::client(3));
+            insert(&mut scheduler, honest, 0, 3);
+            (0..own_use).for_each(|_| scheduler.charge(honest, of_time(20_000)));
+            scheduler.remove(honest, 0);
             for (index, origin) in (0..).zip(attackers) {
-                (0..600).for_each(|sequence| insert(&mut turns, origin, sequence, index));
+                (0..600).for_each(|sequence| insert(&mut scheduler, origin, sequence, index));
             }
-            let commit = |turns: &mut Turns| {
-                let block: Vec<_> = turns.in_order(usize::MAX).take(5).collect();
+            let commit = |scheduler: &mut Scheduler| {
+                let block: Vec<_> = scheduler.in_order(usize::MAX).take(5).collect();
                 let index = |sender: Address| usize::from(sender.0.0[19]);
                 for (sender, slot) in &block {
                     if let (Some(origin), Slot::Nonce(sequence)) = (attackers.get(index(*sender)), slot) {
-                        turns.charge(*origin, burns);
-                        turns.remove(*origin, *sequence);
+                        scheduler.charge(*origin, burns);
+                        scheduler.remove(*origin, *sequence);
                     }
                 }
                 block.iter().any(|(sender, _)| index(*sender) == 3)
             };
-            (0..blocks_before).for_each(|_| assert!(!commit(&mut turns)));
-            insert(&mut turns, honest, 1, 3);
+            (0..blocks_before).for_each(|_| assert!(!commit(&mut scheduler)));
+            insert(&mut scheduler, honest, 1, 3);
             // Another node and another client of this one may each fill a block before their costs are known.
-            assert!((0..3).any(|_| commit(&mut turns)), "{blocks_before}, {own_use}");
+            assert!((0..3).any(|_| commit(&mut scheduler)), "{blocks_before}, {own_use}");
         }
     }
 
     #[test]
     fn peers_get_equal_turns_regardless_of_client_count() {
-        let mut turns = Turns::default();
+        let mut scheduler = Scheduler::default();
         let [crowded, quiet] = [1, 2].map(|peer| NodeId::new([peer; 64]));
         for number in 0..20 {
-            insert(&mut turns, Origin::of_peer(crowded, number), number, 1);
+            insert(&mut scheduler, Origin::of_peer(crowded, number), number, 1);
         }
         for number in 20..25 {
-            insert(&mut turns, Origin::of_peer(quiet, 0), number, 2);
+            insert(&mut scheduler, Origin::of_peer(quiet, 0), number, 2);
         }
-        assert_eq!(order(&turns)[..10], [1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
+        assert_eq!(order(&scheduler)[..10], [1, 2, 1, 2, 1, 2, 1, 2, 1, 2]);
     }
 
     #[test]
     fn node_has_half_of_a_block_when_another_has_clients() {
-        let mut turns = turns(&[(1, 9), (2, 9)]);
-        assert_eq!(turns.limit_of_node(9), 9);
-        insert(&mut turns, Origin::of_peer(NodeId::new([1; 64]), 0), 100, 3);
-        assert_eq!([1, 9].map(|limit| turns.limit_of_node(limit)), [1, 5]);
-        assert_eq!(turns.in_order(6).count(), 7);
+        let mut scheduler = scheduler(&[(1, 9), (2, 9)]);
+        assert_eq!(scheduler.limit_of_node(9), 9);
+        insert(&mut scheduler, Origin::of_peer(NodeId::new([1; 64]), 0), 100, 3);
+        assert_eq!([1, 9].map(|limit| scheduler.limit_of_node(limit)), [1, 5]);
+        assert_eq!(scheduler.in_order(6).count(), 7);
     }
 
     #[test]
     fn a_peer_goes_last_and_makes_room_when_it_invents_clients() {
-        let mut turns = turns(&[(2, 3)]);
-        turns.charge(Origin::client(2), of_time(50_000));
+        let mut scheduler = scheduler(&[(2, 3)]);
+        scheduler.charge(Origin::client(2), of_time(50_000));
         for number in 10..30 {
             let invented = Origin::of_peer(NodeId::new([1; 64]), number);
-            insert(&mut turns, invented, number, 1);
-            turns.charge(invented, of_time(20_000));
+            insert(&mut scheduler, invented, number, 1);
+            scheduler.charge(invented, of_time(20_000));
         }
-        assert_eq!(order(&turns)[..2], [2, 2]);
-        let (dropped, _) = turns.last_of_longest(Origin::client(2), 500).unwrap();
+        assert_eq!(order(&scheduler)[..2], [2, 2]);
+        let (dropped, _) = scheduler.last_of_longest(Origin::client(2), 500).unwrap();
         assert_eq!(dropped, Address::with_last_byte(1));
     }
 
     #[test]
     fn a_line_grows_when_a_transaction_is_replaced_by_a_larger_one() {
-        let mut turns = turns(&[(1, 1), (2, 3)]);
+        let mut scheduler = scheduler(&[(1, 1), (2, 3)]);
         let sender = Address::with_last_byte(1);
-        turns.insert(Origin::client(1), 0, sender, Slot::Nonce(0), 9_000);
-        assert_eq!(turns.len(), 4);
+        scheduler.insert(Origin::client(1), 0, sender, Slot::Nonce(0), 9_000);
+        assert_eq!(scheduler.len(), 4);
         assert_eq!(
-            turns.last_of_longest(Origin::client(3), 1),
+            scheduler.last_of_longest(Origin::client(3), 1),
             Some((sender, Slot::Nonce(0)))
         );
     }
 
     #[test]
     fn the_longest_line_makes_room_for_others_and_not_for_itself() {
-        let turns = turns(&[(1, 5), (2, 1)]);
-        let last = turns.last_of_longest(Origin::client(2), 100);
+        let scheduler = scheduler(&[(1, 5), (2, 1)]);
+        let last = scheduler.last_of_longest(Origin::client(2), 100);
         assert_eq!(last, Some((Address::with_last_byte(1), Slot::Nonce(4))));
-        assert_eq!(turns.last_of_longest(Origin::client(2), 400), None);
-        assert_eq!(turns.last_of_longest(Origin::client(1), 0), None);
+        assert_eq!(scheduler.last_of_longest(Origin::client(2), 400), None);
+        assert_eq!(scheduler.last_of_longest(Origin::client(1), 0), None);
     }
 
     #[test]
     fn idle_clients_are_evicted_when_there_are_many() {
-        let mut turns = Turns::default();
+        let mut scheduler = Scheduler::default();
         for number in 0..10 * IDLE_MAX as u64 {
-            insert(&mut turns, Origin::client(number), number, 1);
-            turns.remove(Origin::client(number), number);
+            insert(&mut scheduler, Origin::client(number), number, 1);
+            scheduler.remove(Origin::client(number), number);
         }
-        assert!(turns.lines.len() <= IDLE_MAX + 1);
-        assert_eq!((turns.len(), turns.in_order(usize::MAX).count()), (0, 0));
+        assert!(scheduler.queues.len() <= IDLE_MAX + 1);
+        assert_eq!((scheduler.len(), scheduler.in_order(usize::MAX).count()), (0, 0));
     }
 
     #[test]
     fn client_is_no_longer_slow_when_it_has_waited_for_a_rest() {
-        let mut turns = turns(&[(1, 2)]);
-        turns.charge(Origin::client(1), of_time(SLOW));
-        assert_eq!(turns.slow_clients(), [Origin::client(1)].into());
-        turns.now_ms += REST_MS_MAX;
-        assert!(turns.slow_clients().is_empty());
+        let mut scheduler = scheduler(&[(1, 2)]);
+        scheduler.charge(Origin::client(1), of_time(SLOW));
+        assert_eq!(scheduler.slow_clients(), [Origin::client(1)].into());
+        scheduler.now_ms += REST_MS_MAX;
+        assert!(scheduler.slow_clients().is_empty());
     }
 }

@@ -5,8 +5,9 @@ use althing_consensus::pbft::{Message, decode_message};
 use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To};
 use althing_types::genesis::ConsensusKind;
 
-use crate::byzantine::{Liar, Said, Whom, World};
-use crate::cluster::{Cluster, Event, LIMITS};
+use crate::byzantine::{Liar, LiarContext, Outbox, Recipient};
+use crate::cluster::{Cluster, LIMITS};
+use crate::event::Event;
 use crate::network::Packet;
 
 impl Cluster {
@@ -21,22 +22,24 @@ impl Cluster {
 
     /// A message leaves a node, or whatever its liar makes of it.
     pub(crate) fn transmit(&mut self, n: usize, to: To, bytes: Bytes) {
-        let whom = match to {
-            To::All => Whom::All,
+        let recipient = match to {
+            To::All => Recipient::All,
             To::One(id) => match self.plan.identity(&id) {
-                Some(identity) => Whom::One(identity),
+                Some(identity) => Recipient::One(identity),
                 None => return,
             },
         };
         let Some(message) = self.as_pbft(&bytes) else {
-            return self.say(n, vec![(whom, bytes)]);
+            return self.send_all(n, vec![(recipient, bytes)]);
         };
-        let lies = self.lie(n, |liar, world| liar.outgoing(world, whom, &message, bytes.clone()));
+        let lies = self.lie(n, |liar, context| {
+            liar.outgoing(context, recipient, &message, bytes.clone())
+        });
         if self.nodes.get(n).is_some_and(|node| !node.faulty) {
             let identity = self.nodes.get(n).map_or(n, |node| node.identity);
             self.oracle.sent(identity, &message, &self.plan);
         }
-        self.say(n, lies.unwrap_or_else(|| vec![(whom, bytes)]));
+        self.send_all(n, lies.unwrap_or_else(|| vec![(recipient, bytes)]));
     }
 
     /// The liars and the check for double votes read the messages of PBFT.
@@ -46,7 +49,7 @@ impl Cluster {
     }
 
     /// Asks the liar of this instance, if it is one.
-    pub(crate) fn lie<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut World<'_>) -> T) -> Option<T> {
+    pub(crate) fn lie<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> T) -> Option<T> {
         let unix_ms = self.unix_ms(n);
         let (hash, genesis) = (self.hash(), self.genesis);
         let node = self.nodes.get_mut(n)?;
@@ -58,12 +61,12 @@ impl Cluster {
             height: status.height,
             view: status.view,
         };
-        let (dice, plan, head, sealers) = (&mut self.dice, &self.plan, status.head, status.sealers);
+        let (random, plan, head, sealers) = (&mut self.random, &self.plan, status.head, status.sealers);
         let counts = &mut self.oracle.counts;
         Some(ask(
             liar,
-            &mut World {
-                dice,
+            &mut LiarContext {
+                random,
                 counts,
                 plan,
                 sealers,
@@ -78,19 +81,19 @@ impl Cluster {
         ))
     }
 
-    pub(crate) fn say(&mut self, n: usize, said: Said) {
-        for (whom, bytes) in said {
-            self.send(n, whom, &Packet::Consensus(bytes));
+    pub(crate) fn send_all(&mut self, n: usize, said: Outbox) {
+        for (recipient, bytes) in said {
+            self.send(n, recipient, &Packet::Consensus(bytes));
         }
     }
 
-    pub(crate) fn send(&mut self, n: usize, whom: Whom, packet: &Packet) {
+    pub(crate) fn send(&mut self, n: usize, recipient: Recipient, packet: &Packet) {
         let me = self.nodes.get(n).map(|node| node.identity);
         for to in 0..self.nodes.len() {
             let identity = self.nodes.get(to).map(|node| node.identity);
-            let meant = match whom {
-                Whom::All => identity != me,
-                Whom::One(one) => identity == Some(one) && identity != me,
+            let meant = match recipient {
+                Recipient::All => identity != me,
+                Recipient::One(one) => identity == Some(one) && identity != me,
             };
             if !meant {
                 continue;
@@ -125,13 +128,13 @@ impl Cluster {
                 };
                 if self.nodes.get(to).is_some_and(|node| node.liar.is_some())
                     && let Some(message) = self.as_pbft(&bytes)
-                    && let Some(lies) = self.lie(to, |liar, world| liar.incoming(world, &message))
+                    && let Some(lies) = self.lie(to, |liar, context| liar.incoming(context, &message))
                 {
-                    self.say(to, lies);
+                    self.send_all(to, lies);
                 }
                 self.feed(to, Input::Message(verified));
             }
-            Packet::Status { status, process } => self.heard_status(from, to, status, process),
+            Packet::Status { status, process } => self.on_status(from, to, status, process),
             Packet::Request(above) => self.answer(from, to, above),
             Packet::Blocks(blocks) => self.import(to, blocks),
         }

@@ -4,25 +4,25 @@ use std::collections::BTreeMap;
 
 use althing_types::NodeId;
 
-use super::turns::Origin;
+use super::scheduler::Origin;
 
 #[derive(Debug)]
-pub(super) struct Holdings<T> {
-    lines: BTreeMap<Origin, Line<T>>,
+pub(super) struct ClientQuotas<T> {
+    clients: BTreeMap<Origin, ClientEntries<T>>,
     len: usize,
 }
 
 #[derive(Debug)]
-struct Line<T> {
+struct ClientEntries<T> {
     /// By arrival, each with its weight.
     places: BTreeMap<u64, (T, usize)>,
     weight: usize,
 }
 
-impl<T: Copy> Holdings<T> {
+impl<T: Copy> ClientQuotas<T> {
     pub(super) const fn new() -> Self {
         Self {
-            lines: BTreeMap::new(),
+            clients: BTreeMap::new(),
             len: 0,
         }
     }
@@ -34,17 +34,17 @@ impl<T: Copy> Holdings<T> {
     /// The places that are served before a client's next one when each client has a turn in each round.
     pub(super) fn before(&self, origin: Origin) -> usize {
         let rounds = self.count_of_client(origin) + 1;
-        self.lines.values().map(|line| line.places.len().min(rounds)).sum()
+        self.clients.values().map(|line| line.places.len().min(rounds)).sum()
     }
 
     fn count_of_client(&self, origin: Origin) -> usize {
-        self.lines.get(&origin).map_or(0, |line| line.places.len())
+        self.clients.get(&origin).map_or(0, |line| line.places.len())
     }
 
     /// The places of a client, and those of all clients of its node.
     pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
-        let lines = self.lines.range(origin.first_of_node()..);
-        let of_node = lines.take_while(|(it, _)| it.peer() == origin.peer());
+        let clients = self.clients.range(origin.first_of_node()..);
+        let of_node = clients.take_while(|(it, _)| it.peer() == origin.peer());
         (
             self.count_of_client(origin),
             of_node.map(|(_, line)| line.places.len()).sum(),
@@ -53,7 +53,7 @@ impl<T: Copy> Holdings<T> {
 
     /// `arrival` is a number that no other place has.
     pub(super) fn insert(&mut self, origin: Origin, arrival: u64, place: T, weight: usize) {
-        let line = self.lines.entry(origin).or_insert_with(|| Line {
+        let line = self.clients.entry(origin).or_insert_with(|| ClientEntries {
             places: BTreeMap::new(),
             weight: 0,
         });
@@ -63,7 +63,7 @@ impl<T: Copy> Holdings<T> {
     }
 
     pub(super) fn remove(&mut self, origin: Origin, arrival: u64) {
-        let Some(line) = self.lines.get_mut(&origin) else {
+        let Some(line) = self.clients.get_mut(&origin) else {
             return;
         };
         if let Some((_, weight)) = line.places.remove(&arrival) {
@@ -71,19 +71,19 @@ impl<T: Copy> Holdings<T> {
             self.len -= 1;
         }
         if line.places.is_empty() {
-            self.lines.remove(&origin);
+            self.clients.remove(&origin);
         }
     }
 
     /// The heaviest client of the heaviest node, and its places by arrival. A peer gains nothing by inventing clients.
     pub(super) fn heaviest(&self) -> Option<(Origin, impl DoubleEndedIterator<Item = T>)> {
         let mut nodes: BTreeMap<Option<NodeId>, usize> = BTreeMap::new();
-        for (origin, line) in &self.lines {
+        for (origin, line) in &self.clients {
             *nodes.entry(origin.peer()).or_default() += line.weight;
         }
         let (node, _) = nodes.into_iter().max_by_key(|(_, weight)| *weight)?;
-        let lines = self.lines.iter().filter(|(origin, _)| origin.peer() == node);
-        let (origin, line) = lines.max_by_key(|(_, line)| line.weight)?;
+        let clients = self.clients.iter().filter(|(origin, _)| origin.peer() == node);
+        let (origin, line) = clients.max_by_key(|(_, line)| line.weight)?;
         Some((*origin, line.places.values().map(|(place, _)| *place)))
     }
 }

@@ -8,26 +8,29 @@ const PAUSE: Duration = Duration::from_secs(60);
 /// The blocks that were not told of yet.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
-    told: Option<Instant>,
-    since: Blocks,
+    logged_at: Option<Instant>,
+    since: CommitCounts,
 }
 
 /// So many blocks with so many transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Blocks {
+pub(super) struct CommitCounts {
     pub(super) blocks: u64,
     pub(super) transactions: usize,
 }
 
 impl Progress {
     /// Counts a block, and returns what is to be told now: of the first block at once.
-    pub(super) fn committed(&mut self, transactions: usize, now: Instant) -> Option<Blocks> {
+    pub(super) fn committed(&mut self, transactions: usize, now: Instant) -> Option<CommitCounts> {
         self.since.blocks += 1;
         self.since.transactions += transactions;
-        if self.told.is_some_and(|told| now.duration_since(told) < PAUSE) {
+        if self
+            .logged_at
+            .is_some_and(|logged_at| now.duration_since(logged_at) < PAUSE)
+        {
             return None;
         }
-        self.told = Some(now);
+        self.logged_at = Some(now);
         Some(std::mem::take(&mut self.since))
     }
 }
@@ -40,11 +43,11 @@ mod tests {
     fn blocks_are_told_of_once_a_minute() {
         let (mut progress, start) = (Progress::default(), Instant::now());
         let mut at = |seconds, transactions| progress.committed(transactions, start + Duration::from_secs(seconds));
-        let told = |blocks, transactions| Some(Blocks { blocks, transactions });
-        assert_eq!(at(0, 7), told(1, 7));
+        let logged_at = |blocks, transactions| Some(CommitCounts { blocks, transactions });
+        assert_eq!(at(0, 7), logged_at(1, 7));
         assert_eq!(at(1, 2), None);
         assert_eq!(at(59, 3), None);
-        assert_eq!(at(60, 0), told(3, 5));
+        assert_eq!(at(60, 0), logged_at(3, 5));
         assert_eq!(at(61, 1), None);
     }
 }

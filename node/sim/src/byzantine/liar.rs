@@ -1,0 +1,47 @@
+//! The interface of a Byzantine behaviour.
+
+use alloy_primitives::Bytes;
+use althing_consensus::pbft::Message;
+
+use super::LiarContext;
+use crate::disk::StoredBlock;
+use crate::peer_statuses::Status;
+
+/// To whom a liar says something.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Recipient {
+    /// To everybody else.
+    All,
+    /// To one identity.
+    One(usize),
+}
+
+/// A Byzantine node's messages, with their recipients.
+pub type Outbox = Vec<(Recipient, Bytes)>;
+
+/// A node that lies.
+pub trait Liar: std::fmt::Debug + Send {
+    /// Returns the messages to send in place of the honest core's message.
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
+        let _ = (context, message);
+        vec![(to, bytes)]
+    }
+
+    /// Returns additional messages to send on receiving `message`.
+    fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
+        let _ = (context, message);
+        Vec::new()
+    }
+
+    /// Where it claims to be.
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+        let _ = context;
+        status
+    }
+
+    /// Returns the blocks to send in reply to a sync request.
+    fn blocks(&mut self, context: &mut LiarContext<'_>, blocks: Vec<StoredBlock>) -> Vec<StoredBlock> {
+        let _ = context;
+        blocks
+    }
+}

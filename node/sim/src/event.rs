@@ -1,0 +1,55 @@
+//! The events of a run.
+
+use alloy_primitives::{B256, Bytes};
+use althing_consensus::{PersistId, Slot, Timer};
+
+use crate::network::Packet;
+
+#[derive(Debug)]
+pub(crate) enum Event {
+    /// A packet arrives.
+    Packet { from: usize, to: usize, packet: Packet },
+    /// A timer fires, if it is still set as it was.
+    Timer {
+        node: usize,
+        life: u32,
+        timer: Timer,
+        setting: u64,
+    },
+    /// The disk has synchronised.
+    Saved { node: usize, life: u32, id: PersistId },
+    /// An execution is over.
+    Executed {
+        node: usize,
+        life: u32,
+        hash: B256,
+        bytes: Bytes,
+    },
+    /// A block is to be built.
+    Build {
+        node: usize,
+        life: u32,
+        slot: Slot,
+        parent: althing_consensus::Head,
+    },
+    /// A transaction reaches a node.
+    Gossip { node: usize, transaction: u64 },
+    /// A client submits a transaction.
+    Submit,
+    /// A node tells others its height, and gossips again.
+    Status { node: usize },
+    /// Connections are made and lost as the network allows.
+    Links,
+    /// A node dies.
+    Crash { node: usize, down_ms: u64 },
+    /// A node starts again.
+    Restart { node: usize },
+    /// Decided blocks are on the disk.
+    Written { node: usize, process: u32 },
+    /// A person looks after nodes that abstain without need.
+    Intervention,
+    /// The network splits.
+    Split { heal_ms: u64 },
+    /// The network heals.
+    Heal,
+}

@@ -1,0 +1,129 @@
+//! Applies the outputs of the consensus.
+
+use std::sync::atomic::Ordering;
+use std::time::Instant;
+
+use althing_consensus::{Input, Output, PersistId, To};
+use althing_types::{Bytes, HaltCause};
+use tracing::{debug, error};
+
+use super::Driver;
+use crate::group::Job;
+use crate::halt_reason::HaltReason;
+use crate::sync::SyncEvent;
+
+/// The height of a record that is no vote, but says that none is cast.
+const ABSTENTION: u64 = u64::MAX;
+
+impl Driver {
+    /// Carries outputs out in order. Records of one step share one disk synchronisation; what waits for them is sent after
+    /// it.
+    pub(super) fn apply(&mut self, outputs: Vec<Output>) -> Result<(), HaltReason> {
+        let mut persisted: Option<PersistId> = None;
+        let mut unsynced = false;
+        for output in outputs {
+            match output {
+                Output::Persist { id, height, record } => {
+                    self.vote_log.append(height, &record)?;
+                    if height != ABSTENTION {
+                        self.context.voted.store(true, Ordering::Relaxed);
+                        self.voted_through = self.voted_through.max(height);
+                    }
+                    persisted = Some(id);
+                    unsynced = true;
+                }
+                Output::Send { to, message, after } => {
+                    if after.is_some() && unsynced {
+                        self.sync_votes()?;
+                        unsynced = false;
+                    }
+                    self.send(to, message);
+                }
+                other => self.apply_one(other)?,
+            }
+        }
+        if unsynced {
+            self.sync_votes()?;
+        }
+        match persisted {
+            Some(id) => self.step(Input::Persisted(id)),
+            None => Ok(()),
+        }
+    }
+
+    fn sync_votes(&mut self) -> Result<(), HaltReason> {
+        let started = Instant::now();
+        self.vote_log.sync()?;
+        self.context.metrics.votes_synced(started.elapsed().as_secs_f64());
+        Ok(())
+    }
+
+    fn send(&self, to: To, message: Bytes) {
+        match to {
+            To::All => self.context.outlet.consensus_to_all(message),
+            To::One(peer) => self.context.outlet.consensus_to(&peer, message),
+        }
+    }
+
+    fn apply_one(&mut self, output: Output) -> Result<(), HaltReason> {
+        match output {
+            Output::Timer { timer, after_ms } => {
+                self.timers.set(timer, self.context.clock.monotonic_ms() + after_ms);
+            }
+            Output::Cancel { timer } => self.timers.cancel(timer),
+            Output::Build { slot, parent } => {
+                let (period_ms, now_ms) = (
+                    self.context.active_config.config().heartbeat_ms,
+                    self.context.clock.monotonic_ms(),
+                );
+                let may_be_empty = slot.view > 0 || self.heartbeat.is_due(period_ms, now_ms);
+                self.job(Job::Build {
+                    slot,
+                    parent,
+                    may_be_empty,
+                });
+            }
+            Output::Execute { parent, candidate } => self.job(Job::Execute { parent, candidate }),
+            Output::Discard(hash) => {
+                self.context.execution.cancel(&hash);
+                self.job(Job::Discard(hash));
+            }
+            Output::Commit {
+                hash,
+                candidate,
+                certificate,
+            } => {
+                self.block_debts.forgive(hash);
+                self.decided = candidate.height;
+                self.heartbeat.restart(self.context.clock.monotonic_ms());
+                self.context.metrics.view(certificate.view);
+                self.job(Job::Commit { candidate, certificate });
+            }
+            Output::Fetch { height, hash: _, from } => {
+                let _ = self.context.sync.try_send(SyncEvent::Fetch { height, from });
+            }
+            Output::Evidence(evidence) => {
+                self.context.metrics.evidence();
+                if self
+                    .accusations
+                    .admits(evidence.offender, self.context.clock.monotonic_ms())
+                {
+                    error!(alarm = "equivocation", offender = %evidence.offender, "a sealer signed two things at once: {evidence:?}");
+                }
+            }
+            Output::Refused { sender, reason } => {
+                self.context.metrics.message_refused(reason.name());
+                debug!(sender = %sender.short(), reason = reason.name(), "a consensus message was not taken");
+            }
+            Output::Halt { height, hash, reason } => {
+                return Err(HaltReason::new(
+                    HaltCause::Divergence,
+                    format!("block {height} {hash} is certified, and this node computes otherwise: {reason}"),
+                ));
+            }
+            // PBFT's head is its last commit; only Aura moves it ahead.
+            Output::Head(_) | Output::Persist { .. } | Output::Send { .. } => {}
+        }
+        Ok(())
+    }
+}

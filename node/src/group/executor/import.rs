@@ -1,0 +1,134 @@
+//! Verifies and writes the blocks that sync has fetched.
+
+use std::sync::Arc;
+
+use althing_consensus::{Domains, Head, RecoveredHeight};
+use althing_types::{CommitCertificate, NodeId, SealerSet};
+use tracing::{error, warn};
+
+use super::{Executor, NOT_CANCELLED};
+use crate::group::DriverEvent;
+use crate::group::blocks::read;
+use crate::halt_reason::HaltReason;
+use crate::sync::{SyncEvent, SyncedBlock};
+
+impl Executor {
+    pub(super) fn import(&mut self, peer: NodeId, blocks: Vec<SyncedBlock>) {
+        let mut last: Option<DriverEvent> = None;
+        for synced in blocks {
+            match self.import_one(&synced, last.as_ref()) {
+                Ok(None) => {}
+                Ok(Some(imported)) => last = Some(imported),
+                Err(ImportError::Peer(why)) => {
+                    warn!(peer = %peer.short(), "blocks of a peer are refused: {why}");
+                    let _ = self.context.sync.send(SyncEvent::Refused { peer });
+                    break;
+                }
+                Err(ImportError::OtherRecovery(why)) => {
+                    error!(alarm = "recovery_apart", peer = %peer.short(), "a peer went on without the recovery that this node follows: {why}");
+                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    break;
+                }
+                Err(ImportError::Fatal(why)) => {
+                    self.fatal("import a block", why);
+                    break;
+                }
+            }
+        }
+        if let Some(imported) = last {
+            self.notify(imported);
+        }
+        let _ = self.context.sync.send(SyncEvent::ImportDone);
+    }
+
+    /// Whether this node's signature is in a certificate.
+    fn signed(&self, certificate: &CommitCertificate, sealers: &SealerSet) -> bool {
+        let own = sealers.index_of(&self.context.own).map(|index| index as u64);
+        certificate
+            .signatures
+            .iter()
+            .any(|signature| Some(signature.sealer) == own)
+    }
+
+    fn import_one(
+        &mut self,
+        synced: &SyncedBlock,
+        before: Option<&DriverEvent>,
+    ) -> Result<Option<DriverEvent>, ImportError> {
+        let suite = Arc::clone(&self.context.suite);
+        let head = self.head();
+        if synced.certificate.height <= head.height {
+            return Ok(None);
+        }
+        let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
+        let hash = block.hash(suite.hash_fn());
+        let certificate = &synced.certificate;
+        if block.height() != head.height + 1 || block.header.parent_hash != head.hash {
+            return Err(ImportError::Peer(format!(
+                "block {} does not follow block {}",
+                block.height(),
+                head.height
+            )));
+        }
+        if certificate.block != hash || certificate.height != block.height() {
+            return Err(ImportError::Peer(format!(
+                "the certificate of block {} is another block's",
+                block.height()
+            )));
+        }
+        let carried = self.recovery_of(&block)?;
+        let recovery = carried.as_ref().map(|carried| carried.digest);
+        let sealers = carried.map_or_else(
+            || self.context.ledger.head().next_sealers.clone(),
+            |carried| carried.sealers,
+        );
+        let height = block.height();
+        let recovered = recovery.map(|digest| RecoveredHeight { height, digest });
+        let domains = Domains::new(self.context.genesis_hash, recovered);
+        self.context
+            .protocol
+            .verify_certificate(certificate, suite.as_ref(), domains, &sealers)
+            .map_err(|e| ImportError::Peer(format!("the certificate of block {}: {e}", block.height())))?;
+        let sealed = match self.candidates.remove(&hash) {
+            Some(sealed) => sealed,
+            None => self.verify_block(&block, &NOT_CANCELLED).map_err(|error| {
+                let action = format!("block {height} {hash} is certified");
+                ImportError::Fatal(error.of_certified_block().context(&action))
+            })?,
+        };
+        let next_sealers: SealerSet = sealed.next_sealers.clone();
+        let head = Head {
+            height: block.height(),
+            hash,
+            unix_ms: block.section.unix_ms,
+        };
+        if !self.write(sealed, certificate.clone()) {
+            return Err(ImportError::Fatal(HaltReason::internal(
+                "the block could not be written",
+            )));
+        }
+        let signed = match (self.signed(certificate, &sealers), before) {
+            (true, _) => Some(head.height),
+            (false, Some(DriverEvent::Imported { signed, .. })) => *signed,
+            (false, _) => None,
+        };
+        Ok(Some(DriverEvent::Imported {
+            head,
+            certificate: certificate.clone(),
+            sealers,
+            next_sealers,
+            recovery,
+            signed,
+        }))
+    }
+}
+
+/// Why a peer's block is not written.
+pub(super) enum ImportError {
+    /// The peer sent what it should not have.
+    Peer(String),
+    /// The peer is on the other side of a recovery; neither lies.
+    OtherRecovery(String),
+    /// The group cannot go on here.
+    Fatal(HaltReason),
+}

@@ -1,0 +1,372 @@
+//! The executor of a group: one thread that builds, executes, commits and imports, in the order asked. It alone writes the ledger.
+
+mod import;
+mod progress;
+mod recovery;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
+
+use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Protocol, Slot};
+use althing_crypto::Suite;
+use althing_ledger::{Committed, Ledger};
+use althing_rpc::backend::GroupEvent;
+use althing_types::{B256, Block, CommitCertificate, NodeId, Recovered};
+use crossbeam_channel::{Receiver, Sender};
+use tokio::sync::broadcast;
+use tracing::{debug, info, warn};
+
+use self::progress::{CommitCounts, Progress};
+use super::Audience;
+use super::assemble::{AssembleError, Assembler, Parent, SealedBlock, StageTimes};
+use super::blocks::BlockCache;
+use super::event::DriverEvent;
+use super::halt::Halt;
+use super::job::{Job, RunningExecution};
+use super::own_account::OwnAccount;
+use super::recovery::AdoptedRecovery;
+use crate::clock::Clock;
+use crate::cpu::CpuTimer;
+use crate::halt_reason::HaltReason;
+use crate::metrics::Metrics;
+use crate::sync::SyncEvent;
+use crate::txpool::{Cost, TxPool, costs_of, taken_by};
+
+/// Candidates kept at once; consensus discards what it no longer needs.
+const CANDIDATES_MAX: usize = 16;
+/// The flag for certified blocks: an execution of one that was called off would halt the group.
+static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
+
+/// Dependencies of the executor.
+pub(super) struct ExecutorContext {
+    pub(super) own: NodeId,
+    pub(super) protocol: &'static dyn Protocol,
+    pub(super) genesis_hash: B256,
+    pub(super) suite: Arc<dyn Suite>,
+    pub(super) assembler: Arc<Assembler>,
+    pub(super) audience: Audience,
+    pub(super) ledger: Ledger,
+    pub(super) pool: Arc<TxPool>,
+    pub(super) blocks: Arc<BlockCache>,
+    pub(super) execution: Arc<RunningExecution>,
+    pub(super) driver: Sender<DriverEvent>,
+    pub(super) sync: Sender<SyncEvent>,
+    pub(super) events: broadcast::Sender<GroupEvent>,
+    pub(super) halt: Arc<Halt>,
+    pub(super) metrics: Metrics,
+    pub(super) clock: Clock,
+    pub(super) account: OwnAccount,
+    /// The recovery that this node has adopted, according to its vote log.
+    pub(super) adopted: Option<AdoptedRecovery>,
+}
+
+pub(super) struct Executor {
+    context: ExecutorContext,
+    candidates: HashMap<B256, SealedBlock>,
+    progress: Progress,
+}
+
+impl Executor {
+    pub(super) fn new(context: ExecutorContext) -> Self {
+        Self {
+            context,
+            candidates: HashMap::new(),
+            progress: Progress::default(),
+        }
+    }
+
+    /// Works until the job queue is closed or the group halts.
+    pub(super) fn run(mut self, jobs: &Receiver<Job>) {
+        while let Ok(job) = jobs.recv() {
+            if self.context.halt.reason().is_some() {
+                continue;
+            }
+            match job {
+                Job::Build {
+                    slot,
+                    parent,
+                    may_be_empty,
+                } => self.build(slot, parent, may_be_empty),
+                Job::Execute { parent, candidate } => self.execute(parent, &candidate),
+                Job::Discard(hash) => {
+                    self.candidates.remove(&hash);
+                }
+                Job::Recover(adopted) => {
+                    self.context.adopted = Some(adopted.clone());
+                    self.notify(DriverEvent::Recovering(adopted));
+                }
+                Job::Commit { candidate, certificate } => self.commit_decided(&candidate, certificate),
+                Job::Import { peer, blocks } => self.import(peer, blocks),
+            }
+        }
+    }
+
+    fn head(&self) -> Parent {
+        let head = self.context.ledger.head();
+        Parent {
+            height: head.height,
+            hash: head.hash,
+            unix_ms: head.unix_ms(),
+        }
+    }
+
+    fn notify(&self, event: DriverEvent) {
+        // The consensus thread outlives the executor; a closed queue means the group is stopping.
+        let _ = self.context.driver.send(event);
+    }
+
+    fn fatal(&self, action: &str, reason: HaltReason) {
+        self.context.halt.halt(reason.context(action));
+        self.notify(DriverEvent::Halted);
+    }
+
+    fn build(&mut self, slot: Slot, parent: Head, may_be_empty: bool) {
+        let head = self.head();
+        if head.hash != parent.hash {
+            debug!(
+                height = slot.height,
+                "the parent is no longer the head, nothing is built on it"
+            );
+            return self.notify(DriverEvent::Built { slot, built: None });
+        }
+        let context = &self.context;
+        let count = context.assembler.active_config().config().transactions;
+        let offered = context.pool.offer(count as usize);
+        let first = self.first(slot);
+        if offered.is_empty() && !may_be_empty && first.is_none() {
+            return self.notify(DriverEvent::Built { slot, built: None });
+        }
+        let wall_ms = context.clock.unix_ms();
+        let built = context
+            .assembler
+            .build(&context.ledger, &head, first, offered, &context.own, wall_ms);
+        match built {
+            Ok((sealed, exclusions, times)) => {
+                context.pool.with(|pool| {
+                    if let Some(interrupted) = exclusions.interrupted {
+                        // Its client waits longer for the next.
+                        let cost = Cost::new(interrupted.micros, 0, 0, &context.assembler.active_config().limits());
+                        pool.charge(std::iter::once((interrupted.sender, cost)));
+                        let hash = interrupted.hash;
+                        if interrupted.was_alone && pool.was_too_long(hash) {
+                            warn!(%hash, "a transaction takes more time than a block may, and is dropped");
+                        }
+                    }
+                    exclusions.unusable.iter().for_each(|hash| pool.remove(hash));
+                });
+                self.record(times);
+                let built = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
+                self.notify(DriverEvent::Built { slot, built });
+            }
+            Err(AssembleError::Fatal(why)) => self.fatal("build a block", why),
+            Err(other) => {
+                warn!(height = slot.height, "no block was built: {other}");
+                self.notify(DriverEvent::Built { slot, built: None });
+            }
+        }
+    }
+
+    fn keep(&mut self, sealed: SealedBlock) -> BuiltBlock {
+        let candidate = Candidate {
+            height: sealed.block.height(),
+            parent: sealed.block.header.parent_hash,
+            hash: sealed.hash,
+            unix_ms: sealed.block.section.unix_ms,
+            bytes: sealed.block.encode().into(),
+        };
+        let next_sealers = sealed.next_sealers.clone();
+        self.insert(sealed);
+        BuiltBlock {
+            candidate,
+            next_sealers,
+        }
+    }
+
+    fn insert(&mut self, sealed: SealedBlock) {
+        if self.candidates.len() >= CANDIDATES_MAX {
+            let height = self.context.ledger.head().height;
+            self.candidates.retain(|_, old| old.block.height() > height);
+        }
+        if self.candidates.len() < CANDIDATES_MAX {
+            self.candidates.insert(sealed.hash, sealed);
+        }
+    }
+
+    fn execute(&mut self, parent: B256, candidate: &Candidate) {
+        let hash = candidate.hash;
+        let outcome = match self.candidates.get(&hash) {
+            Some(known) => self.check_recovery(known).map(|()| known.next_sealers.clone()),
+            None if parent != self.head().hash => Err(AssembleError::Invalid(
+                "its parent is not the head of this node".to_owned(),
+            )),
+            None => self
+                .verify(candidate, &self.context.execution.begin(hash))
+                .and_then(|sealed| {
+                    self.check_recovery(&sealed)?;
+                    let next_sealers = sealed.next_sealers.clone();
+                    self.insert(sealed);
+                    Ok(next_sealers)
+                }),
+        };
+        self.context.execution.end();
+        let outcome = match outcome {
+            Ok(next_sealers) => Outcome::Valid { next_sealers },
+            Err(AssembleError::Fatal(why)) => return self.fatal("execute a block", why),
+            Err(other) => {
+                warn!(height = candidate.height, %hash, "a proposal is not voted for: {other}");
+                Outcome::Invalid {
+                    reason: other.to_string(),
+                }
+            }
+        };
+        self.notify(DriverEvent::Executed { hash, outcome });
+    }
+
+    fn verify(&self, candidate: &Candidate, cancel: &AtomicBool) -> Result<SealedBlock, AssembleError> {
+        let context = &self.context;
+        let block = context
+            .blocks
+            .get(&candidate.hash, &candidate.bytes)
+            .map_err(|e| AssembleError::Invalid(e.to_string()))?;
+        self.verify_block(&block, cancel)
+    }
+
+    fn verify_block(&self, block: &Block, cancel: &AtomicBool) -> Result<SealedBlock, AssembleError> {
+        let context = &self.context;
+        let recovered = self.senders(block)?;
+        let (sealed, times) = context
+            .assembler
+            .verify(&context.ledger, &self.head(), block, recovered, cancel)?;
+        self.record(times);
+        Ok(sealed)
+    }
+
+    /// The senders of a block: from the pool where it knows the transaction, recovered in parallel where not.
+    fn senders(&self, block: &Block) -> Result<Vec<Recovered>, AssembleError> {
+        let context = &self.context;
+        let known = context
+            .pool
+            .known(block.transactions.iter().map(|transaction| transaction.hash()));
+        let missing: Vec<_> = block
+            .transactions
+            .iter()
+            .zip(&known)
+            .filter(|(_, sender)| sender.is_none())
+            .map(|(transaction, _)| Arc::clone(transaction))
+            .collect();
+        let mut recovered = context.pool.senders(&missing).into_iter();
+        let mut result = Vec::with_capacity(block.transactions.len());
+        for (transaction, sender) in block.transactions.iter().zip(known) {
+            result.push(match sender {
+                Some(sender) => Recovered {
+                    transaction: Arc::clone(transaction),
+                    sender,
+                },
+                None => match recovered.next() {
+                    Some(Ok(recovered)) => recovered,
+                    Some(Err(error)) => return Err(AssembleError::Invalid(error.to_string())),
+                    None => {
+                        return Err(AssembleError::Fatal(HaltReason::internal(
+                            "fewer senders than transactions",
+                        )));
+                    }
+                },
+            });
+        }
+        Ok(result)
+    }
+
+    fn commit_decided(&mut self, candidate: &Candidate, certificate: CommitCertificate) {
+        let head = self.head();
+        if candidate.height <= head.height {
+            return debug!(height = candidate.height, "sync wrote this block already");
+        }
+        let sealed = match self.candidates.remove(&candidate.hash) {
+            Some(sealed) => Ok(sealed),
+            None => self.verify(candidate, &NOT_CANCELLED),
+        };
+        match sealed {
+            Ok(sealed) => {
+                self.write(sealed, certificate);
+            }
+            Err(error) => self.fatal(
+                &format!(
+                    "block {} {} is certified but cannot be committed",
+                    candidate.height, candidate.hash
+                ),
+                error.of_certified_block(),
+            ),
+        }
+        self.candidates.retain(|_, kept| kept.block.height() > candidate.height);
+    }
+
+    /// Writes a block: durable when this returns true.
+    fn write(&mut self, sealed: SealedBlock, certificate: CommitCertificate) -> bool {
+        let (started, cpu) = (Instant::now(), CpuTimer::start());
+        let SealedBlock {
+            block,
+            hash,
+            senders,
+            executed,
+            prepared,
+            next_sealers,
+            next_config,
+            next_members,
+            carried,
+            seconds,
+        } = sealed;
+        let height = block.height();
+        let consumed = taken_by(&block, &senders, &executed.changes);
+        let random_ids = self.context.assembler.used().of_block(&block, &senders);
+        let transactions = block.transactions.len();
+        let limits = self.context.assembler.active_config().limits();
+        let costs = costs_of(&block, &senders, &executed, seconds, &limits);
+        let committed = Committed {
+            block,
+            hash,
+            receipts: executed.receipts,
+            senders,
+            prepared,
+            certificate,
+            next_sealers,
+            recovered_sealers: carried.map(|carried| carried.sealers),
+        };
+        if let Err(error) = self.context.ledger.commit(committed) {
+            self.fatal(&format!("write block {height}"), error.into());
+            return false;
+        }
+        let context = &self.context;
+        context.assembler.used().follow(random_ids);
+        let active_config = context.assembler.active_config();
+        let less_gas = next_config.gas < active_config.config().gas;
+        active_config.set(next_config);
+        if let Some(members) = next_members {
+            context.audience.set(members);
+        }
+        if less_gas {
+            context.pool.with(|pool| pool.drop_above_gas(next_config.gas));
+        }
+        context.pool.included(height, consumed.into_iter(), costs.into_iter());
+        let seconds = started.elapsed().as_secs_f64();
+        context.metrics.committed(height, transactions, seconds);
+        context.metrics.stage("commit", cpu.seconds());
+        debug!(height, %hash, transactions, milliseconds = (seconds * 1000.0).round(), "block committed");
+        if let Some(CommitCounts { blocks, transactions }) = self.progress.committed(transactions, Instant::now()) {
+            info!(
+                height,
+                blocks, transactions, "blocks committed since the last such line"
+            );
+        }
+        // Sending fails only if there are no subscribers.
+        let _ = context.events.send(GroupEvent::Committed { height, hash });
+        let _ = context.sync.send(SyncEvent::Committed);
+        self.notify(DriverEvent::Written { height, transactions });
+        true
+    }
+
+    fn record(&self, times: StageTimes) {
+        self.context.metrics.stages(times);
+    }
+}
