@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use althing_crypto::Suite;
 use althing_execution::{SenderError, recover};
-use althing_types::{Recovered, Transaction};
+use althing_types::{RecoveredTransaction, Transaction};
 
 use crate::gossip;
 use crate::sync::SyncMessage;
@@ -20,6 +20,6 @@ pub fn transactions(data: &[u8]) {
 }
 
 /// Recovers the signer of a transaction.
-pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<Recovered, SenderError> {
+pub fn sender(suite: &dyn Suite, transaction: Transaction) -> Result<RecoveredTransaction, SenderError> {
     recover(suite, 1, Arc::new(transaction))
 }

@@ -9,7 +9,7 @@ use alloy_rlp::{Decodable, Header, RlpDecodable, RlpEncodable};
 use althing_ledger::Ledger;
 use althing_network::{Inbound, Inbox};
 use althing_types::codec::{TRANSACTION_BYTES_MAX, bounded};
-use althing_types::{Bytes, DecodeError, NodeId, Recovered};
+use althing_types::{Bytes, DecodeError, NodeId, RecoveredTransaction};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::warn;
 
@@ -46,9 +46,9 @@ pub(crate) struct ClientBatch {
 }
 
 /// The bytes of a frame of transactions.
-pub(crate) fn encode(transactions: &[(Origin, Recovered)]) -> Bytes {
+pub(crate) fn encode(transactions: &[(Origin, RecoveredTransaction)]) -> Bytes {
     let clients = transactions.chunk_by(|(one, _), (other, _)| one == other);
-    let of_client = |all: &[(Origin, Recovered)]| ClientBatch {
+    let of_client = |all: &[(Origin, RecoveredTransaction)]| ClientBatch {
         client: all.first().map_or(0, |(origin, _)| origin.number()),
         transactions: all
             .iter()
@@ -138,7 +138,7 @@ impl GossipReceiver {
 
 /// Sends what clients hand in, until the group stops.
 pub(crate) fn run(
-    entered: &Receiver<Vec<(Origin, Recovered)>>,
+    entered: &Receiver<Vec<(Origin, RecoveredTransaction)>>,
     pool: &Arc<TxPool>,
     outlet: &Outlet,
     stopping: &AtomicBool,
@@ -160,7 +160,11 @@ pub(crate) fn run(
 }
 
 /// One transaction of an idle node leaves alone and at once; under load what has gathered meanwhile leaves together.
-fn send(outlet: &Outlet, first: Vec<(Origin, Recovered)>, entered: &Receiver<Vec<(Origin, Recovered)>>) {
+fn send(
+    outlet: &Outlet,
+    first: Vec<(Origin, RecoveredTransaction)>,
+    entered: &Receiver<Vec<(Origin, RecoveredTransaction)>>,
+) {
     let mut batch = first;
     while let Ok(more) = entered.try_recv() {
         batch.extend(more);
@@ -171,7 +175,7 @@ fn send(outlet: &Outlet, first: Vec<(Origin, Recovered)>, entered: &Receiver<Vec
 }
 
 /// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
-pub(crate) fn frames(transactions: Vec<(Origin, Recovered)>) -> Vec<Vec<(Origin, Recovered)>> {
+pub(crate) fn frames(transactions: Vec<(Origin, RecoveredTransaction)>) -> Vec<Vec<(Origin, RecoveredTransaction)>> {
     let mut frames = Vec::new();
     let mut frame = Vec::new();
     let mut bytes = 0;

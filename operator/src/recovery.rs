@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_crypto::AccountSignature;
-use althing_governance::RecoveryFault;
+use althing_governance::RecoveryRefusal;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Recovery};
@@ -34,12 +34,12 @@ pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> 
 ///
 /// # Errors
 /// A signature that no account can have made.
-pub fn signers(recovery: &Recovery, cryptography: Cryptography) -> Result<BTreeSet<Address>, RecoveryFault> {
+pub fn signers(recovery: &Recovery, cryptography: Cryptography) -> Result<BTreeSet<Address>, RecoveryRefusal> {
     let (suite, digest) = (suite::of(cryptography), digest(recovery, cryptography));
     let signer = |(index, bytes): (usize, &AccountSignatureBytes)| {
         let signature = AccountSignature::from_bytes(bytes);
         let signer = signature.and_then(|signature| suite.recover_account(&digest, &signature));
-        signer.map_err(|_| RecoveryFault::Signature(index))
+        signer.map_err(|_| RecoveryRefusal::Signature(index))
     };
     recovery.signatures.iter().enumerate().map(signer).collect()
 }
@@ -83,7 +83,10 @@ mod tests {
             let mut bytes = recovery.signatures[0].to_vec();
             bytes.fill(7);
             recovery.signatures[0] = bytes.as_slice().try_into().unwrap();
-            assert!(matches!(signers(&recovery, edition), Err(RecoveryFault::Signature(_))));
+            assert!(matches!(
+                signers(&recovery, edition),
+                Err(RecoveryRefusal::Signature(_))
+            ));
         }
     }
 
@@ -92,7 +95,7 @@ mod tests {
         for (edition, other) in [(EDITIONS[0], EDITIONS[1]), (EDITIONS[1], EDITIONS[0])] {
             let mut recovery = recovery();
             sign(&key(other, 1), &mut recovery).unwrap();
-            assert_eq!(signers(&recovery, edition), Err(RecoveryFault::Signature(0)));
+            assert_eq!(signers(&recovery, edition), Err(RecoveryRefusal::Signature(0)));
         }
     }
 

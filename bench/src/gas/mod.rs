@@ -14,11 +14,11 @@ use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, Signature, TxKind, U256, keccak256};
 use althing_crypto::{StandardSuite, Suite};
 use althing_execution::{
-    BlockContext, ChainIds, ExecutionError, Limits, RandomIds, Rules, execute_block, genesis_changes, status,
+    BlockContext, BlockLimits, ChainIds, ExecutionError, RandomIds, Rules, execute_block, genesis_changes, status,
 };
 use althing_ledger::{Ledger, RocksDb};
 use althing_types::genesis::{PROTOCOL_VERSION, parse_genesis};
-use althing_types::{Account, ChangeSet, Genesis, NodeId, Recovered, StateReader, Transaction};
+use althing_types::{Account, ChangeSet, Genesis, NodeId, RecoveredTransaction, StateReader, Transaction};
 use anyhow::{Context, ensure};
 use clap::Args;
 use rustix::time::{ClockId, clock_gettime};
@@ -129,7 +129,7 @@ fn address(case: usize) -> Address {
 }
 
 fn context(genesis: &Genesis, number: u64) -> BlockContext {
-    let limits = Limits {
+    let limits = BlockLimits {
         transactions: 1000,
         bytes: 4 << 20,
         gas: genesis.gas_limit,
@@ -145,7 +145,7 @@ fn context(genesis: &Genesis, number: u64) -> BlockContext {
     }
 }
 
-fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> anyhow::Result<Recovered> {
+fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> anyhow::Result<RecoveredTransaction> {
     let unsigned = TxLegacy {
         gas_limit: genesis.gas_limit,
         chain_id: Some(genesis.evm_chain_id),
@@ -156,7 +156,7 @@ fn transaction(genesis: &Genesis, nonce: u64, to: TxKind, input: Vec<u8>) -> any
     };
     let envelope = TxEnvelope::from(unsigned.into_signed(Signature::test_signature()));
     let transaction = Transaction::decode(Bytes::from(envelope.encoded_2718()), StandardSuite.hash_fn())?;
-    Ok(Recovered {
+    Ok(RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: SENDER,
     })
@@ -271,7 +271,7 @@ impl Scene {
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
         self.ledger.prepare(None, PROTOCOL_VERSION, &executed.changes)?;
         // One transaction uses a part of a block.
-        let whole = block.limits.gas_together() as f64 / executed.gas_used as f64;
+        let whole = block.limits.block_gas_max() as f64 / executed.gas_used as f64;
         Ok(Took {
             execution: execution.mul_f64(whole),
             root: began.elapsed().mul_f64(whole),

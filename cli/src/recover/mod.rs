@@ -255,7 +255,7 @@ impl Weighed {
             sealers: document.sealers.as_slice().to_vec(),
             quorum: document.sealers.quorum(),
             signed: governance.weight_of(&recovery::signers(document, cryptography)?),
-            needed: governance.needed(),
+            needed: governance.required_weight(),
             document: render_recovery(document),
         })
     }

@@ -88,7 +88,7 @@ pub async fn cast(place: &impl Place, known: Known, decision: &Decision) -> anyh
     let scene = Scene::look(place, known).await?;
     let (ballots, open) = scene.find(&decision.change)?;
     let agency = scene.voice(ballots, open, decision)?;
-    let subject = open.ballot.wish.subject();
+    let subject = open.ballot.request.subject();
     let account = scene.known.accounts.get(&agency).copied().unwrap_or_default();
     let name = scene.names().subject(&subject);
     let call = match decision.withdraw {

@@ -61,7 +61,7 @@ impl Scene {
 
     fn row(&self, ballots: &Ballots, open: &Open) -> Row {
         let holds = &ballots.view.governance;
-        let (subject, to) = (open.ballot.wish.subject(), open.ballot.wish.to());
+        let (subject, to) = (open.ballot.request.subject(), open.ballot.request.to());
         let seats = holds.seats().keys();
         let (voted, missing): (Vec<_>, Vec<_>) = seats.partition(|account| holds.has_voted(account, &open.ballot));
         let names = self.names();
@@ -74,7 +74,7 @@ impl Scene {
             to: value_text(&to),
             force: open.ballot.force,
             votes: holds.tally(&subject, &to, open.ballot.force).0,
-            needed: holds.needed(),
+            needed: holds.required_weight(),
             voted: named(voted),
             missing: named(missing),
             asked_by: self.asked_by(ballots, open),
@@ -85,8 +85,8 @@ impl Scene {
     fn asked_by(&self, ballots: &Ballots, open: &Open) -> Vec<String> {
         let holds = &ballots.view.governance;
         let asks = self.known.asks.get(&ballots.group).into_iter().flatten();
-        let asks =
-            asks.filter(|ask| ask.entry.wish == open.ballot.wish && ask.entry.number_on(holds) == open.ballot.number);
+        let asks = asks
+            .filter(|ask| ask.entry.wish == open.ballot.request && ask.entry.number_on(holds) == open.ballot.number);
         asks.map(|ask| ask.agency.to_string()).collect()
     }
 
@@ -175,21 +175,21 @@ impl Scene {
         is_withdrawn: bool,
     ) -> anyhow::Result<String> {
         let started = Instant::now();
-        let subject = open.ballot.wish.subject();
+        let subject = open.ballot.request.subject();
         let name = self.names().subject(&subject);
         loop {
             let view = place.hear().await?.remove(&ballots.group);
             if let Some(view) = view {
                 let holds = &view.governance;
                 if holds.next_number(&subject) > open.ballot.number {
-                    return Ok(match holds.decided(&subject) == open.ballot.wish.to() {
-                        true => format!("passed: {name} is to be {}", value_text(&open.ballot.wish.to())),
+                    return Ok(match holds.target_value(&subject) == open.ballot.request.to() {
+                        true => format!("passed: {name} is to be {}", value_text(&open.ballot.request.to())),
                         false => format!("another change of {name} passed first"),
                     });
                 }
                 if holds.has_voted(&account, &open.ballot) != is_withdrawn {
-                    let (votes, _) = holds.tally(&subject, &open.ballot.wish.to(), open.ballot.force);
-                    return Ok(format!("recorded: {votes} of {} votes for it", holds.needed()));
+                    let (votes, _) = holds.tally(&subject, &open.ballot.request.to(), open.ballot.force);
+                    return Ok(format!("recorded: {votes} of {} votes for it", holds.required_weight()));
                 }
             }
             ensure!(

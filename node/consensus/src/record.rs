@@ -28,7 +28,7 @@ impl Record {
         match self {
             Self::Signed { height, .. } => *height,
             Self::Abstain { .. } => u64::MAX,
-            Self::Recovered(recovery) => recovery.decides(),
+            Self::Recovered(recovery) => recovery.recovered_height(),
         }
     }
 
@@ -42,7 +42,7 @@ impl Record {
         for record in log {
             match &record {
                 Self::Signed { .. } => signed.push(record),
-                Self::Recovered(recovery) => signed.retain(|before| before.height() != recovery.decides()),
+                Self::Recovered(recovery) => signed.retain(|before| before.height() != recovery.recovered_height()),
                 Self::Abstain { .. } => {}
             }
         }
@@ -52,7 +52,7 @@ impl Record {
     /// The recovery that a log says this height is decided under.
     pub fn recovery(log: &[Self], height: u64) -> Option<&Recovery> {
         log.iter().rev().find_map(|record| match record {
-            Self::Recovered(recovery) if recovery.decides() == height => Some(recovery.as_ref()),
+            Self::Recovered(recovery) if recovery.recovered_height() == height => Some(recovery.as_ref()),
             _ => None,
         })
     }

@@ -27,7 +27,7 @@ pub const SM2_WITH_SM3: Oid<'static> = oid!(1.2.156.10197.1.501);
 
 /// Why a signature is not accepted. Texts hold what was found, never who sent it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SignedError {
+pub enum VerifyError {
     /// Not a body, an algorithm and a signature.
     #[error("it is not a signed structure in DER: {0}")]
     Malformed(&'static str),
@@ -44,7 +44,7 @@ pub enum SignedError {
     Signature,
 }
 
-impl SignedError {
+impl VerifyError {
     /// A word for counters.
     pub const fn reason(&self) -> &'static str {
         match self {
@@ -152,10 +152,10 @@ fn curve_of(algorithm: &AlgorithmIdentifier<'_>) -> Option<Curve> {
 ///
 /// # Errors
 /// It is not, or one of the two cannot be read.
-pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), SignedError> {
-    let signed = Signed::read(object)?;
-    let (_, key) = SubjectPublicKeyInfo::from_der(signer).map_err(|_| SignedError::Key("not a public key in DER"))?;
-    let unknown = || SignedError::Algorithm(signed.algorithm.algorithm.to_id_string());
+pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), VerifyError> {
+    let signed = SignedObject::read(object)?;
+    let (_, key) = SubjectPublicKeyInfo::from_der(signer).map_err(|_| VerifyError::Key("not a public key in DER"))?;
+    let unknown = || VerifyError::Algorithm(signed.algorithm.algorithm.to_id_string());
     let is_sm2 = signed.algorithm.algorithm == SM2_WITH_SM3;
     match (is_sm2, curve_of(&key.algorithm) == Some(Curve::Sm2)) {
         (true, true) => signed.verify_sm2(signer),
@@ -164,7 +164,7 @@ pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), SignedError> {
             x509_parser::verify::verify_signature(&key, &signed.algorithm, &signed.signature, signed.body).map_err(
                 |error| match error {
                     X509Error::SignatureUnsupportedAlgorithm => unknown(),
-                    _ => SignedError::Signature,
+                    _ => VerifyError::Signature,
                 },
             )
         }
@@ -173,15 +173,15 @@ pub fn verify_signed(object: &[u8], signer: &[u8]) -> Result<(), SignedError> {
 }
 
 /// The three parts that certificates, requests and lists have in common.
-struct Signed<'a> {
+struct SignedObject<'a> {
     body: &'a [u8],
     algorithm: AlgorithmIdentifier<'a>,
     signature: BitString<'a>,
 }
 
-impl<'a> Signed<'a> {
-    fn read(object: &'a [u8]) -> Result<Self, SignedError> {
-        let broken = SignedError::Malformed;
+impl<'a> SignedObject<'a> {
+    fn read(object: &'a [u8]) -> Result<Self, VerifyError> {
+        let broken = VerifyError::Malformed;
         let (rest, whole) = Any::from_der(object).map_err(|_| broken("no outer sequence"))?;
         if whole.tag() != Tag::Sequence || !rest.is_empty() {
             return Err(broken("no outer sequence, or something behind it"));
@@ -206,17 +206,17 @@ impl<'a> Signed<'a> {
         }
     }
 
-    fn verify_sm2(&self, signer: &[u8]) -> Result<(), SignedError> {
+    fn verify_sm2(&self, signer: &[u8]) -> Result<(), VerifyError> {
         let parameters = self.algorithm.parameters.as_ref();
         if parameters.is_some_and(|parameters| parameters.tag() != Tag::Null) {
-            return Err(SignedError::Algorithm("SM2-with-SM3 with parameters".to_owned()));
+            return Err(VerifyError::Algorithm("SM2-with-SM3 with parameters".to_owned()));
         }
-        let no_key = || SignedError::Key("not an uncompressed point of the curve SM2");
+        let no_key = || VerifyError::Key("not an uncompressed point of the curve SM2");
         let key = CertifiedKey::read(signer).ok_or_else(no_key)?.encoded();
         let key = sm2::dsa::VerifyingKey::from_sec1_bytes(SM2_ID, &key).map_err(|_| no_key())?;
         // Strict DER: one signature has one form.
-        let signature = sm2::dsa::Signature::from_der(&self.signature.data).map_err(|_| SignedError::Signature)?;
-        key.verify(self.body, &signature).map_err(|_| SignedError::Signature)
+        let signature = sm2::dsa::Signature::from_der(&self.signature.data).map_err(|_| VerifyError::Signature)?;
+        key.verify(self.body, &signature).map_err(|_| VerifyError::Signature)
     }
 }
 
@@ -293,8 +293,8 @@ mod tests {
         assert_eq!(verify(ROOT, ROOT), Ok(()));
         assert_eq!(verify(INTERMEDIATE, ROOT), Ok(()));
         assert_eq!(verify(CHAIN, INTERMEDIATE), Ok(()));
-        assert_eq!(verify(CHAIN, ROOT), Err(SignedError::Signature));
-        assert_eq!(verify(CHAIN, CHAIN), Err(SignedError::Signature));
+        assert_eq!(verify(CHAIN, ROOT), Err(VerifyError::Signature));
+        assert_eq!(verify(CHAIN, CHAIN), Err(VerifyError::Signature));
     }
 
     #[test]
@@ -350,7 +350,7 @@ mod tests {
     fn a_signature_under_the_identifier_of_tls_is_refused() {
         let other = signed_under("TLSv1.3+GM+Cipher+Suite").to_der();
         let found = verify_signed(&object(&[SM3], other.as_bytes()), &sm2_key(&[EC, CURVE]));
-        assert_eq!(found, Err(SignedError::Signature));
+        assert_eq!(found, Err(VerifyError::Signature));
     }
 
     #[test]
@@ -377,7 +377,7 @@ mod tests {
             ("something behind it", [signature(), vec![0]].concat()),
         ] {
             let found = verify_signed(&object(&[SM3], &wrong), &sm2_key(&[EC, CURVE]));
-            assert_eq!(found, Err(SignedError::Signature), "{what}");
+            assert_eq!(found, Err(VerifyError::Signature), "{what}");
         }
         assert!(is_signature_in_der(&signature()));
         for (what, wrong) in [

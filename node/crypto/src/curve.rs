@@ -6,11 +6,8 @@ use p256::pkcs8::ObjectIdentifier;
 use crate::{KeyError, SignatureError};
 
 /// A curve of 256 bits whose order is prime, so that every point on it but infinity is good.
-pub(crate) struct Curve {
-    /// As people call it.
-    pub(crate) name: &'static str,
-    /// As files call it.
-    pub(crate) oid: ObjectIdentifier,
+pub(crate) struct CurveParameters {
+    pub(crate) name: CurveName,
     /// How many points it has.
     pub(crate) order: U256,
     /// The prime of its field.
@@ -20,6 +17,27 @@ pub(crate) struct Curve {
     /// Whether X‖Y is a point.
     pub(crate) is_point: fn(&[u8; 64]) -> bool,
 }
+
+/// The name of a curve in messages and in key files.
+pub(crate) struct CurveName {
+    pub(crate) text: &'static str,
+    pub(crate) oid: ObjectIdentifier,
+}
+
+pub(crate) const P256_NAME: CurveName = CurveName {
+    text: "P-256",
+    oid: ObjectIdentifier::new_unwrap("1.2.840.10045.3.1.7"),
+};
+pub(crate) const SECP256K1_NAME: CurveName = CurveName {
+    text: "secp256k1",
+    oid: ObjectIdentifier::new_unwrap("1.3.132.0.10"),
+};
+pub(crate) const SM2_NAME: CurveName = CurveName {
+    text: "SM2",
+    oid: ObjectIdentifier::new_unwrap("1.2.156.10197.1.301"),
+};
+/// The curves of both editions, so that an error can name the curve of a misplaced key.
+pub(crate) const NAMES: [CurveName; 3] = [P256_NAME, SECP256K1_NAME, SM2_NAME];
 
 /// The order of P-256.
 pub(crate) const P256_ORDER: U256 = uint!(0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551_U256);
@@ -34,14 +52,14 @@ pub(crate) const SM2_ORDER: U256 = uint!(0xfffffffeffffffffffffffffffffffff7203d
 /// The prime of the SM2 curve (GB/T 32918.5).
 pub(crate) const SM2_PRIME: U256 = uint!(0xfffffffeffffffffffffffffffffffffffffffff00000000ffffffffffffffff_U256);
 
-impl Curve {
+impl CurveParameters {
     /// Whether a number may be r or s of a signature.
     pub(crate) fn has_scalar(&self, number: &U256) -> bool {
         !number.is_zero() && *number < self.order
     }
 
-    /// Why a signature r‖s that did not hold did not. It is asked after the refusal, so that signatures that hold do not pay for it.
-    pub(crate) fn fault(&self, public_key: &[u8; 64], signature: &[u8]) -> SignatureError {
+    /// Explains an invalid signature r‖s. It runs after verification has failed, so that valid signatures do not pay for it.
+    pub(crate) fn diagnose(&self, public_key: &[u8; 64], signature: &[u8]) -> SignatureError {
         let Ok(compact) = <&[u8; 64]>::try_from(signature) else {
             return SignatureError::Length {
                 found: signature.len(),
@@ -67,7 +85,7 @@ impl Curve {
 
     /// The refusal of a number that is no private key.
     pub(crate) const fn out_of_range(&self) -> KeyError {
-        KeyError::OutOfRange { curve: self.name }
+        KeyError::OutOfRange { curve: self.name.text }
     }
 }
 

@@ -7,7 +7,7 @@ use sec1::{EcParameters, EcPrivateKey};
 use zeroize::Zeroizing;
 
 use crate::KeyError;
-use crate::curve::Curve;
+use crate::curve::{CurveParameters, NAMES};
 
 /// Bytes a key file may have.
 const KEY_FILE_BYTES_MAX: usize = 16 * 1024;
@@ -16,16 +16,12 @@ const EC_PUBLIC_KEY: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10
 /// The end of the block that OpenSSL's `ecparam` writes before a key, by any curve's name. The key says its curve itself.
 const PARAMETERS_END: &str = " PARAMETERS-----";
 
-/// Names of curves, for refusals.
-const CURVES: [(ObjectIdentifier, &str); 3] = [
-    (crate::standard::P256.oid, crate::standard::P256.name),
-    (crate::standard::SECP256K1.oid, crate::standard::SECP256K1.name),
-    (crate::sm::SM2.oid, crate::sm::SM2.name),
-];
-
 /// The number of the private key on this curve that a PEM text holds.
-pub(crate) fn secret(text: &str, curve: &Curve) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-    let malformed = |why: String| KeyError::Malformed { curve: curve.name, why };
+pub(crate) fn parse_secret(text: &str, curve: &CurveParameters) -> Result<Zeroizing<[u8; 32]>, KeyError> {
+    let malformed = |why: String| KeyError::Malformed {
+        curve: curve.name.text,
+        why,
+    };
     if text.len() > KEY_FILE_BYTES_MAX {
         let why = format!("it has {} bytes, at most {KEY_FILE_BYTES_MAX} are accepted", text.len());
         return Err(malformed(why));
@@ -41,10 +37,10 @@ pub(crate) fn secret(text: &str, curve: &Curve) -> Result<Zeroizing<[u8; 32]>, K
                 // GB/T 35276 lets the curve itself stand as the algorithm.
                 oid => oid,
             };
-            is_wanted(named, curve)?;
+            check_curve(named, curve)?;
             let key = EcPrivateKey::from_der(info.private_key.as_bytes()).map_err(|e| malformed(e.to_string()))?;
             let point = info.public_key.and_then(|bits| bits.as_bytes());
-            number(&key, point, curve)
+            checked_secret(&key, point, curve)
         }
         // OpenSSL 3 writes the second for a key on this one curve.
         "EC PRIVATE KEY" | "SM2 PRIVATE KEY" => {
@@ -52,12 +48,10 @@ pub(crate) fn secret(text: &str, curve: &Curve) -> Result<Zeroizing<[u8; 32]>, K
             if key.parameters.is_none() {
                 return Err(malformed("it does not say its curve".to_owned()));
             }
-            number(&key, None, curve)
+            checked_secret(&key, None, curve)
         }
-        "ENCRYPTED PRIVATE KEY" => Err(malformed(
-            "it is encrypted, and nobody is here to ask for its password".to_owned(),
-        )),
-        // The label is not said: a broken file might have anything there.
+        "ENCRYPTED PRIVATE KEY" => Err(malformed("it is encrypted; decrypt it first".to_owned())),
+        // The error omits the label: a broken file might have key material there.
         _ => Err(malformed(
             "its label is neither PRIVATE KEY nor EC PRIVATE KEY".to_owned(),
         )),
@@ -65,10 +59,17 @@ pub(crate) fn secret(text: &str, curve: &Curve) -> Result<Zeroizing<[u8; 32]>, K
 }
 
 /// The number itself, after everything that the file says about it was found to fit.
-fn number(key: &EcPrivateKey<'_>, point: Option<&[u8]>, curve: &Curve) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-    let malformed = |why: String| KeyError::Malformed { curve: curve.name, why };
+fn checked_secret(
+    key: &EcPrivateKey<'_>,
+    point: Option<&[u8]>,
+    curve: &CurveParameters,
+) -> Result<Zeroizing<[u8; 32]>, KeyError> {
+    let malformed = |why: String| KeyError::Malformed {
+        curve: curve.name.text,
+        why,
+    };
     if let Some(EcParameters::NamedCurve(named)) = key.parameters {
-        is_wanted(named, curve)?;
+        check_curve(named, curve)?;
     }
     let found = key.private_key;
     let secret = <[u8; 32]>::try_from(found)
@@ -78,7 +79,7 @@ fn number(key: &EcPrivateKey<'_>, point: Option<&[u8]>, curve: &Curve) -> Result
     match [key.public_key, point]
         .into_iter()
         .flatten()
-        .all(|point| is_of(point, &own))
+        .all(|point| encodes_key(point, &own))
     {
         true => Ok(secret),
         false => Err(malformed("its public key is another private key's".to_owned())),
@@ -86,19 +87,19 @@ fn number(key: &EcPrivateKey<'_>, point: Option<&[u8]>, curve: &Curve) -> Result
 }
 
 /// Refuses a key of another curve by the name of its curve.
-fn is_wanted(found: ObjectIdentifier, curve: &Curve) -> Result<(), KeyError> {
-    if found == curve.oid {
+fn check_curve(found: ObjectIdentifier, curve: &CurveParameters) -> Result<(), KeyError> {
+    if found == curve.name.oid {
         return Ok(());
     }
-    let name = CURVES.iter().find(|(oid, _)| *oid == found);
+    let name = NAMES.iter().find(|name| name.oid == found);
     Err(KeyError::OtherCurve {
-        curve: curve.name,
-        found: name.map_or_else(|| found.to_string(), |(_, name)| (*name).to_owned()),
+        curve: curve.name.text,
+        found: name.map_or_else(|| found.to_string(), |name| name.text.to_owned()),
     })
 }
 
 /// Whether a point, compressed or not, is this public key.
-fn is_of(point: &[u8], public_key: &[u8; 64]) -> bool {
+fn encodes_key(point: &[u8], public_key: &[u8; 64]) -> bool {
     let (x, y) = public_key.split_at(32);
     match point {
         [4, coordinates @ ..] => coordinates == public_key,

@@ -8,7 +8,7 @@
 //! A caller holds a `dyn Suite` and never asks which it is: what the editions do differently is in the values that they make
 //! and take ([`AccountSignature`], [`AccountKey`], [`NodeKey`]).
 //!
-//! Invariant: nothing here knows the ledger's types, a clock, a socket or a disk; keys come in as text, and leave never.
+//! Invariant: nothing here uses the ledger's types, a clock, a socket or a disk; keys come in as text, and are never printed.
 
 pub mod certificate;
 mod curve;
@@ -20,7 +20,7 @@ mod standard;
 mod suite;
 mod trie;
 
-pub use certificate::{CertifiedKey, Curve, SM2_ID, SignedError, is_signature_in_der, verify_signed};
+pub use certificate::{CertifiedKey, Curve, SM2_ID, VerifyError, is_signature_in_der, verify_signed};
 pub use key::{AccountKey, KeyError, NodeKey};
 pub use signature::{AccountSignature, SignatureError, Signer};
 pub use sm::SmSuite;

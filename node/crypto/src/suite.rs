@@ -51,7 +51,7 @@ pub trait Suite: Debug + Send + Sync {
         self.account_key_of(&*self.account_secret(pem)?)
     }
 
-    /// The number that such a text holds, for whoever writes keys.
+    /// The number that such a text holds, for writing keys.
     ///
     /// # Errors
     /// Those of [`Suite::account_key`].
@@ -77,7 +77,7 @@ pub trait Suite: Debug + Send + Sync {
         self.node_key_of(&*self.node_secret(pem)?)
     }
 
-    /// The number that such a text holds, for whoever writes keys or signs certificates with them.
+    /// The number that such a text holds, for writing keys and signing certificates.
     ///
     /// # Errors
     /// Those of [`Suite::node_key`].

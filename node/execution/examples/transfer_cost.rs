@@ -12,9 +12,9 @@ use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, hex, keccak256};
 use althing_execution::memory::MemoryState;
-use althing_execution::{BlockBuilder, BlockContext, ChainIds, Limits, RandomIds, Rules, execute_block};
+use althing_execution::{BlockBuilder, BlockContext, BlockLimits, ChainIds, RandomIds, Rules, execute_block};
 use althing_types::genesis::EvmHash;
-use althing_types::{Address, GroupId, Receipt, Recovered, Transaction, U256};
+use althing_types::{Address, GroupId, Receipt, RecoveredTransaction, Transaction, U256};
 
 const CREATION: &str = include_str!("../tests/it/fixtures/erc20_preset_fixed_supply.hex");
 const TRANSFERS: u64 = 1000;
@@ -22,7 +22,7 @@ const ROUNDS: u32 = 20;
 
 static NEVER: AtomicBool = AtomicBool::new(false);
 
-fn transaction(from: Address, nonce: u64, to: TxKind, input: Vec<u8>) -> Recovered {
+fn transaction(from: Address, nonce: u64, to: TxKind, input: Vec<u8>) -> RecoveredTransaction {
     let transaction = TxEip1559 {
         chain_id: 1,
         nonce,
@@ -33,7 +33,7 @@ fn transaction(from: Address, nonce: u64, to: TxKind, input: Vec<u8>) -> Recover
     };
     let envelope = TxEnvelope::from(transaction.into_signed(Signature::new(U256::from(1), U256::from(1), false)));
     let transaction = Transaction::decode(envelope.encoded_2718().into(), |bytes| keccak256(bytes)).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: from,
     }
@@ -68,7 +68,7 @@ fn best(mut work: impl FnMut()) -> Duration {
 
 fn main() {
     let rules = Rules::of_version(1, Arc::new(althing_crypto::StandardSuite), EvmHash::Keccak256).unwrap();
-    let limits = Limits {
+    let limits = BlockLimits {
         transactions: 1000,
         bytes: 4 << 20,
         gas: 300_000_000,

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::fmt;
 use std::sync::atomic::AtomicBool;
 
-use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, Recovered, StateError, StateReader};
+use althing_types::{Bloom, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader};
 use revm::context::JournalTr;
 
 use crate::evm::{Machine, Purpose, TransactError, machine, transact};
@@ -17,7 +17,7 @@ use crate::{BlockContext, InvalidReason, Limit, Rules};
 
 /// The result of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Executed {
+pub struct ExecutedBlock {
     /// One receipt per transaction, in order.
     pub receipts: Vec<Receipt>,
     /// For each transaction, the bytes of contracts that it was the first of the block to load.
@@ -108,11 +108,11 @@ impl<'a> Execution<'a> {
     }
 
     fn gas_left(&self) -> u64 {
-        self.block.limits.gas_together().saturating_sub(self.gas_used)
+        self.block.limits.block_gas_max().saturating_sub(self.gas_used)
     }
 
     /// The one way of a transaction into a block. The outer error ends the block.
-    fn push(&mut self, recovered: &Recovered) -> Result<Result<(), Refused>, ExecutionError> {
+    fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), Refused>, ExecutionError> {
         let transaction = environment(recovered, &self.block.limits);
         let transaction_type = transaction.tx_type;
         let (purpose, random_id) = match recovered.transaction.fisco() {
@@ -161,7 +161,11 @@ impl<'a> Execution<'a> {
     }
 
     /// Checks the replay protection that a FISCO transaction has in place of a nonce: group, block limit and an unused randomid.
-    fn check_fisco(&self, fisco: &FiscoTransaction, recovered: &Recovered) -> Result<RandomId, InvalidReason> {
+    fn check_fisco(
+        &self,
+        fisco: &FiscoTransaction,
+        recovered: &RecoveredTransaction,
+    ) -> Result<RandomId, InvalidReason> {
         check_group(&self.block.ids, fisco)?;
         check_block_limit(fisco, self.block.number)?;
         let number = fisco.request.random_id;
@@ -172,9 +176,9 @@ impl<'a> Execution<'a> {
         }
     }
 
-    fn finish(mut self) -> Executed {
+    fn finish(mut self) -> ExecutedBlock {
         let state = self.machine.ctx.journaled_state.finalize();
-        Executed {
+        ExecutedBlock {
             receipts: self.receipts,
             code_bytes: self.code_bytes,
             changes: self.machine.ctx.journaled_state.database.changes(state),
@@ -191,9 +195,9 @@ pub fn execute_block(
     state: &dyn StateReader,
     used: &RandomIds,
     block: &BlockContext,
-    transactions: &[Recovered],
+    transactions: &[RecoveredTransaction],
     cancel: &AtomicBool,
-) -> Result<Executed, ExecutionError> {
+) -> Result<ExecutedBlock, ExecutionError> {
     let limits = block.limits;
     let over = |limit, found, accepted| Err(ExecutionError::OverLimit { limit, found, accepted });
     if transactions.len() as u64 > u64::from(limits.transactions) {
@@ -216,7 +220,7 @@ pub fn execute_block(
                 return over(
                     Limit::Gas,
                     execution.gas_used.saturating_add(used),
-                    limits.gas_together(),
+                    limits.block_gas_max(),
                 );
             }
             Err(Refused::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
@@ -226,7 +230,7 @@ pub fn execute_block(
     Ok(execution.finish())
 }
 
-fn size(recovered: &Recovered) -> u64 {
+fn size(recovered: &RecoveredTransaction) -> u64 {
     recovered.transaction.raw().len() as u64
 }
 
@@ -247,7 +251,7 @@ pub enum PushOutcome {
 /// Makes a block: the leader offers transactions until the block is full or its pool is empty.
 pub struct BlockBuilder<'a> {
     execution: Execution<'a>,
-    transactions: Vec<Recovered>,
+    transactions: Vec<RecoveredTransaction>,
     bytes: u64,
 }
 
@@ -278,7 +282,7 @@ impl<'a> BlockBuilder<'a> {
     }
 
     /// Offers a transaction. After an error the builder is of no use.
-    pub fn try_push(&mut self, recovered: &Recovered) -> Result<PushOutcome, ExecutionError> {
+    pub fn try_push(&mut self, recovered: &RecoveredTransaction) -> Result<PushOutcome, ExecutionError> {
         let limits = self.execution.block.limits;
         let size = size(recovered);
         if size > limits.bytes {
@@ -310,7 +314,7 @@ impl<'a> BlockBuilder<'a> {
     }
 
     /// The transactions that are in.
-    pub fn transactions(&self) -> &[Recovered] {
+    pub fn transactions(&self) -> &[RecoveredTransaction] {
         &self.transactions
     }
 
@@ -320,7 +324,7 @@ impl<'a> BlockBuilder<'a> {
     }
 
     /// Ends the block: its transactions and what they did, equal to what [`execute_block`] gives for them.
-    pub fn finish(self) -> (Vec<Recovered>, Executed) {
+    pub fn finish(self) -> (Vec<RecoveredTransaction>, ExecutedBlock) {
         (self.transactions, self.execution.finish())
     }
 }

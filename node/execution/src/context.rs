@@ -7,13 +7,13 @@ use crate::prices::CODE_BYTES_MAX;
 
 /// Block limits (spec/ledger.md 2): the genesis values, as amended by votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
+pub struct BlockLimits {
     /// Maximum number of transactions.
     pub transactions: u32,
     /// Bytes of all transactions as they were signed.
     pub bytes: u64,
     /// Gas that one transaction may ask for, and that a block names as its limit. How much they may *use* follows from the round
-    /// as well: [`Limits::gas_together`] and [`Limits::gas_of_one`].
+    /// as well: [`BlockLimits::block_gas_max`] and [`BlockLimits::transaction_gas_max`].
     pub gas: u64,
     /// How long view 0 may last, milliseconds.
     pub timeout_ms: u64,
@@ -26,7 +26,7 @@ const ROUND_MS_MIN: u64 = 3_000;
 /// Gas that executes in a millisecond when each unit takes 7.5 ns of processor time.
 const GAS_OF_MS: u64 = 133_333;
 
-impl Limits {
+impl BlockLimits {
     /// Those of a block that is held to this configuration.
     pub const fn new(config: &SystemConfig, block_bytes: u64) -> Self {
         Self {
@@ -44,19 +44,19 @@ impl Limits {
     }
 
     /// Gas that all transactions of a block together may use: it executes within a quarter of a round (spec/ledger.md 2).
-    pub fn gas_together(&self) -> u64 {
+    pub fn block_gas_max(&self) -> u64 {
         self.gas_of_round(1, 4)
     }
 
     /// Gas that one of them may use, whatever it asks for: a fifth of that. Other clients wait for it twice, at the leader and at the
     /// voters. It is more than Ethereum gives a transaction (2^24, EIP-7825).
-    pub fn gas_of_one(&self) -> u64 {
+    pub fn transaction_gas_max(&self) -> u64 {
         self.gas_of_round(1, 20)
     }
 
     /// The gas that is the same part of a block as so many bytes of loaded code.
     pub fn gas_of_code(&self, bytes: u64) -> u64 {
-        bytes.saturating_mul(self.gas_together()) / CODE_BYTES_MAX
+        bytes.saturating_mul(self.block_gas_max()) / CODE_BYTES_MAX
     }
 
     fn gas_of_round(&self, part: u64, of: u64) -> u64 {
@@ -118,7 +118,7 @@ pub struct BlockContext {
     /// The ids that transactions must match; `CHAINID` returns the EVM chain id.
     pub ids: ChainIds,
     /// `GASLIMIT` returns the gas limit from here.
-    pub limits: Limits,
+    pub limits: BlockLimits,
 }
 
 impl BlockContext {
@@ -158,7 +158,7 @@ mod tests {
 
     #[test]
     fn contracts_see_whole_seconds_rounded_down() {
-        let limits = Limits {
+        let limits = BlockLimits {
             transactions: 1,
             bytes: 1,
             gas: 1,

@@ -1,9 +1,9 @@
 //! Execution: what a block does to the state, as a pure function.
 //!
 //! ```text
-//! Transaction ──sender──▶ Recovered ─┐
+//! RecoveredTransaction (sender.rs) ──┐
 //! BlockContext, Rules ───────────────┤
-//! RandomIds of the blocks before ────┼─▶ execute_block / BlockBuilder ──▶ Executed { receipts, changes, gas, bloom }
+//! RandomIds of the blocks before ────┼─▶ execute_block / BlockBuilder ──▶ ExecutedBlock { receipts, changes, gas, bloom }
 //! StateReader (state of the parent) ─┘            │ one path per transaction: evm.rs
 //!                                                 └▶ call, estimate_gas, create_access_list (nothing is kept)
 //! ```
@@ -37,12 +37,12 @@ mod state;
 mod system;
 mod transaction;
 
-pub use block::{BlockBuilder, Executed, ExecutionError, PushOutcome, execute_block};
+pub use block::{BlockBuilder, ExecutedBlock, ExecutionError, PushOutcome, execute_block};
 pub use call::{
     AccessListOutcome, AccountOverride, BlockOverrides, CallContext, CallError, CallOutcome, CallRequest, GasEstimate,
     Halt, StateOverrides, StorageOverride, call, create_access_list, estimate_gas,
 };
-pub use context::{BlockContext, ChainIds, Limit, Limits, beneficiary};
+pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
 pub use protocol::{Rules, UnknownProtocolVersion};
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};

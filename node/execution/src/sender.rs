@@ -5,7 +5,7 @@ use std::sync::Arc;
 use alloy_consensus::Transaction as _;
 use althing_crypto::{AccountSignature, SignatureError, Signer, Suite};
 use althing_types::transaction::Envelope;
-use althing_types::{FiscoSignature, Recovered, Transaction};
+use althing_types::{FiscoSignature, RecoveredTransaction, Transaction};
 
 /// Why a transaction has no sender here.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -28,7 +28,11 @@ pub enum SenderError {
 ///
 /// A legacy transaction without a chain id is valid in a block: keyless deployments need it and whoever signs one says
 /// "any chain". A pool that takes transactions from outside refuses it unless told otherwise: [`is_replay_protected`].
-pub fn recover(suite: &dyn Suite, evm_chain_id: u64, transaction: Arc<Transaction>) -> Result<Recovered, SenderError> {
+pub fn recover(
+    suite: &dyn Suite,
+    evm_chain_id: u64,
+    transaction: Arc<Transaction>,
+) -> Result<RecoveredTransaction, SenderError> {
     let sender = match transaction.envelope() {
         Envelope::Ethereum(envelope) => {
             match envelope.chain_id() {
@@ -53,7 +57,7 @@ pub fn recover(suite: &dyn Suite, evm_chain_id: u64, transaction: Arc<Transactio
             suite.recover_account(&digest, &of_fisco(&fisco.signature))?
         }
     };
-    Ok(Recovered { transaction, sender })
+    Ok(RecoveredTransaction { transaction, sender })
 }
 
 /// An account's signature as the last three items of a FISCO transaction.

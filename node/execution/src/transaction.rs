@@ -2,12 +2,12 @@
 
 use alloy_consensus::{Transaction as _, Typed2718};
 use althing_types::transaction::Envelope;
-use althing_types::{Address, FiscoTransaction, Recovered, Transaction, U256};
+use althing_types::{Address, FiscoTransaction, RecoveredTransaction, Transaction, U256};
 use revm::context::TxEnv;
 use revm::context::result::InvalidTransaction;
 use revm::context_interface::cfg::GasParams;
 
-use crate::{ChainIds, Limits, Rules};
+use crate::{BlockLimits, ChainIds, Rules};
 
 /// Why a transaction may not be in a block. The texts begin with the words go-ethereum uses, because tools match them.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -110,11 +110,11 @@ pub enum InvalidReason {
 
 /// The EVM's view of a signed transaction. The gas price is always 0 (spec/ledger.md 5). A gas limit that is within the block's is capped at the
 /// limit for one transaction.
-pub(crate) fn environment(recovered: &Recovered, limits: &Limits) -> TxEnv {
+pub(crate) fn environment(recovered: &RecoveredTransaction, limits: &BlockLimits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);
     let gas_limit = match asked.gas_limit > limits.gas {
         true => asked.gas_limit,
-        false => asked.gas_limit.min(limits.gas_of_one()),
+        false => asked.gas_limit.min(limits.transaction_gas_max()),
     };
     TxEnv { gas_limit, ..asked }
 }
@@ -185,7 +185,7 @@ pub(crate) fn intrinsic_gas_of(rules: &Rules, transaction: &TxEnv) -> u64 {
 /// The checks that a pool can run without state. A transaction that fails them is invalid in every block of this group.
 pub fn check_stateless(
     rules: &Rules,
-    limits: &Limits,
+    limits: &BlockLimits,
     ids: &ChainIds,
     transaction: &Transaction,
 ) -> Result<(), InvalidReason> {
@@ -230,7 +230,7 @@ pub fn check_stateless(
     if found < needed {
         return Err(InvalidReason::IntrinsicGas { found, needed });
     }
-    let cap = limits.gas_of_one();
+    let cap = limits.transaction_gas_max();
     if cap < needed {
         return Err(InvalidReason::Other(format!(
             "its bytes need {needed} gas, and no transaction of this group may use more than {cap}; divide it, or vote for a longer consensus_timeout"

@@ -4,7 +4,7 @@ use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, sol};
 use althing_types::NodeId;
 
-use crate::{Ballot, ChangeId, LeaseWish, Subject, Wish};
+use crate::{Ballot, ChangeId, ChangeRequest, LeaseRequest, Subject};
 
 pub const ADDRESS: althing_types::Address = alloy_primitives::address!("0000000000000000000000000000000000001100");
 
@@ -63,8 +63,8 @@ pub const FUNCTIONS: &[&str] = InterfaceCalls::SIGNATURES;
 /// The call that puts a vote in the box which was decided after this block.
 pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
     let number = ballot.number;
-    let call = match &ballot.wish {
-        Wish::Role(node, role) => voteRoleCall {
+    let call = match &ballot.request {
+        ChangeRequest::Role(node, role) => voteRoleCall {
             node: node.to_string(),
             role: *role as u8,
             number,
@@ -72,34 +72,34 @@ pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
             seen,
         }
         .abi_encode(),
-        Wish::Weight(account, weight) => voteWeightCall {
+        ChangeRequest::Weight(account, weight) => voteWeightCall {
             account: *account,
             weight: *weight,
             number,
             seen,
         }
         .abi_encode(),
-        Wish::Threshold(percent) => voteThresholdCall {
+        ChangeRequest::Threshold(percent) => voteThresholdCall {
             percent: *percent,
             number,
             seen,
         }
         .abi_encode(),
-        Wish::Config(key, value) => voteSettingCall {
+        ChangeRequest::Config(key, value) => voteSettingCall {
             key: key.clone(),
             value: value.clone(),
             number,
             seen,
         }
         .abi_encode(),
-        Wish::Operator(account, operator) => voteOperatorCall {
+        ChangeRequest::Operator(account, operator) => voteOperatorCall {
             account: *account,
             operator: *operator,
             number,
             seen,
         }
         .abi_encode(),
-        Wish::Frozen(account, frozen) => voteAccountCall {
+        ChangeRequest::Frozen(account, frozen) => voteAccountCall {
             account: *account,
             frozen: *frozen,
             number,
@@ -149,13 +149,13 @@ pub fn advance(id: ChangeId) -> Bytes {
 }
 
 /// The call that asks to disturb a node.
-pub fn ask_lease(wish: &LeaseWish) -> Bytes {
+pub fn ask_lease(request: &LeaseRequest) -> Bytes {
     let call = askLeaseCall {
-        node: wish.node.to_string(),
-        reason: wish.reason.clone(),
-        untilMs: wish.until_ms,
-        pause: wish.pause,
-        askedIn: wish.asked_in,
+        node: request.node.to_string(),
+        reason: request.reason.clone(),
+        untilMs: request.until_ms,
+        pause: request.pause,
+        askedIn: request.asked_in,
     };
     call.abi_encode().into()
 }
@@ -175,6 +175,6 @@ pub fn state() -> Bytes {
 }
 
 /// The bytes in the answer to [`state`]; none when it is no such answer.
-pub fn state_in(answer: &[u8]) -> Option<Bytes> {
+pub fn decode_state(answer: &[u8]) -> Option<Bytes> {
     stateCall::abi_decode_returns(answer).ok()
 }

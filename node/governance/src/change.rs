@@ -31,7 +31,7 @@ pub enum Subject {
 
 impl Subject {
     /// Whether it changes who decides, which voids all open votes.
-    pub const fn is_of_the_committee(&self) -> bool {
+    pub const fn changes_committee(&self) -> bool {
         matches!(self, Self::Seat(_) | Self::Threshold)
     }
 
@@ -70,7 +70,7 @@ pub enum Value {
     /// Of the system configuration; empty when it is not set.
     Text(String),
     /// Whether an account is an operator, or is frozen.
-    Is(bool),
+    Flag(bool),
 }
 
 impl Value {
@@ -79,7 +79,7 @@ impl Value {
             Self::Role(role) => (0, vec![*role as u8]),
             Self::Number(number) => (1, number.to_be_bytes().to_vec()),
             Self::Text(text) => (2, text.as_bytes().to_vec()),
-            Self::Is(is) => (3, vec![u8::from(*is)]),
+            Self::Flag(is) => (3, vec![u8::from(*is)]),
         }
     }
 
@@ -88,7 +88,7 @@ impl Value {
             (0, [role]) => Role::from_number(*role).map(Self::Role),
             (1, bytes) => Some(Self::Number(u32::from_be_bytes(bytes.try_into().ok()?))),
             (2, bytes) => Some(Self::Text(String::from_utf8(bytes.to_vec()).ok()?)),
-            (3, [is @ (0 | 1)]) => Some(Self::Is(*is == 1)),
+            (3, [is @ (0 | 1)]) => Some(Self::Flag(*is == 1)),
             _ => None,
         }
     }
@@ -96,7 +96,7 @@ impl Value {
 
 /// A requested change: a subject and a value of the matching kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Wish {
+pub enum ChangeRequest {
     /// That a node has this role.
     Role(NodeId, Role),
     /// That an account has a seat of this weight; 0 takes its seat.
@@ -111,7 +111,7 @@ pub enum Wish {
     Frozen(Address, bool),
 }
 
-impl Wish {
+impl ChangeRequest {
     /// That a subject is this; none where the value is of another kind.
     pub fn of(subject: &Subject, to: &Value) -> Option<Self> {
         Some(match (subject, to) {
@@ -119,8 +119,8 @@ impl Wish {
             (Subject::Seat(account), Value::Number(weight)) => Self::Weight(*account, *weight),
             (Subject::Threshold, Value::Number(percent)) => Self::Threshold(*percent),
             (Subject::Config(key), Value::Text(text)) => Self::Config(key.clone(), text.clone()),
-            (Subject::Operator(account), Value::Is(is)) => Self::Operator(*account, *is),
-            (Subject::Account(account), Value::Is(frozen)) => Self::Frozen(*account, *frozen),
+            (Subject::Operator(account), Value::Flag(is)) => Self::Operator(*account, *is),
+            (Subject::Account(account), Value::Flag(frozen)) => Self::Frozen(*account, *frozen),
             _ => return None,
         })
     }
@@ -142,7 +142,7 @@ impl Wish {
             Self::Role(_, role) => Value::Role(*role),
             Self::Weight(_, number) | Self::Threshold(number) => Value::Number(*number),
             Self::Config(_, text) => Value::Text(text.clone()),
-            Self::Operator(_, is) | Self::Frozen(_, is) => Value::Is(*is),
+            Self::Operator(_, is) | Self::Frozen(_, is) => Value::Flag(*is),
         }
     }
 }
@@ -151,7 +151,7 @@ impl Wish {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The subject and its requested value.
-    pub wish: Wish,
+    pub request: ChangeRequest,
     /// Its number among the changes of its subject, from 1.
     pub number: u64,
     /// The subject's value at the time of the vote.
@@ -178,9 +178,9 @@ struct Hashed {
 impl Change {
     /// The identity of the change in a group, under one committee. Keccak-256 in both editions: it names, and proves nothing.
     pub fn id(&self, genesis: B256, epoch: u64) -> ChangeId {
-        let (subject_kind, subject) = self.wish.subject().parts();
+        let (subject_kind, subject) = self.request.subject().parts();
         let (from_kind, from) = self.from.parts();
-        let (to_kind, to) = self.wish.to().parts();
+        let (to_kind, to) = self.request.to().parts();
         let hashed = Hashed {
             domain: DOMAIN.to_owned(),
             genesis,

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use althing_types::Genesis;
 use althing_types::ini_file::thousandths_text;
 
-use crate::{Governance, Refusal};
+use crate::{Governance, GovernanceRefusal};
 
 /// Transactions that a block may hold.
 const TX_COUNT_LIMIT: &str = "tx_count_limit";
@@ -57,9 +57,9 @@ pub fn setting_names() -> impl Iterator<Item = &'static str> {
 /// Whether a key takes a value: what a vote for it is held to.
 ///
 /// # Errors
-/// [`Refusal::Config`], which says what would be accepted.
-pub fn check_setting(key: &str, value: &str) -> Result<(), Refusal> {
-    let refusal = |accepted| Refusal::Config {
+/// [`GovernanceRefusal::Config`], which says what would be accepted.
+pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
+    let refusal = |accepted| GovernanceRefusal::Config {
         key: shortened(key),
         value: shortened(value),
         accepted,

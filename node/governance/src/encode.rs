@@ -6,9 +6,9 @@ use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::{Address, B256, NodeId};
 
 use crate::lease::Lease;
-use crate::membership::{Approved, Blocked, Lapsed};
+use crate::membership::{Approved, BlockedReason, Lapsed};
 use crate::vote::Vote;
-use crate::{Governance, Moment, Role, Setting, Subject, Value};
+use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The first byte; another layout has another one.
 const LAYOUT: u8 = 2;
@@ -225,7 +225,7 @@ impl Document {
             let vote = Vote {
                 to: Value::from_parts(row.to_kind, &row.to).ok_or(DecodeError::Form("a vote's value"))?,
                 force: row.force,
-                at: Moment {
+                at: BlockTime {
                     height: row.height,
                     unix_ms: row.unix_ms,
                 },
@@ -353,10 +353,10 @@ fn ended(row: EndedRow) -> Result<((Subject, Address), u64), DecodeError> {
 fn approved_row(found: &Approved) -> ApprovedRow {
     let (blocked, blocked_node) = match found.blocked {
         None => (vec![], vec![]),
-        Some(Blocked::NotLive(node)) => (vec![0], node.as_bytes().to_vec()),
-        Some(Blocked::Quorum { live, needed }) => (vec![1, live as u64, needed as u64], vec![]),
-        Some(Blocked::OnceABlock) => (vec![2], vec![]),
-        Some(Blocked::LastSealer) => (vec![3], vec![]),
+        Some(BlockedReason::NotLive(node)) => (vec![0], node.as_bytes().to_vec()),
+        Some(BlockedReason::Quorum { live, needed }) => (vec![1, live as u64, needed as u64], vec![]),
+        Some(BlockedReason::OnceABlock) => (vec![2], vec![]),
+        Some(BlockedReason::LastSealer) => (vec![3], vec![]),
     };
     ApprovedRow {
         id: found.id,
@@ -378,14 +378,14 @@ fn approved(row: ApprovedRow) -> Result<Approved, DecodeError> {
         ([], []) => None,
         ([0], node) => {
             let node = node.try_into().map_err(|_| spoilt)?;
-            Some(Blocked::NotLive(NodeId::new(node)))
+            Some(BlockedReason::NotLive(NodeId::new(node)))
         }
-        ([1, live, needed], []) => Some(Blocked::Quorum {
+        ([1, live, needed], []) => Some(BlockedReason::Quorum {
             live: usize::try_from(*live).map_err(|_| spoilt.clone())?,
             needed: usize::try_from(*needed).map_err(|_| spoilt)?,
         }),
-        ([2], []) => Some(Blocked::OnceABlock),
-        ([3], []) => Some(Blocked::LastSealer),
+        ([2], []) => Some(BlockedReason::OnceABlock),
+        ([3], []) => Some(BlockedReason::LastSealer),
         _ => return Err(spoilt),
     };
     Ok(Approved {
@@ -394,7 +394,7 @@ fn approved(row: ApprovedRow) -> Result<Approved, DecodeError> {
         to: role(row.to)?,
         force: row.force,
         first: row.first,
-        at: Moment {
+        at: BlockTime {
             height: row.height,
             unix_ms: row.unix_ms,
         },
@@ -442,7 +442,7 @@ fn lease(row: LeaseRow) -> Lease {
         until_ms: row.until_ms,
         pause: row.pause,
         granted: row.granted,
-        asked: Moment {
+        asked: BlockTime {
             height: row.height,
             unix_ms: row.unix_ms,
         },

@@ -2,8 +2,8 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::membership::PATIENCE_MS;
-use crate::{Event, Governance, Limits, Moment, Outcome, Refusal, Role};
+use crate::membership::WAIT_MS_MAX;
+use crate::{BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Role};
 
 /// For how long at most a node may be disturbed, milliseconds of block time.
 pub const LEASE_MS_MAX: u64 = 3_600_000;
@@ -23,12 +23,12 @@ pub struct Lease {
     /// Whether the node may be disturbed; until then it is a wish that waits for proofs of life.
     pub granted: bool,
     /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
-    pub asked: Moment,
+    pub asked: BlockTime,
 }
 
 /// A request for a lease to disrupt a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LeaseWish {
+pub struct LeaseRequest {
     pub node: NodeId,
     /// Why, for people.
     pub reason: String,
@@ -46,28 +46,33 @@ impl Governance {
     /// # Errors
     /// The holder has no seat, the node is not a member, the lease differs from the one seen, a bound is exceeded, or the group tolerates
     /// no fault and no pause is announced.
-    pub fn ask_lease(&mut self, now: Moment, holder: Address, wish: &LeaseWish) -> Result<Outcome, Refusal> {
-        let &LeaseWish {
+    pub fn ask_lease(
+        &mut self,
+        now: BlockTime,
+        holder: Address,
+        request: &LeaseRequest,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        let &LeaseRequest {
             node, until_ms, pause, ..
-        } = wish;
+        } = request;
         self.admit(&holder)?;
         self.expire(now);
         let role = self.role(&node);
         if role == Role::Free {
-            return Err(Refusal::NotAMember(node));
+            return Err(GovernanceRefusal::NotAMember(node));
         }
         if !(now.unix_ms + 1..=now.unix_ms + LEASE_MS_MAX).contains(&until_ms) {
-            return Err(Refusal::Range {
+            return Err(GovernanceRefusal::Range {
                 what: "the end of the lease",
                 found: until_ms,
                 accepted: "up to an hour after the block",
             });
         }
-        if wish.reason.len() > Limits::REASON_BYTES {
-            return Err(Refusal::Full {
+        if request.reason.len() > GovernanceLimits::REASON_BYTES {
+            return Err(GovernanceRefusal::Full {
                 what: "bytes of the reason",
-                found: wish.reason.len(),
-                accepted: Limits::REASON_BYTES,
+                found: request.reason.len(),
+                accepted: GovernanceLimits::REASON_BYTES,
             });
         }
         if let Some(held) = self
@@ -75,20 +80,20 @@ impl Governance {
             .as_ref()
             .filter(|held| held.node != node || held.holder != holder)
         {
-            return Err(Refusal::LeaseHeld {
+            return Err(GovernanceRefusal::LeaseHeld {
                 node: held.node,
                 until_ms: held.until_ms,
             });
         }
-        self.is_lease_of(wish.asked_in)?;
+        self.is_lease_of(request.asked_in)?;
         if role == Role::Sealer && self.sealers().faults_tolerable() == 0 && !pause {
-            return Err(Refusal::PauseOnly(node));
+            return Err(GovernanceRefusal::PauseOnly(node));
         }
         let granted = self.lease.as_ref().is_some_and(|held| held.granted);
         self.lease = Some(Lease {
             node,
             holder,
-            reason: wish.reason.clone(),
+            reason: request.reason.clone(),
             until_ms,
             pause,
             granted,
@@ -96,8 +101,8 @@ impl Governance {
         });
         self.look_at_lease(now);
         match self.lease.as_ref().is_some_and(|lease| lease.granted) {
-            true => Ok(Outcome::Passed),
-            false => Ok(Outcome::Recorded),
+            true => Ok(GovernanceOutcome::Passed),
+            false => Ok(GovernanceOutcome::Recorded),
         }
     }
 
@@ -107,27 +112,27 @@ impl Governance {
     /// The account holds no lease on this node, or requested it in another block.
     pub fn return_lease(
         &mut self,
-        now: Moment,
+        now: BlockTime,
         holder: Address,
         node: NodeId,
         asked_in: u64,
-    ) -> Result<Outcome, Refusal> {
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
         let is_it = |held: &Lease| held.node == node && held.holder == holder;
         if !self.lease.as_ref().is_some_and(is_it) {
-            return Err(Refusal::Unknown("lease"));
+            return Err(GovernanceRefusal::Unknown("lease"));
         }
         self.is_lease_of(asked_in)?;
         self.end_lease();
         self.look(now);
-        Ok(Outcome::Passed)
+        Ok(GovernanceOutcome::Passed)
     }
 
     /// Whether the lease that is there was asked for in this block; 0 stands for none.
-    fn is_lease_of(&self, seen: u64) -> Result<(), Refusal> {
+    fn is_lease_of(&self, seen: u64) -> Result<(), GovernanceRefusal> {
         match self.lease.as_ref().map_or(0, |lease| lease.asked.height) {
             found if found == seen => Ok(()),
-            found => Err(Refusal::Changed {
+            found => Err(GovernanceRefusal::Changed {
                 what: "lease",
                 seen,
                 found,
@@ -136,7 +141,7 @@ impl Governance {
     }
 
     /// Grants what was asked for once the sealers that remain are proven to reach quorum.
-    pub(crate) fn look_at_lease(&mut self, now: Moment) {
+    pub(crate) fn look_at_lease(&mut self, now: BlockTime) {
         let Some(lease) = self.lease.as_ref().filter(|lease| !lease.granted) else {
             return;
         };
@@ -156,10 +161,10 @@ impl Governance {
     }
 
     /// Ends what has ended: a lease at its end, a wish that nothing came of.
-    pub(crate) fn expire_lease(&mut self, now: Moment) {
+    pub(crate) fn expire_lease(&mut self, now: BlockTime) {
         let is_over = |lease: &Lease| {
             now.unix_ms >= lease.until_ms
-                || (!lease.granted && now.unix_ms.saturating_sub(lease.asked.unix_ms) >= PATIENCE_MS)
+                || (!lease.granted && now.unix_ms.saturating_sub(lease.asked.unix_ms) >= WAIT_MS_MAX)
         };
         if self.lease.as_ref().is_some_and(is_over) {
             self.end_lease();

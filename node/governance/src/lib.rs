@@ -7,7 +7,7 @@
 //! ```
 //!
 //! [`Governance`] is a value: a system contract call either updates it or is refused and leaves it unchanged. It accesses no storage,
-//! signature or clock; time is the [`Moment`] of the executing block. All sealers compute the same result.
+//! signature or clock; time is the [`BlockTime`] of the executing block. All sealers compute the same result.
 
 pub mod abi;
 mod change;
@@ -23,14 +23,14 @@ mod refusal;
 mod state;
 mod vote;
 
-pub use change::{Change, ChangeId, Subject, Value, Wish};
+pub use change::{Change, ChangeId, ChangeRequest, Subject, Value};
 pub use config::{Setting, SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;
-pub use lease::{LEASE_MS_MAX, Lease, LeaseWish};
-pub use membership::{Blocked, PATIENCE_MS, Pending};
-pub use moment::{Event, Lapse, Moment, Outcome};
-pub use proof::{FRESH_MS, PROOF_BLOCKS, Proof};
-pub use recovery::RecoveryFault;
-pub use refusal::Refusal;
-pub use state::{Governance, Limits, Role};
+pub use lease::{LEASE_MS_MAX, Lease, LeaseRequest};
+pub use membership::{BlockedReason, PendingChange, WAIT_MS_MAX};
+pub use moment::{BlockTime, Event, GovernanceOutcome, LapseReason};
+pub use proof::{PROOF_AGE_MS_MAX, PROOF_BLOCKS, Proof};
+pub use recovery::RecoveryRefusal;
+pub use refusal::GovernanceRefusal;
+pub use state::{Governance, GovernanceLimits, Role};
 pub use vote::{Ballot, VOTE_BLOCKS, VOTE_MS, Vote};

@@ -4,14 +4,17 @@
 use althing_types::{Address, NodeId, SealerSet};
 
 use crate::vote::holds;
-use crate::{Ballot, ChangeId, Event, Governance, Lapse, Moment, Outcome, Refusal, Role, Subject, Wish};
+use crate::{
+    Ballot, BlockTime, ChangeId, ChangeRequest, Event, Governance, GovernanceOutcome, GovernanceRefusal, LapseReason,
+    Role, Subject,
+};
 
 /// For how long a step waits for what it needs before others have their turn, milliseconds of block time.
-pub const PATIENCE_MS: u64 = 600_000;
+pub const WAIT_MS_MAX: u64 = 600_000;
 
 /// The reason why a step cannot be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Blocked {
+pub enum BlockedReason {
     /// The node that is to seal has not proved lately that it lives.
     #[error("node {} has not proved within a minute that it lives and follows the group", .0.short())]
     NotLive(NodeId),
@@ -42,11 +45,11 @@ pub(crate) struct Approved {
     /// The number under which it was wanted first: another one than its own where it lapsed before.
     pub(crate) first: u64,
     /// When it passed.
-    pub(crate) at: Moment,
+    pub(crate) at: BlockTime,
     /// Since when its present step is tried, milliseconds since 1970.
     pub(crate) tried_ms: Option<u64>,
     /// Why it gave way to others, until somebody advances it.
-    pub(crate) blocked: Option<Blocked>,
+    pub(crate) blocked: Option<BlockedReason>,
 }
 
 /// A change of a role whose approval became too old before it was carried out, while nothing else was decided about its node.
@@ -60,20 +63,20 @@ pub(crate) struct Lapsed {
 
 /// A change that has its votes and is not carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Pending {
+pub struct PendingChange {
     /// Its identity.
     pub id: ChangeId,
     pub node: NodeId,
     /// The role that was voted on.
     pub to: Role,
     /// Whether it gave way to others, and waits to be advanced.
-    pub gave_way: bool,
+    pub is_deferred: bool,
     /// The reason why the next step is currently blocked, if any.
-    pub lacks: Option<Blocked>,
+    pub blocked_by: Option<BlockedReason>,
 }
 
 impl Approved {
-    pub(crate) const fn holds(&self, now: Moment) -> bool {
+    pub(crate) const fn holds(&self, now: BlockTime) -> bool {
         holds(self.at, now)
     }
 }
@@ -82,7 +85,7 @@ impl Governance {
     /// Whether this ballot passed under its number, lapsed before it was applied, and is still the latest decision on its subject. A
     /// declaration that still requests it is therefore not stale (ADR 0021).
     pub fn has_lapsed(&self, ballot: &Ballot) -> bool {
-        let Wish::Role(node, to) = ballot.wish else {
+        let ChangeRequest::Role(node, to) = ballot.request else {
             return false;
         };
         let subject = Subject::Node(node);
@@ -94,13 +97,13 @@ impl Governance {
     }
 
     /// The changes that have their votes and are not carried out, in the order in which they passed.
-    pub fn pending(&self, now: Moment) -> Vec<Pending> {
-        let pending = self.approved.iter().map(|found| Pending {
+    pub fn pending(&self, now: BlockTime) -> Vec<PendingChange> {
+        let pending = self.approved.iter().map(|found| PendingChange {
             id: found.id,
             node: found.node,
             to: found.to,
-            gave_way: found.blocked.is_some(),
-            lacks: self.step(now, found).err(),
+            is_deferred: found.blocked.is_some(),
+            blocked_by: self.step(now, found).err(),
         });
         pending.collect()
     }
@@ -109,23 +112,28 @@ impl Governance {
     ///
     /// # Errors
     /// The account has no seat, or the change is not currently approved.
-    pub fn advance(&mut self, now: Moment, account: Address, id: ChangeId) -> Result<Outcome, Refusal> {
+    pub fn advance(
+        &mut self,
+        now: BlockTime,
+        account: Address,
+        id: ChangeId,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.admit(&account)?;
         self.expire(now);
         let found = self.approved.iter_mut().find(|found| found.id == id);
-        let found = found.ok_or(Refusal::Unknown("approved change"))?;
+        let found = found.ok_or(GovernanceRefusal::Unknown("approved change"))?;
         if found.blocked.take().is_some() {
             found.tried_ms = None;
         }
         self.look(now);
         match self.approved.iter().any(|found| found.id == id) {
-            true => Ok(Outcome::Recorded),
-            false => Ok(Outcome::Passed),
+            true => Ok(GovernanceOutcome::Recorded),
+            false => Ok(GovernanceOutcome::Passed),
         }
     }
 
     /// Carries out what can be: the first change that has not given way, and the next ones once it is done.
-    pub(crate) fn look(&mut self, now: Moment) {
+    pub(crate) fn look(&mut self, now: BlockTime) {
         while let Some(index) = self.approved.iter().position(|found| found.blocked.is_none()) {
             let Some(found) = self.approved.get(index).cloned() else {
                 return;
@@ -142,7 +150,7 @@ impl Governance {
                     if let Some(found) = self.approved.get_mut(index) {
                         found.blocked = Some(blocked);
                     }
-                    let why = Lapse::Step(blocked);
+                    let why = LapseReason::Step(blocked);
                     self.events.push(Event::Lapsed { id: found.id, why });
                 }
             }
@@ -150,23 +158,23 @@ impl Governance {
     }
 
     /// Whether a blocked step may wait longer; its time begins with the first look at it.
-    fn is_patient(&mut self, now: Moment, index: usize) -> bool {
+    fn is_patient(&mut self, now: BlockTime, index: usize) -> bool {
         let Some(found) = self.approved.get_mut(index) else {
             return true;
         };
         let since = *found.tried_ms.get_or_insert(now.unix_ms);
-        now.unix_ms.saturating_sub(since) < PATIENCE_MS
+        now.unix_ms.saturating_sub(since) < WAIT_MS_MAX
     }
 
     /// The role that a change's next step gives, if that can be now.
-    fn step(&self, now: Moment, change: &Approved) -> Result<Role, Blocked> {
+    fn step(&self, now: BlockTime, change: &Approved) -> Result<Role, BlockedReason> {
         let from = self.role(&change.node);
         let next = from.towards(change.to);
         if next != Role::Sealer && from != Role::Sealer {
             return Ok(next);
         }
         if self.sealers_changed_at == Some(now.height) {
-            return Err(Blocked::OnceABlock);
+            return Err(BlockedReason::OnceABlock);
         }
         let mut sealers = self.sealers().as_slice().to_vec();
         match next {
@@ -175,14 +183,14 @@ impl Governance {
         }
         let sealers = SealerSet::new(sealers);
         if sealers.is_empty() {
-            return Err(Blocked::LastSealer);
+            return Err(BlockedReason::LastSealer);
         }
         if change.force {
             return Ok(next);
         }
         let live = self.live(now);
         if next == Role::Sealer && !live.contains(&change.node) {
-            return Err(Blocked::NotLive(change.node));
+            return Err(BlockedReason::NotLive(change.node));
         }
         let (live, needed) = (
             live.iter().filter(|node| sealers.contains(node)).count(),
@@ -190,11 +198,11 @@ impl Governance {
         );
         match live >= needed {
             true => Ok(next),
-            false => Err(Blocked::Quorum { live, needed }),
+            false => Err(BlockedReason::Quorum { live, needed }),
         }
     }
 
-    fn take_step(&mut self, now: Moment, index: usize, change: &Approved, to: Role) {
+    fn take_step(&mut self, now: BlockTime, index: usize, change: &Approved, to: Role) {
         let (node, from) = (change.node, self.role(&change.node));
         match to {
             Role::Free => {

@@ -2,11 +2,11 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::{Blocked, ChangeId, Role, Subject};
+use crate::{BlockedReason, ChangeId, Role, Subject};
 
 /// The block in which a call executes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Moment {
+pub struct BlockTime {
     pub height: u64,
     /// Its time, milliseconds since 1970.
     pub unix_ms: u64,
@@ -14,7 +14,7 @@ pub struct Moment {
 
 /// The result of an accepted call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum GovernanceOutcome {
     /// It is recorded, and waits for more votes or for proofs of life. FISCO's interfaces return 0.
     Recorded,
     /// It passed or was carried out. FISCO's interfaces return 1.
@@ -51,7 +51,7 @@ pub enum Event {
     /// A change is carried out as a whole.
     Done { id: ChangeId },
     /// A change is not carried out.
-    Lapsed { id: ChangeId, why: Lapse },
+    Lapsed { id: ChangeId, why: LapseReason },
     /// The group goes on from here by its committee's word.
     Recovered {
         /// The digest of the recovery.
@@ -71,9 +71,9 @@ pub enum Event {
 
 /// Why a change is not carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lapse {
-    /// The step was blocked for [`crate::PATIENCE_MS`]. The change stays approved, and `advance` retries it.
-    Step(Blocked),
+pub enum LapseReason {
+    /// The step was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and `advance` retries it.
+    Step(BlockedReason),
     /// Its approval is too old.
     Expired,
     /// Something else was approved for the same node since.

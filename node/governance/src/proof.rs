@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use althing_types::NodeId;
 
-use crate::{Governance, Moment, Outcome, Refusal, Role};
+use crate::{BlockTime, Governance, GovernanceOutcome, GovernanceRefusal, Role};
 
 /// A proof may be about one of so many blocks before the one that is made.
 pub const PROOF_BLOCKS: u64 = 256;
 /// For so long, milliseconds of block time, a proof shows that its node lives.
-pub const FRESH_MS: u64 = 60_000;
+pub const PROOF_AGE_MS_MAX: u64 = 60_000;
 
 /// Evidence that a node held a block of this group. Before constructing one, the caller must verify the node's signature over the genesis
 /// hash, height and block hash, and that the block is on the chain.
@@ -27,13 +27,13 @@ impl Governance {
     ///
     /// # Errors
     /// A node in no list of the group, and a block that is too old or not there yet.
-    pub fn alive(&mut self, now: Moment, proof: &Proof) -> Result<Outcome, Refusal> {
+    pub fn alive(&mut self, now: BlockTime, proof: &Proof) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
         if self.role(&proof.node) == Role::Free {
-            return Err(Refusal::NotAMember(proof.node));
+            return Err(GovernanceRefusal::NotAMember(proof.node));
         }
         if proof.height >= now.height || now.height - proof.height > PROOF_BLOCKS {
-            return Err(Refusal::ProofHeight {
+            return Err(GovernanceRefusal::ProofHeight {
                 found: proof.height,
                 height: now.height,
                 accepted: PROOF_BLOCKS,
@@ -43,11 +43,11 @@ impl Governance {
         *newest = proof.unix_ms.max(*newest);
         self.look(now);
         self.look_at_lease(now);
-        Ok(Outcome::Passed)
+        Ok(GovernanceOutcome::Passed)
     }
 
     /// The nodes with a recent liveness proof. A node under a granted lease is excluded regardless of its proofs.
-    pub fn live(&self, now: Moment) -> BTreeSet<NodeId> {
+    pub fn live(&self, now: BlockTime) -> BTreeSet<NodeId> {
         let leased = self
             .lease
             .as_ref()
@@ -58,8 +58,8 @@ impl Governance {
     }
 
     /// Whether the newest proof of this node still holds.
-    pub fn is_proven(&self, node: &NodeId, now: Moment) -> bool {
-        let oldest = now.unix_ms.saturating_sub(FRESH_MS);
+    pub fn is_proven(&self, node: &NodeId, now: BlockTime) -> bool {
+        let oldest = now.unix_ms.saturating_sub(PROOF_AGE_MS_MAX);
         self.proofs.get(node).is_some_and(|at| *at >= oldest)
     }
 }

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::{Address, B256, NodeId, Recovery};
 
-use crate::{Event, Governance, Lapse, Moment, Outcome, Refusal, Role};
+use crate::{BlockTime, Event, Governance, GovernanceOutcome, GovernanceRefusal, LapseReason, Role};
 
 /// Why a recovery does nothing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecoveryFault {
+pub enum RecoveryRefusal {
     /// Not in the place where it counts.
     #[error("a recovery counts only as the first transaction of a block, called directly")]
     Place,
@@ -67,15 +67,15 @@ impl Governance {
         recovery: &Recovery,
         (height, hash): (u64, B256),
         signers: &BTreeSet<Address>,
-    ) -> Result<(), RecoveryFault> {
+    ) -> Result<(), RecoveryRefusal> {
         if recovery.genesis != self.genesis {
-            return Err(RecoveryFault::Genesis {
+            return Err(RecoveryRefusal::Genesis {
                 found: recovery.genesis,
                 accepted: self.genesis,
             });
         }
         if (recovery.height, recovery.block) != (height, hash) {
-            return Err(RecoveryFault::Block {
+            return Err(RecoveryRefusal::Block {
                 found_height: recovery.height,
                 found: recovery.block,
                 height,
@@ -83,16 +83,16 @@ impl Governance {
             });
         }
         if self.seats.is_empty() {
-            return Err(RecoveryFault::NoCommittee);
+            return Err(RecoveryRefusal::NoCommittee);
         }
         let is_member = |node: &NodeId| self.members.contains_key(node);
         if let Some(stranger) = recovery.sealers.as_slice().iter().find(|node| !is_member(node)) {
-            return Err(RecoveryFault::NotAMember(*stranger));
+            return Err(RecoveryRefusal::NotAMember(*stranger));
         }
-        let (found, needed) = (self.weight_of(signers), self.needed());
+        let (found, needed) = (self.weight_of(signers), self.required_weight());
         match found >= needed {
             true => Ok(()),
-            false => Err(RecoveryFault::Weight { found, needed }),
+            false => Err(RecoveryRefusal::Weight { found, needed }),
         }
     }
 
@@ -107,7 +107,12 @@ impl Governance {
     ///
     /// As after a committee change, pending state is void: votes, approved changes, the lease and liveness proofs all refer to the old
     /// sealer set.
-    pub fn recover(&mut self, now: Moment, recovery: &Recovery, id: B256) -> Result<Outcome, Refusal> {
+    pub fn recover(
+        &mut self,
+        now: BlockTime,
+        recovery: &Recovery,
+        id: B256,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
         self.end_lease();
         self.proofs.clear();
@@ -115,7 +120,7 @@ impl Governance {
         self.lapsed.clear();
         let lapsed = self.approved.drain(..).map(|found| Event::Lapsed {
             id: found.id,
-            why: Lapse::Recovered,
+            why: LapseReason::Recovered,
         });
         self.events.extend(lapsed);
         let height = recovery.height;
@@ -125,7 +130,7 @@ impl Governance {
             self.events.push(Event::Stepped { id, node, from, to });
         }
         self.sealers_changed_at = Some(now.height);
-        Ok(Outcome::Passed)
+        Ok(GovernanceOutcome::Passed)
     }
 }
 

@@ -2,11 +2,11 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::RecoveryFault;
+use crate::RecoveryRefusal;
 
 /// Why a call left everything as it was.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Refusal {
+pub enum GovernanceRefusal {
     /// The caller has no seat in a group that has a committee.
     #[error("{0} has no seat in the committee of this group")]
     NoSeat(Address),
@@ -131,10 +131,10 @@ pub enum Refusal {
     FrozenHasNoSeat(Address),
     /// A recovery that does nothing.
     #[error(transparent)]
-    Recovery(#[from] RecoveryFault),
+    Recovery(#[from] RecoveryRefusal),
 }
 
-impl Refusal {
+impl GovernanceRefusal {
     /// FISCO's code for it (FISCO BCOS 2.x, `PrecompiledCodes`); -50000 where it has none.
     pub const fn code(&self) -> i32 {
         match self {

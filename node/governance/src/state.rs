@@ -6,9 +6,9 @@ use althing_types::{Address, B256, Genesis, NodeId, SealerSet};
 
 use crate::lease::Lease;
 use crate::membership::{Approved, Lapsed};
-use crate::moment::{Event, Lapse, Moment};
+use crate::moment::{BlockTime, Event, LapseReason};
 use crate::vote::Vote;
-use crate::{Ballot, Refusal, Setting, Subject, Value};
+use crate::{Ballot, GovernanceRefusal, Setting, Subject, Value};
 
 /// A node's role in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -46,9 +46,9 @@ impl Role {
 
 /// How much there may be of everything, so that no account can make the state large.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits;
+pub struct GovernanceLimits;
 
-impl Limits {
+impl GovernanceLimits {
     /// Sealers and observers.
     pub const MEMBERS: usize = 1_024;
     /// Seats, as in genesis.
@@ -204,7 +204,7 @@ impl Governance {
 
     /// As it is at this moment: what is too old by then is not in it. Votes lie in the state until a call finds them too old.
     #[must_use]
-    pub fn as_of(mut self, now: Moment) -> Self {
+    pub fn as_of(mut self, now: BlockTime) -> Self {
         self.expire(now);
         self.events.clear();
         self
@@ -217,13 +217,13 @@ impl Governance {
 
     /// Whether the vote of an account on a subject is this one.
     pub fn has_voted(&self, account: &Address, ballot: &Ballot) -> bool {
-        let vote = self.vote_of(&ballot.wish.subject(), account);
-        vote.is_some_and(|vote| vote.to == ballot.wish.to() && vote.force == ballot.force)
+        let vote = self.vote_of(&ballot.request.subject(), account);
+        vote.is_some_and(|vote| vote.to == ballot.request.to() && vote.force == ballot.force)
     }
 
     /// The weight that a change needs: the smallest that is strictly above the threshold; 0 where one vote is enough because nobody
     /// has a seat.
-    pub fn needed(&self) -> u64 {
+    pub fn required_weight(&self) -> u64 {
         match self.seats.values().map(|weight| u64::from(*weight)).sum::<u64>() {
             0 => 0,
             all => all * u64::from(self.threshold) / 100 + 1,
@@ -236,12 +236,12 @@ impl Governance {
     }
 
     /// Whether members should prove that they live: something waits for it.
-    pub fn wants_proofs(&self) -> bool {
+    pub fn needs_proofs(&self) -> bool {
         !self.approved.is_empty() || self.lease.is_some()
     }
 
     /// A subject's target value: the latest approved one if it is still pending, otherwise the current one.
-    pub fn decided(&self, subject: &Subject) -> Value {
+    pub fn target_value(&self, subject: &Subject) -> Value {
         let Subject::Node(node) = subject else {
             return self.value(subject);
         };
@@ -256,8 +256,8 @@ impl Governance {
             Subject::Seat(account) => Value::Number(self.seats.get(account).copied().unwrap_or(0)),
             Subject::Threshold => Value::Number(self.threshold),
             Subject::Config(key) => Value::Text(self.config(key).unwrap_or_default().to_owned()),
-            Subject::Operator(account) => Value::Is(self.operators.contains_key(account)),
-            Subject::Account(account) => Value::Is(self.frozen.contains(account)),
+            Subject::Operator(account) => Value::Flag(self.operators.contains_key(account)),
+            Subject::Account(account) => Value::Flag(self.frozen.contains(account)),
         }
     }
 
@@ -267,15 +267,15 @@ impl Governance {
     }
 
     /// Checks that the account has a seat. Without a committee every account is admitted, as in FISCO.
-    pub(crate) fn admit(&self, account: &Address) -> Result<(), Refusal> {
+    pub(crate) fn admit(&self, account: &Address) -> Result<(), GovernanceRefusal> {
         match self.may_decide(account) {
             true => Ok(()),
-            false => Err(Refusal::NoSeat(*account)),
+            false => Err(GovernanceRefusal::NoSeat(*account)),
         }
     }
 
     /// Forgets what is too old. Every call begins with it, so that what is too old never counts.
-    pub(crate) fn expire(&mut self, now: Moment) {
+    pub(crate) fn expire(&mut self, now: BlockTime) {
         for (subject, votes) in &mut self.votes {
             for (account, vote) in votes.extract_if(.., |_, vote| !vote.holds(now)) {
                 self.ended.insert((subject.clone(), account), vote.at.height);
@@ -294,7 +294,7 @@ impl Governance {
             self.lapsed.insert(found.node, lapsed);
             self.events.push(Event::Lapsed {
                 id: found.id,
-                why: Lapse::Expired,
+                why: LapseReason::Expired,
             });
         }
         self.expire_lease(now);

@@ -95,7 +95,7 @@ pub enum LedgerError {
     Halted(String),
     /// A block, or a part of it, that does not belong where it was to go. Nothing was written.
     #[error("block {height} cannot be committed: {what} is {found}, {expected} is expected")]
-    Misfit {
+    Mismatch {
         /// The block's height.
         height: u64,
         /// The part that differs.

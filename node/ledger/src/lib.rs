@@ -22,8 +22,8 @@ pub mod vote_log;
 
 pub use error::{LedgerError, LogsError, OpenError};
 pub use ledger::{
-    AccountProof, Committed, Head, Ledger, LogEntry, LogFilter, LogQuery, OpenOptions, Opened, Prepared, SlotProof,
-    StoredBlock,
+    AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogQuery, OpenOptions, OpenedLedger, PreparedState,
+    SlotProof, StoredBlock,
 };
 pub use records::{StoredHeader, StoredReceipt};
 pub use state::{FULL_STATE_INTERVAL, StateAt};

@@ -66,7 +66,7 @@ pub struct Record {
 
 /// An open vote log.
 #[derive(Debug)]
-pub struct Opened {
+pub struct OpenedVoteLog {
     /// The log, to append to.
     pub log: VoteLog,
     /// Its records in the order they were appended. Some may be of heights below a `reset_below`.
@@ -89,7 +89,7 @@ pub struct VoteLog {
 
 impl VoteLog {
     /// Opens the log, or makes an empty one, durably.
-    pub fn open(path: &Path) -> Result<Opened, VoteLogError> {
+    pub fn open(path: &Path) -> Result<OpenedVoteLog, VoteLogError> {
         let failed = |action| {
             move |source| VoteLogError::Io {
                 action,
@@ -129,7 +129,7 @@ impl VoteLog {
             obsolete_bytes: 0,
             failed: false,
         };
-        Ok(Opened {
+        Ok(OpenedVoteLog {
             log,
             records: read.records,
             torn_bytes,

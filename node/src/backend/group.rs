@@ -10,7 +10,9 @@ use althing_rpc::backend::{
     LogEntry, LogFilter, MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus,
     Totals,
 };
-use althing_types::{Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, Recovered, StateReader, U256};
+use althing_types::{
+    Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
+};
 use tokio::sync::broadcast;
 
 use super::{calls, reads, submit};
@@ -166,7 +168,7 @@ impl GroupBackend for GroupRpc {
         }
     }
 
-    fn pending_transaction(&self, hash: &B256) -> Option<Recovered> {
+    fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.group.pool().get(hash)
     }
 
@@ -196,7 +198,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn pool_content(&self, sender: Option<&Address>, limit: usize) -> PoolContent {
-        let wanted = |recovered: &&Recovered| sender.is_none_or(|sender| recovered.sender == *sender);
+        let wanted = |recovered: &&RecoveredTransaction| sender.is_none_or(|sender| recovered.sender == *sender);
         self.group.pool().with(|pool| PoolContent {
             pending: pool.pending().filter(wanted).take(limit).cloned().collect(),
             queued: pool.queued().filter(wanted).take(limit).cloned().collect(),

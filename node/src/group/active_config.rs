@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use althing_execution::{Limits, governance};
+use althing_execution::{BlockLimits, governance};
 use althing_governance::{Governance, SystemConfig};
 use althing_ledger::Ledger;
 use althing_types::StateError;
@@ -36,13 +36,13 @@ impl ActiveConfig {
     }
 
     /// The limits of the next block.
-    pub fn limits(&self) -> Limits {
+    pub fn limits(&self) -> BlockLimits {
         self.limits_of(&self.config())
     }
 
     /// The block limits under `config`.
-    pub const fn limits_of(&self, config: &SystemConfig) -> Limits {
-        Limits::new(config, self.block_bytes)
+    pub const fn limits_of(&self, config: &SystemConfig) -> BlockLimits {
+        BlockLimits::new(config, self.block_bytes)
     }
 
     /// The configuration for a query at a block. A past block takes its gas limit from the header and the rest from genesis, which votes in

@@ -9,13 +9,14 @@ use std::time::{Duration, Instant};
 
 use althing_crypto::Suite;
 use althing_execution::{
-    BlockBuilder, BlockContext, ChainIds, Executed, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
+    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, PushOutcome, Rules,
     beneficiary, carried_recovery, changed_governance, check_recovery, execute_block, governance,
 };
-use althing_governance::{RecoveryFault, SystemConfig};
-use althing_ledger::{Ledger, LedgerError, Prepared};
+use althing_governance::{RecoveryRefusal, SystemConfig};
+use althing_ledger::{Ledger, LedgerError, PreparedState};
 use althing_types::{
-    Address, B256, Block, Bytes, HaltCause, Header, NodeId, Recovered, SealerSet, Section, StateReader, Transaction,
+    Address, B256, Block, Bytes, HaltCause, Header, NodeId, RecoveredTransaction, SealerSet, Section, StateReader,
+    Transaction,
 };
 
 use super::audience::members;
@@ -33,9 +34,9 @@ pub struct SealedBlock {
     /// The senders, one per transaction.
     pub senders: Vec<Address>,
     /// The results of the block's transactions.
-    pub executed: Executed,
+    pub executed: ExecutedBlock,
     /// The state root with what the ledger needs to write it.
-    pub prepared: Prepared,
+    pub prepared: PreparedState,
     /// The sealers of the height after it.
     pub next_sealers: SealerSet,
     /// The configuration that applies to the next block.
@@ -204,13 +205,14 @@ impl Assembler {
         parent: &Parent,
         first: Option<&Arc<Transaction>>,
     ) -> Result<Option<BlockRecovery>, AssembleError> {
-        let useless = |fault: RecoveryFault| invalid(format!("it begins with a recovery that does not count: {fault}"));
+        let useless =
+            |fault: RecoveryRefusal| invalid(format!("it begins with a recovery that does not count: {fault}"));
         let Some(recovery) = carried_recovery(first).map_err(useless)? else {
             return Ok(None);
         };
         let state =
             governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
-        let state = state.ok_or_else(|| useless(RecoveryFault::NoCommittee))?;
+        let state = state.ok_or_else(|| useless(RecoveryRefusal::NoCommittee))?;
         let suite = self.suite.as_ref();
         check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(useless)?;
         Ok(Some(BlockRecovery {
@@ -224,7 +226,7 @@ impl Assembler {
         &self,
         ledger: &Ledger,
         parent: &Parent,
-        first: Option<Recovered>,
+        first: Option<RecoveredTransaction>,
         offered: Offer,
         proposer: &NodeId,
         wall_ms: u64,
@@ -254,7 +256,7 @@ impl Assembler {
         ledger: &Ledger,
         parent: &Parent,
         block: &Block,
-        recovered: Vec<Recovered>,
+        recovered: Vec<RecoveredTransaction>,
         cancel: &AtomicBool,
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let unix_ms = block.section.unix_ms;
@@ -308,8 +310,8 @@ impl Assembler {
         parent: &Parent,
         unix_ms: u64,
         proposer: &NodeId,
-        transactions: Vec<Recovered>,
-        executed: Executed,
+        transactions: Vec<RecoveredTransaction>,
+        executed: ExecutedBlock,
         transactions_root: Option<B256>,
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
         let cpu = CpuTimer::start();
@@ -383,7 +385,12 @@ impl Assembler {
     }
 
     /// The roots of transactions, unless it is known, and receipts, and the processor time of both.
-    fn roots(&self, transactions: &[Recovered], executed: &Executed, known: Option<B256>) -> (B256, B256, f64) {
+    fn roots(
+        &self,
+        transactions: &[RecoveredTransaction],
+        executed: &ExecutedBlock,
+        known: Option<B256>,
+    ) -> (B256, B256, f64) {
         let timed = |items: &dyn Fn() -> Vec<Vec<u8>>| {
             let cpu = CpuTimer::start();
             (self.suite.ordered_root(&items()), cpu.seconds())
@@ -420,10 +427,10 @@ fn within<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
 fn fill(
     mut builder: BlockBuilder<'_>,
     state: &dyn StateReader,
-    first: Option<Recovered>,
+    first: Option<RecoveredTransaction>,
     mut offered: Offer,
     deadline: Instant,
-) -> Result<(Vec<Recovered>, Executed, Exclusions), AssembleError> {
+) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock, Exclusions), AssembleError> {
     let mut exclusions = Exclusions::default();
     if let Some(first) = first {
         let pushed = builder.try_push(&first)?;

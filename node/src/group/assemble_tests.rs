@@ -11,12 +11,12 @@ use althing_consensus::BlockDecoder;
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
-use althing_ledger::{Committed, Ledger, RocksDb};
+use althing_ledger::{BlockCommit, Ledger, RocksDb};
 use althing_types::genesis::{Committee, Seat, genesis_hash};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{
-    Address, Block, Bytes, CommitCertificate, FiscoRequest, FiscoSignature, Genesis, NodeId, Recovered, Recovery,
-    SealerSet, Transaction, U256,
+    Address, Block, Bytes, CommitCertificate, FiscoRequest, FiscoSignature, Genesis, NodeId, RecoveredTransaction,
+    Recovery, SealerSet, Transaction, U256,
 };
 
 use super::assemble::{AssembleError, Assembler, Parent, SealedBlock};
@@ -86,7 +86,7 @@ impl Scene {
     }
 
     /// The account's next transactions, which are not used up before they are in a block.
-    fn transactions(&self, calls: &[(Address, Vec<u8>)]) -> Vec<Recovered> {
+    fn transactions(&self, calls: &[(Address, Vec<u8>)]) -> Vec<RecoveredTransaction> {
         let chain_id = self.ledger.genesis().evm_chain_id;
         let calls = (self.nonce..).zip(calls);
         calls
@@ -94,18 +94,18 @@ impl Scene {
             .collect()
     }
 
-    pub(super) fn transfers(&self, count: usize) -> Vec<Recovered> {
+    pub(super) fn transfers(&self, count: usize) -> Vec<RecoveredTransaction> {
         self.transactions(&vec![(Address::ZERO, vec![]); count])
     }
 
-    pub(super) fn build(&self, assembler: &Assembler, offered: &[Recovered]) -> SealedBlock {
+    pub(super) fn build(&self, assembler: &Assembler, offered: &[RecoveredTransaction]) -> SealedBlock {
         let built = assembler.build(&self.ledger, &self.parent(), None, offered.into(), &sealer(), 0);
         built.unwrap().0
     }
 
     fn verify(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let recovered = sealed.block.transactions.iter().zip(&sealed.senders);
-        let recovered = recovered.map(|(transaction, sender)| Recovered {
+        let recovered = recovered.map(|(transaction, sender)| RecoveredTransaction {
             transaction: Arc::clone(transaction),
             sender: *sender,
         });
@@ -131,7 +131,7 @@ impl Scene {
             block: sealed.hash,
             signatures: vec![],
         };
-        let committed = Committed {
+        let committed = BlockCommit {
             block: sealed.block,
             hash: sealed.hash,
             receipts: sealed.executed.receipts,
@@ -175,11 +175,11 @@ fn open(folder: &tempfile::TempDir, genesis: &Genesis) -> Ledger {
     opened.unwrap().ledger
 }
 
-fn transaction(chain_id: u64, nonce: u64, to: Address, input: &[u8]) -> Recovered {
+fn transaction(chain_id: u64, nonce: u64, to: Address, input: &[u8]) -> RecoveredTransaction {
     signed(chain_id, nonce, TxKind::Call(to), 5_000_000, input)
 }
 
-fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -> Recovered {
+fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -> RecoveredTransaction {
     let unsigned = TxLegacy {
         chain_id: Some(chain_id),
         nonce,
@@ -193,7 +193,7 @@ fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -
     let signature = Signature::new(U256::from(1), U256::from(1), false);
     let envelope: TxEnvelope = unsigned.into_signed(signature).into();
     let decoded = Transaction::decode(envelope.encoded_2718().into(), suite().hash_fn());
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(decoded.unwrap()),
         sender: ACCOUNT,
     }
@@ -274,7 +274,7 @@ fn what_was_voted_on_is_read_from_the_ledger_after_a_restart() {
 }
 
 /// A call of `recover` about the newest block, which nobody signed.
-pub(super) fn unsigned_recovery(scene: &Scene) -> Recovered {
+pub(super) fn unsigned_recovery(scene: &Scene) -> RecoveredTransaction {
     let head = scene.parent();
     let recovery = Recovery {
         genesis: scene.ledger.genesis_hash(),
@@ -316,7 +316,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
     let first = recording(&recovery, &account, suite().hash_fn()).unwrap();
     // It is void above this block: no pool could hold it for another one.
     let limit = first.transaction.fisco().unwrap().request.block_limit;
-    assert_eq!(limit, recovery.decides());
+    assert_eq!(limit, recovery.recovered_height());
     let built = scene
         .assembler
         .build(&scene.ledger, &head, Some(first), Offer::default(), &sealer(), 0);
@@ -343,7 +343,7 @@ fn block_is_refused_when_its_recovery_is_invalid() {
 }
 
 /// A transaction in FISCO's format; `data` tells it from another one with the same randomid.
-fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> Recovered {
+fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> RecoveredTransaction {
     let request = FiscoRequest {
         random_id: U256::from(random_id),
         block_limit,
@@ -357,13 +357,13 @@ fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> Recovered
         .signed(FiscoSignature::recoverable(U256::from(1), U256::from(1), false))
         .encode();
     let decoded = Transaction::decode(raw, suite().hash_fn());
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(decoded.unwrap()),
         sender: ACCOUNT,
     }
 }
 
-pub(super) fn call(random_id: u64, data: &[u8]) -> Recovered {
+pub(super) fn call(random_id: u64, data: &[u8]) -> RecoveredTransaction {
     fisco(random_id, 500, TxKind::Call(Address::ZERO), data)
 }
 

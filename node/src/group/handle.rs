@@ -9,7 +9,7 @@ use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_rpc::backend::GroupEvent;
-use althing_types::{B256, GroupId, NodeId, Recovered};
+use althing_types::{B256, GroupId, NodeId, RecoveredTransaction};
 use arc_swap::ArcSwap;
 use crossbeam_channel::{Sender, bounded, unbounded};
 use parking_lot::Mutex;
@@ -442,7 +442,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId) -> ConsensusStatus {
 
 fn on_entered(
     driver: Sender<DriverEvent>,
-    entered: Sender<Vec<(Origin, Recovered)>>,
+    entered: Sender<Vec<(Origin, RecoveredTransaction)>>,
     events: broadcast::Sender<GroupEvent>,
 ) -> crate::txpool::OnEntered {
     Box::new(move |transactions, origin| {

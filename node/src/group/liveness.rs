@@ -11,7 +11,7 @@ use std::sync::Arc;
 use althing_consensus::{ConsensusStatus, Settings};
 use althing_crypto::{NodeKey, Suite};
 use althing_execution::{GOVERNANCE, alive_call, alive_digest, governance};
-use althing_governance::{Moment, PROOF_BLOCKS, Role};
+use althing_governance::{BlockTime, PROOF_BLOCKS, Role};
 use althing_ledger::Ledger;
 use althing_types::{B256, Bytes, NodeId};
 use tracing::{debug, warn};
@@ -104,14 +104,14 @@ impl Liveness {
         }
         let found = governance(&self.ledger.state_latest());
         let found = found.inspect_err(|error| warn!("the governance state cannot be read: {error}"));
-        let now = Moment {
+        let now = BlockTime {
             height: head.height,
             unix_ms: head.section.unix_ms,
         };
         let wanted = found
             .ok()
             .flatten()
-            .filter(|found| found.wants_proofs() && found.role(&self.own) != Role::Free);
+            .filter(|found| found.needs_proofs() && found.role(&self.own) != Role::Free);
         let pending_change = match wanted {
             None => PendingChange::Nothing,
             Some(found) if found.is_proven(&self.own, now) => PendingChange::Proven,

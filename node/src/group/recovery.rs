@@ -53,7 +53,7 @@ impl AdoptedRecovery {
     /// Its height, for the consensus.
     pub(super) fn recovered(&self) -> RecoveredHeight {
         RecoveredHeight {
-            height: self.recovery.decides(),
+            height: self.recovery.recovered_height(),
             digest: self.digest,
         }
     }
@@ -131,7 +131,7 @@ pub(super) fn evaluate(
 
 /// Whether the group went on by this recovery or without it.
 fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoveryStatus, HaltReason> {
-    let height = found.recovery.decides();
+    let height = found.recovery.recovered_height();
     match recovery_at(ledger, height)? {
         Some(carried) if carried == found.digest => Ok(RecoveryStatus::Done),
         Some(carried) => Ok(RecoveryStatus::Refused(format!(
@@ -174,10 +174,15 @@ pub(super) fn recording(
     recovery: &Recovery,
     account: &OwnAccount,
     hash: types::HashFn,
-) -> Result<types::Recovered, types::DecodeError> {
-    let raw = account.call(GOVERNANCE, recover_call(recovery), &recovery.block, recovery.decides());
+) -> Result<types::RecoveredTransaction, types::DecodeError> {
+    let raw = account.call(
+        GOVERNANCE,
+        recover_call(recovery),
+        &recovery.block,
+        recovery.recovered_height(),
+    );
     let transaction = Transaction::decode(raw, hash)?;
-    Ok(types::Recovered {
+    Ok(types::RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: account.address(),
     })

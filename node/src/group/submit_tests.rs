@@ -1,7 +1,7 @@
 //! The admission of a transaction, and its insertion into the pool when a block is committed between the two.
 
 use althing_execution::InvalidReason;
-use althing_types::{Recovered, U256};
+use althing_types::{RecoveredTransaction, U256};
 use prometheus_client::registry::Registry;
 
 use super::standard::{Scene, call, unsigned_recovery};
@@ -23,7 +23,11 @@ fn admission(scene: &Scene) -> Admission {
 }
 
 /// The errors of inserting `admitted` after a block with `committed`, and how many transactions are executable then.
-fn insert_after(mut scene: Scene, committed: &[Recovered], admitted: &[Recovered]) -> (Vec<PoolError>, usize) {
+fn insert_after(
+    mut scene: Scene,
+    committed: &[RecoveredTransaction],
+    admitted: &[RecoveredTransaction],
+) -> (Vec<PoolError>, usize) {
     let metrics = NodeMetrics::register(&mut Registry::default()).group(scene.ledger.genesis().group_id);
     let pool = TxPool::new(
         admission(&scene),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use althing_execution::{InvalidReason, RandomId, RandomIds, block_limits, check_block_limit};
 use althing_ledger::{Ledger, LedgerError};
-use althing_types::{Address, Block, FiscoTransaction, HashFn, Recovered};
+use althing_types::{Address, Block, FiscoTransaction, HashFn, RecoveredTransaction};
 use parking_lot::{RwLock, RwLockReadGuard};
 
 /// The randomids in use. Clones share them.
@@ -81,7 +81,7 @@ impl UsedIds {
     }
 
     /// Whether its sender has not used its randomid.
-    pub fn check_id(&self, recovered: &Recovered) -> Result<(), InvalidReason> {
+    pub fn check_id(&self, recovered: &RecoveredTransaction) -> Result<(), InvalidReason> {
         let Some(fisco) = recovered.transaction.fisco() else {
             return Ok(());
         };

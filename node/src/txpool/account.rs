@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use alloy_consensus::Transaction as _;
 use althing_types::transaction::Envelope;
-use althing_types::{Recovered, Transaction, U256};
+use althing_types::{RecoveredTransaction, Transaction, U256};
 
 use super::scheduler::Origin;
 
@@ -30,7 +30,7 @@ impl Slot {
 /// A waiting transaction.
 #[derive(Clone, Debug)]
 pub(super) struct PooledTransaction {
-    pub(super) recovered: Recovered,
+    pub(super) recovered: RecoveredTransaction,
     /// When it arrived, monotonic milliseconds.
     pub(super) since_ms: u64,
     /// Its place among the executable ones; none while an earlier nonce is missing.

@@ -8,7 +8,7 @@ use althing_execution::{
     ChainIds, InvalidReason, Rules, SenderError, calls_recover, check_stateless, is_replay_protected, recover,
 };
 use althing_types::transaction::Envelope;
-use althing_types::{Bytes, DecodeError, Recovered, Transaction, U256};
+use althing_types::{Bytes, DecodeError, RecoveredTransaction, Transaction, U256};
 
 use super::scheduler::Origin;
 use super::senders::Senders;
@@ -118,7 +118,7 @@ pub struct Admission {
 
 impl Admission {
     /// Decodes, checks and recovers the sender. This is the costly part, free of locks.
-    pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<Recovered, PoolError> {
+    pub fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
         let transaction = Transaction::decode(raw, self.suite.hash_fn())?;
         check_stateless(&self.rules, &self.active_config.limits(), &self.ids, &transaction)?;
         if origin.is_ours() && !self.allow_unprotected && !is_replay_protected(&transaction) {
@@ -143,7 +143,7 @@ impl Admission {
     ///
     /// # Errors
     /// One that nobody signed, and one that was signed for another chain.
-    pub fn sender(&self, transaction: Arc<Transaction>) -> Result<Recovered, SenderError> {
+    pub fn sender(&self, transaction: Arc<Transaction>) -> Result<RecoveredTransaction, SenderError> {
         let recover = |transaction| recover(self.suite.as_ref(), self.ids.evm, transaction);
         self.senders.find(transaction, recover)
     }

@@ -1,6 +1,6 @@
 //! The cost of a transaction to other clients.
 
-use althing_execution::{Executed, Limits};
+use althing_execution::{BlockLimits, ExecutedBlock};
 use althing_types::{Address, Block};
 
 /// The room of a whole block.
@@ -18,10 +18,10 @@ pub struct Cost {
 impl Cost {
     /// Of a transaction that took so many microseconds, gas and bytes. Any limit ends a block, so the largest part counts: `INVALID` uses
     /// all its gas in no time.
-    pub fn new(time: u64, gas: u64, bytes: usize, limits: &Limits) -> Self {
+    pub fn new(time: u64, gas: u64, bytes: usize, limits: &BlockLimits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),
-            (gas, limits.gas_together()),
+            (gas, limits.block_gas_max()),
             (bytes as u64, limits.bytes),
             (1, limits.transactions.into()),
         ];
@@ -35,9 +35,9 @@ impl Cost {
 pub fn costs_of(
     block: &Block,
     senders: &[Address],
-    executed: &Executed,
+    executed: &ExecutedBlock,
     seconds: f64,
-    limits: &Limits,
+    limits: &BlockLimits,
 ) -> Vec<(Address, Cost)> {
     let used = executed.receipts.iter().zip(&executed.code_bytes);
     let gas = used.map(|(receipt, code)| receipt.gas_used.max(limits.gas_of_code(*code)));
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn room_is_the_largest_part_of_any_limit() {
-        let limits = Limits {
+        let limits = BlockLimits {
             transactions: 1000,
             bytes: 4 << 20,
             gas: 300_000_000,
@@ -64,7 +64,7 @@ mod tests {
         };
         let room = |time, gas, bytes| Cost::new(time, gas, bytes, &limits).room;
         assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");
-        assert_eq!(room(10, limits.gas_of_one(), 100), BLOCK / 5);
+        assert_eq!(room(10, limits.transaction_gas_max(), 100), BLOCK / 5);
         assert_eq!(room(10, 21_000, 1 << 20), BLOCK / 4);
         assert_eq!(room(375_000, 21_000, 100), BLOCK / 2);
     }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::{NodeId, Recovered};
+use althing_types::{NodeId, RecoveredTransaction};
 
 use super::scheduler::{BURST, Origin, SLOW};
 
@@ -15,7 +15,7 @@ const EXCESS_MAX: u64 = BURST / 4;
 /// Transactions in the order of their turns.
 #[derive(Debug, Default)]
 pub struct Offer {
-    waiting: std::vec::IntoIter<(Origin, Recovered)>,
+    waiting: std::vec::IntoIter<(Origin, RecoveredTransaction)>,
     /// Microseconds that each client has left.
     left: BTreeMap<Origin, u64>,
     /// Microseconds that each client has taken. One with slow transactions begins at [`SLOW`].
@@ -30,7 +30,7 @@ pub struct Offer {
 }
 
 impl Offer {
-    pub(crate) fn new(waiting: Vec<(Origin, Recovered)>, left: BTreeMap<Origin, u64>) -> Self {
+    pub(crate) fn new(waiting: Vec<(Origin, RecoveredTransaction)>, left: BTreeMap<Origin, u64>) -> Self {
         Self {
             waiting: waiting.into_iter(),
             left,
@@ -50,7 +50,7 @@ impl Offer {
     }
 
     /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
-    pub(crate) fn take(&mut self) -> Option<(Origin, Recovered)> {
+    pub(crate) fn take(&mut self) -> Option<(Origin, RecoveredTransaction)> {
         self.waiting.find(|(origin, _)| {
             let is_modest = self.taken.get(origin) < Some(&SLOW) && self.excess.get(&origin.peer()) < Some(&EXCESS_MAX);
             self.left.get(origin) > Some(&0) && (self.shared >= self.longest || is_modest)
@@ -74,8 +74,8 @@ impl Offer {
 
 /// Transactions of one client without a limit.
 #[cfg(test)]
-impl From<&[Recovered]> for Offer {
-    fn from(transactions: &[Recovered]) -> Self {
+impl From<&[RecoveredTransaction]> for Offer {
+    fn from(transactions: &[RecoveredTransaction]) -> Self {
         let waiting = transactions.iter().map(|recovered| (Origin::OWN, recovered.clone()));
         Self {
             shared: u64::MAX,

@@ -5,7 +5,7 @@ use std::num::NonZeroUsize;
 
 use alloy_consensus::Transaction as _;
 use althing_execution::InvalidReason;
-use althing_types::{Address, B256, Recovered, U256};
+use althing_types::{Address, B256, RecoveredTransaction, U256};
 use lru::LruCache;
 
 use super::account::{PooledTransaction, SenderQueue, Slot};
@@ -92,7 +92,7 @@ impl Pool {
     }
 
     /// A waiting transaction.
-    pub fn get(&self, hash: &B256) -> Option<&Recovered> {
+    pub fn get(&self, hash: &B256) -> Option<&RecoveredTransaction> {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
     }
 
@@ -140,7 +140,7 @@ impl Pool {
     /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
     pub fn insert(
         &mut self,
-        recovered: Recovered,
+        recovered: RecoveredTransaction,
         origin: Origin,
         account_nonce: u64,
         now_ms: u64,
@@ -260,7 +260,7 @@ impl Pool {
         Ok(())
     }
 
-    fn place(&mut self, recovered: Recovered, origin: Origin, slot: Slot, next: u64, now_ms: u64) {
+    fn place(&mut self, recovered: RecoveredTransaction, origin: Origin, slot: Slot, next: u64, now_ms: u64) {
         let (sender, hash) = (recovered.sender, recovered.transaction.hash());
         let size = recovered.transaction.raw().len();
         self.bytes += size;
@@ -337,17 +337,17 @@ impl Pool {
     }
 
     /// The executable transactions, also of clients that rest.
-    pub fn pending(&self) -> impl Iterator<Item = &Recovered> {
+    pub fn pending(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         let places = self.scheduler.all();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
     /// The transactions for the next block, in order.
-    pub fn executable(&self) -> impl Iterator<Item = &Recovered> {
+    pub fn executable(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         self.in_schedule_order(usize::MAX)
     }
 
-    fn in_schedule_order(&self, of_node: usize) -> impl Iterator<Item = &Recovered> {
+    fn in_schedule_order(&self, of_node: usize) -> impl Iterator<Item = &RecoveredTransaction> {
         let places = self.scheduler.in_order(of_node);
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
@@ -355,7 +355,7 @@ impl Pool {
     /// The first `limit` of them, with their clients' allowances.
     pub fn offer(&self, limit: usize) -> Offer {
         let with_client =
-            |recovered: &Recovered| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
+            |recovered: &RecoveredTransaction| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
         let waiting = self
             .in_schedule_order(self.scheduler.limit_of_node(limit))
             .take(limit)
@@ -364,7 +364,7 @@ impl Pool {
     }
 
     /// Transactions that wait for an earlier nonce.
-    pub fn queued(&self) -> impl Iterator<Item = &Recovered> {
+    pub fn queued(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         self.senders
             .values()
             .flat_map(|queue| queue.waiting.values())
@@ -519,7 +519,11 @@ impl Pool {
     }
 
     /// Executable transactions up to so many bytes, also of clients that rest; `is_wanted` chooses by origin and time of arrival.
-    pub fn to_gossip(&self, bytes: usize, is_wanted: impl Fn(&Origin, u64) -> bool) -> Vec<(Origin, Recovered)> {
+    pub fn to_gossip(
+        &self,
+        bytes: usize,
+        is_wanted: impl Fn(&Origin, u64) -> bool,
+    ) -> Vec<(Origin, RecoveredTransaction)> {
         let places = self.scheduler.all().filter_map(|(sender, slot)| {
             let queue = self.senders.get(&sender)?;
             Some((queue.origin, queue.get(&slot)?))
@@ -550,7 +554,7 @@ const fn weight(bytes: usize) -> usize {
 }
 
 /// The offer above the base fee of 0. It is never charged, but a higher offer replaces a lower one (spec/ledger.md 5).
-fn tip(recovered: &Recovered) -> Option<u128> {
+fn tip(recovered: &RecoveredTransaction) -> Option<u128> {
     recovered.transaction.ethereum().map(|envelope| {
         envelope
             .max_priority_fee_per_gas()

@@ -4,7 +4,7 @@ use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, keccak256};
 use althing_execution::InvalidReason;
-use althing_types::{Address, B256, FiscoRequest, FiscoSignature, Recovered, Transaction, U256};
+use althing_types::{Address, B256, FiscoRequest, FiscoSignature, RecoveredTransaction, Transaction, U256};
 
 use super::{Origin, Pool, PoolError, PoolLimits, PoolSize, Slot};
 
@@ -22,7 +22,7 @@ fn sender(byte: u8) -> Address {
     Address::repeat_byte(byte)
 }
 
-fn transaction(from: u8, nonce: u64, tip: u128) -> Recovered {
+fn transaction(from: u8, nonce: u64, tip: u128) -> RecoveredTransaction {
     let unsigned = TxEip1559 {
         chain_id: 1,
         nonce,
@@ -35,14 +35,14 @@ fn transaction(from: u8, nonce: u64, tip: u128) -> Recovered {
     let signature = Signature::new(U256::from(1), U256::from(1), false);
     let envelope = TxEnvelope::from(unsigned.into_signed(signature));
     let transaction = Transaction::decode(envelope.encoded_2718().into(), |bytes| keccak256(bytes)).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: sender(from),
     }
 }
 
 /// A transaction in FISCO's format. Its data tell it from another one with the same randomid.
-fn fisco(from: u8, random_id: u64, block_limit: u64, data: u8) -> Recovered {
+fn fisco(from: u8, random_id: u64, block_limit: u64, data: u8) -> RecoveredTransaction {
     let request = FiscoRequest {
         random_id: U256::from(random_id),
         block_limit,
@@ -53,7 +53,7 @@ fn fisco(from: u8, random_id: u64, block_limit: u64, data: u8) -> Recovered {
     let signature = FiscoSignature::recoverable(U256::from(1), U256::from(1), false);
     let raw = request.signed(signature).encode();
     let transaction = Transaction::decode(raw, |bytes| keccak256(bytes)).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: sender(from),
     }
@@ -74,7 +74,7 @@ fn hash(from: u8, nonce: u64, tip: u128) -> B256 {
 
 /// The executable transactions as (sender, nonce or randomid).
 fn executable(pool: &Pool) -> Vec<(u8, u64)> {
-    let number = |recovered: &Recovered| match Slot::of(&recovered.transaction) {
+    let number = |recovered: &RecoveredTransaction| match Slot::of(&recovered.transaction) {
         Slot::Nonce(nonce) => nonce,
         Slot::RandomId(id) => id.to(),
     };

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use althing_types::{Address, B256, Recovered, Transaction};
+use althing_types::{Address, B256, RecoveredTransaction, Transaction};
 use parking_lot::Mutex;
 
 /// Senders of one generation; two are kept. More than wait in a pool and stand in the blocks of a few seconds.
@@ -28,11 +28,11 @@ impl Senders {
     pub fn find<E>(
         &self,
         transaction: Arc<Transaction>,
-        recover: impl FnOnce(Arc<Transaction>) -> Result<Recovered, E>,
-    ) -> Result<Recovered, E> {
+        recover: impl FnOnce(Arc<Transaction>) -> Result<RecoveredTransaction, E>,
+    ) -> Result<RecoveredTransaction, E> {
         let hash = transaction.hash();
         if let Some(sender) = self.0.lock().get(&hash) {
-            return Ok(Recovered { transaction, sender });
+            return Ok(RecoveredTransaction { transaction, sender });
         }
         let recovered = recover(transaction)?;
         self.0.lock().insert(hash, recovered.sender);
@@ -77,7 +77,7 @@ mod tests {
             let found = senders.find::<()>(transaction(1), |transaction| {
                 verified += 1;
                 let sender = Address::repeat_byte(1);
-                Ok(Recovered { transaction, sender })
+                Ok(RecoveredTransaction { transaction, sender })
             });
             assert_eq!(found.unwrap().sender, Address::repeat_byte(1));
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use althing_execution::{InvalidReason, SenderError};
 use althing_ledger::Ledger;
-use althing_types::{Address, B256, Bytes, Recovered, StateReader, Transaction, U256};
+use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateReader, Transaction, U256};
 use parking_lot::{Mutex, MutexGuard};
 use rayon::prelude::*;
 
@@ -20,7 +20,7 @@ use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
 
 /// Called with what entered the pool, outside its lock.
-pub type OnEntered = Box<dyn Fn(&[Recovered], Origin) + Send + Sync>;
+pub type OnEntered = Box<dyn Fn(&[RecoveredTransaction], Origin) + Send + Sync>;
 
 /// The pool of one group, shared by RPC, gossip, sealer and executor.
 pub struct TxPool {
@@ -68,7 +68,7 @@ impl TxPool {
     /// reported by [`Self::included`]. The pool never corrects a nonce that was read before such a report.
     pub(crate) fn insert(
         &self,
-        admitted: Vec<Result<Recovered, PoolError>>,
+        admitted: Vec<Result<RecoveredTransaction, PoolError>>,
         origin: Origin,
         ledger: &Ledger,
     ) -> Vec<Result<B256, PoolError>> {
@@ -103,14 +103,19 @@ impl TxPool {
         pool
     }
 
-    fn admit(&self, raw: Bytes, origin: Origin) -> Result<Recovered, PoolError> {
+    fn admit(&self, raw: Bytes, origin: Origin) -> Result<RecoveredTransaction, PoolError> {
         let cpu = CpuTimer::start();
         let admitted = self.admission.admit(raw, origin);
         self.metrics.stage("admit", cpu.seconds());
         admitted
     }
 
-    fn account_nonce(&self, pool: &Pool, recovered: &Recovered, state: &dyn StateReader) -> Result<u64, PoolError> {
+    fn account_nonce(
+        &self,
+        pool: &Pool,
+        recovered: &RecoveredTransaction,
+        state: &dyn StateReader,
+    ) -> Result<u64, PoolError> {
         let value = recovered.transaction.value();
         if let (Some(nonce), true) = (pool.known_nonce(&recovered.sender), value.is_zero()) {
             return Ok(nonce);
@@ -136,7 +141,7 @@ impl TxPool {
     }
 
     /// A waiting transaction.
-    pub fn get(&self, hash: &B256) -> Option<Recovered> {
+    pub fn get(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.lock().get(hash).cloned()
     }
 
@@ -149,7 +154,7 @@ impl TxPool {
     }
 
     /// The senders of transactions, found in parallel where they are not known, in the order given.
-    pub fn senders(&self, transactions: &[Arc<Transaction>]) -> Vec<Result<Recovered, SenderError>> {
+    pub fn senders(&self, transactions: &[Arc<Transaction>]) -> Vec<Result<RecoveredTransaction, SenderError>> {
         let transactions = transactions.par_iter().with_min_len(4);
         let senders = transactions.map(|transaction| self.admission.sender(Arc::clone(transaction)));
         senders.collect()
@@ -188,7 +193,7 @@ impl TxPool {
     }
 
     /// Executable transactions to be gossiped again: those of this node's clients after `own_ms`, the others after `relayed_ms`.
-    pub fn stale(&self, own_ms: u64, relayed_ms: u64, bytes: usize) -> Vec<(Origin, Recovered)> {
+    pub fn stale(&self, own_ms: u64, relayed_ms: u64, bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
         let now_ms = self.clock.monotonic_ms();
         self.lock().to_gossip(bytes, |origin, since_ms| {
             now_ms.saturating_sub(since_ms) >= if origin.is_ours() { own_ms } else { relayed_ms }

@@ -94,8 +94,8 @@ impl Block {
         out
     }
 
-    /// Reads a block: bounded, every transaction decoded, the section bound to the header. That the transactions are the
-    /// header's is for whoever reads what others sent to see.
+    /// Reads a block: bounded, every transaction decoded, the section bound to the header. The caller must check the
+    /// transactions root of a block from a peer.
     pub fn decode(bytes: &[u8], hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a block", bytes, BLOCK_BYTES_MAX)?;
         let mut rest = bytes;

@@ -1,4 +1,4 @@
-//! The words every room of the ledger shares: identities, blocks, transactions, receipts, certificates, genesis and
+//! The types that all crates of the ledger share: identities, blocks, transactions, receipts, certificates, genesis and
 //! configuration files.
 //!
 //! ```text
@@ -6,7 +6,7 @@
 //! wire bytes ──decode (bounded)──▶ Block, Transaction, CommitCertificate ──encode──▶ wire bytes
 //! ```
 //!
-//! Invariant: nothing here knows a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is needed
+//! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is needed
 //! the caller passes its edition's [`HashFn`].
 
 pub mod block;
@@ -39,7 +39,7 @@ pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::{SealerSet, quorum};
 pub use state::{Account, ChangeSet, StateError, StateReader};
-pub use transaction::{Recovered, Transaction};
+pub use transaction::{RecoveredTransaction, Transaction};
 
 /// The hash of transactions, blocks, receipts and state in this ledger's edition (Keccak-256 or SM3).
 pub type HashFn = fn(&[u8]) -> B256;

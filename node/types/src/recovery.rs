@@ -9,7 +9,7 @@ use std::ops::Deref;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 
 use crate::codec::{SEALERS_MAX, bounded};
-use crate::ini_file::{IniError, IniFile, IniWriter};
+use crate::ini_file::{IniError, IniFile, IniWriter, syntax};
 use crate::{B256, Bytes, DecodeError, GroupId, HashFn, NodeId, SealerSet};
 
 /// Keeps the signatures apart from every other one of an account.
@@ -27,15 +27,15 @@ pub struct AccountSignatureBytes(Bytes);
 /// Bytes that are a signature in neither form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a signature has {0} bytes; accepted are 65 or 128")]
-pub struct AccountSignatureLength(pub usize);
+pub struct SignatureLengthError(pub usize);
 
 impl TryFrom<&[u8]> for AccountSignatureBytes {
-    type Error = AccountSignatureLength;
+    type Error = SignatureLengthError;
 
-    fn try_from(bytes: &[u8]) -> Result<Self, AccountSignatureLength> {
+    fn try_from(bytes: &[u8]) -> Result<Self, SignatureLengthError> {
         match bytes.len() {
             65 | 128 => Ok(Self(Bytes::copy_from_slice(bytes))),
-            other => Err(AccountSignatureLength(other)),
+            other => Err(SignatureLengthError(other)),
         }
     }
 }
@@ -66,7 +66,7 @@ impl fmt::Debug for AccountSignatureBytes {
     }
 }
 
-/// A recovery as a committee signs it. Whether the signatures hold and weigh enough is for who knows the committee.
+/// A recovery as a committee signs it. Execution verifies the signatures, and governance their weight.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovery {
     /// The genesis hash of the group.
@@ -77,7 +77,7 @@ pub struct Recovery {
     pub height: u64,
     /// Its hash.
     pub block: B256,
-    /// The digest of an earlier recovery from the same block that led nowhere, and that this one is instead of.
+    /// The digest of an earlier recovery from the same block that produced no block, and that this one replaces.
     pub replaces: Option<B256>,
     /// The sealers from the next height on.
     pub sealers: SealerSet,
@@ -104,7 +104,7 @@ pub enum RecoveryError {
 }
 
 #[derive(RlpEncodable)]
-struct Signed<'a> {
+struct SigningPayload<'a> {
     format: &'a str,
     genesis: B256,
     group: u32,
@@ -128,7 +128,7 @@ struct Wire {
 impl Recovery {
     /// The digest to sign, covering everything but the signatures. It also identifies the recovery.
     pub fn digest(&self, hash: HashFn) -> B256 {
-        hash(&alloy_rlp::encode(Signed {
+        hash(&alloy_rlp::encode(SigningPayload {
             format: FORMAT,
             genesis: self.genesis,
             group: self.group.get(),
@@ -140,7 +140,7 @@ impl Recovery {
     }
 
     /// The height that is decided under it: the one above the block it goes on from.
-    pub const fn decides(&self) -> u64 {
+    pub const fn recovered_height(&self) -> u64 {
         self.height.saturating_add(1)
     }
 
@@ -185,7 +185,7 @@ impl Recovery {
         let wire: Wire = alloy_rlp::decode_exact(bytes).map_err(|e| DecodeError::malformed(WHAT, e))?;
         let replaces = match wire.replaces.len() {
             0 => None,
-            _ => Some(B256::try_from(&wire.replaces[..]).map_err(|_| bad("it replaces what is no digest"))?),
+            _ => Some(B256::try_from(&wire.replaces[..]).map_err(|_| bad("`replaces` is not a digest"))?),
         };
         let node = |bytes: &Bytes| <[u8; 64]>::try_from(&bytes[..]).map(NodeId::new);
         let sealers: Result<Vec<NodeId>, _> = wire.sealers.iter().map(node).collect();
@@ -209,7 +209,7 @@ impl Recovery {
     }
 }
 
-/// The set of sealers that ascend already; none for a list that nobody means.
+/// None for a list that is empty, too long or not strictly ascending.
 fn ascending(sealers: Vec<NodeId>) -> Option<SealerSet> {
     let is_list = (1..=SEALERS_MAX).contains(&sealers.len()) && sealers.is_sorted_by(|a, b| a < b);
     is_list.then(|| SealerSet::new(sealers))
@@ -237,7 +237,7 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
     let number = |text: &str| GroupId::try_from(text.parse::<u32>().ok()?).ok();
     let group = section.optional(&["group"], "1 to 32767", number)?;
     let group = group.ok_or_else(|| section.missing("group", "1 to 32767"))?;
-    let height = section.optional_number(&["height"], 0..=u64::MAX - 2)?;
+    let height = section.value(&["height"], syntax::number(0..=u64::MAX - 2))?;
     let height = height.ok_or_else(|| section.missing("height", "the height of the newest block that survived"))?;
     let block = section.optional(&["block"], a_hash, hash)?;
     let block = block.ok_or_else(|| section.missing("block", a_hash))?;

@@ -1,4 +1,4 @@
-//! The state words that execution and ledger share: accounts, a reader, the net changes of a block.
+//! The state types that execution and ledger share: accounts, a reader, the net changes of a block.
 
 use std::collections::BTreeMap;
 

@@ -127,7 +127,7 @@ fn ethereum(raw: &[u8]) -> Result<TxEnvelope, DecodeError> {
 
 /// A transaction with the sender its signature recovers to. Made once per node, shared from then on.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recovered {
+pub struct RecoveredTransaction {
     pub transaction: Arc<Transaction>,
     /// The account that signed the transaction.
     pub sender: Address,

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use alloy_primitives::Bytes;
-use althing_governance::{Ballot, ChangeId, Governance, LeaseWish, Moment, Outcome, Refusal, Subject, abi};
+use althing_governance::{
+    Ballot, BlockTime, ChangeId, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, Subject, abi,
+};
 use althing_types::{Address, Genesis, NodeId};
 use serde::{Serialize, Serializer};
 
@@ -84,7 +86,7 @@ pub enum Call {
     /// An approved change that gave way to others is looked at again.
     Advance(ChangeId),
     /// The right to disturb a node is asked for, asked for again, or marked as one that is given back; over the lease that was seen.
-    AskLease(LeaseWish),
+    AskLease(LeaseRequest),
     /// That right is given back.
     ReturnLease {
         node: NodeId,
@@ -109,7 +111,12 @@ impl Call {
     ///
     /// # Errors
     /// The refusal that the chain would return.
-    pub fn play(&self, chain: &mut Governance, now: Moment, account: Address) -> Result<Outcome, Refusal> {
+    pub fn play(
+        &self,
+        chain: &mut Governance,
+        now: BlockTime,
+        account: Address,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         match self {
             Self::Vote { ballot, seen } => chain.vote(now, account, ballot, *seen),
             Self::Withdraw { subject, voted_in } => chain.withdraw(now, account, subject, *voted_in),
@@ -127,7 +134,9 @@ impl fmt::Display for Act {
         } = self;
         match &self.call {
             Call::Vote {
-                ballot: Ballot { wish, number, .. },
+                ballot: Ballot {
+                    request: wish, number, ..
+                },
                 ..
             } => {
                 let to = value_text(&wish.to());

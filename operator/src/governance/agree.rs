@@ -3,7 +3,9 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, ChangeId, Governance, Outcome, Refusal, Subject, Value, Wish};
+use althing_governance::{
+    Ballot, ChangeId, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, Value,
+};
 use althing_types::Address;
 
 use super::{Act, Call, ChainView, Change, Entry, Names, Stage, short, value_text};
@@ -98,7 +100,7 @@ impl Comparison<'_> {
         let mut open = BTreeMap::new();
         for (subject, votes) in holds.votes() {
             for vote in votes.values() {
-                let Some(wish) = Wish::of(subject, &vote.to) else {
+                let Some(wish) = ChangeRequest::of(subject, &vote.to) else {
                     continue;
                 };
                 let id = holds.id_of(&holds.change(&wish, vote.force));
@@ -106,12 +108,12 @@ impl Comparison<'_> {
             }
         }
         for pending in holds.pending(self.chain.now) {
-            let stage = match pending.gave_way {
+            let stage = match pending.is_deferred {
                 true => Stage::GaveWay,
                 false => Stage::Approved,
             };
-            let lacks = pending.lacks.map(|lacks| lacks.to_string());
-            let wish = Wish::Role(pending.node, pending.to);
+            let lacks = pending.blocked_by.map(|lacks| lacks.to_string());
+            let wish = ChangeRequest::Role(pending.node, pending.to);
             let mut change = self.change(pending.id, &wish, false, stage, lacks);
             change.votes = change.needed;
             open.insert(pending.id, change);
@@ -119,14 +121,21 @@ impl Comparison<'_> {
         self.changes = open;
     }
 
-    fn change(&self, id: ChangeId, wish: &Wish, force: bool, stage: Stage, blocked_by: Option<String>) -> Change {
+    fn change(
+        &self,
+        id: ChangeId,
+        wish: &ChangeRequest,
+        force: bool,
+        stage: Stage,
+        blocked_by: Option<String>,
+    ) -> Change {
         let (subject, to) = (wish.subject(), wish.to());
         Change {
             id: id.to_string(),
             from: value_text(&self.holds().value(&subject)),
             to: value_text(&to),
             votes: self.holds().tally(&subject, &to, force).0,
-            needed: self.holds().needed(),
+            needed: self.holds().required_weight(),
             subject: self.opinion.names.subject(&subject),
             stage,
             blocked_by,
@@ -136,7 +145,7 @@ impl Comparison<'_> {
     fn take(&mut self, entry: &Entry) {
         let (subject, to) = (entry.wish.subject(), entry.wish.to());
         let next = self.holds().next_number(&subject);
-        let is_decided = self.holds().decided(&subject) == to;
+        let is_decided = self.holds().target_value(&subject) == to;
         match (entry.number_on(self.holds()).cmp(&next), is_decided) {
             (Ordering::Less, true) => self.carried_out(entry, &subject, &to),
             (Ordering::Less, false) => {
@@ -173,14 +182,14 @@ impl Comparison<'_> {
         let Some(pending) = pending.into_iter().find(|pending| pending.node == node) else {
             return;
         };
-        if pending.gave_way && pending.lacks.is_none() {
+        if pending.is_deferred && pending.blocked_by.is_none() {
             let voice = self.seated().next().cloned();
             if let Some(voice) = voice {
                 // An act planned earlier may have invalidated this one; it is reconsidered at the next block.
                 drop(self.act(&voice, subject, Call::Advance(pending.id)));
             }
         }
-        let why = pending.lacks.map_or_else(
+        let why = pending.blocked_by.map_or_else(
             || "it takes its steps".to_owned(),
             |lacks| format!("its next step waits: {lacks}"),
         );
@@ -223,7 +232,9 @@ impl Comparison<'_> {
     fn hear(&mut self, ask: &Ask) {
         let entry = &ask.entry;
         let (subject, to) = (entry.wish.subject(), entry.wish.to());
-        if entry.number_on(self.holds()) != self.holds().next_number(&subject) || self.holds().decided(&subject) == to {
+        if entry.number_on(self.holds()) != self.holds().next_number(&subject)
+            || self.holds().target_value(&subject) == to
+        {
             return;
         }
         let id = self.holds().id_of(&self.holds().change(&entry.wish, entry.force));
@@ -238,7 +249,7 @@ impl Comparison<'_> {
     /// Every own seat votes, until the change has what it needs.
     fn vote(&mut self, entry: &Entry, subject: &Subject) {
         let ballot = Ballot {
-            wish: entry.wish.clone(),
+            request: entry.wish.clone(),
             number: entry.number_on(self.holds()),
             force: entry.force,
         };
@@ -264,8 +275,8 @@ impl Comparison<'_> {
                 seen: self.chain.now.height,
             };
             match self.act(voice, subject, vote) {
-                Ok(Outcome::Passed) => break,
-                Ok(Outcome::Recorded) => {}
+                Ok(GovernanceOutcome::Passed) => break,
+                Ok(GovernanceOutcome::Recorded) => {}
                 Err(refusal) => {
                     self.take_back(voice, subject);
                     refused = Some(refusal.to_string());
@@ -304,7 +315,7 @@ impl Comparison<'_> {
     }
 
     /// Plans a call, if the chain takes it after those planned before it.
-    fn act(&mut self, voice: &Voice, subject: &Subject, call: Call) -> Result<Outcome, Refusal> {
+    fn act(&mut self, voice: &Voice, subject: &Subject, call: Call) -> Result<GovernanceOutcome, GovernanceRefusal> {
         let outcome = call.play(&mut self.played, self.chain.now, voice.account)?;
         self.acts.push(Act {
             group: self.opinion.group.clone(),

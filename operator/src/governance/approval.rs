@@ -1,6 +1,6 @@
 //! Manual approval: the changes that can be voted on, and the effect of each.
 
-use althing_governance::{Ballot, ChangeId, Governance, Role, Wish};
+use althing_governance::{Ballot, ChangeId, ChangeRequest, Governance, Role};
 use althing_types::sealers::faults_tolerable;
 
 use super::{ChainView, Entry};
@@ -20,12 +20,14 @@ pub struct Open {
 pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
     let holds = &chain.governance;
     let voted = holds.votes().iter().flat_map(|(subject, votes)| {
-        let wishes = votes.values().map(|vote| (Wish::of(subject, &vote.to), vote.force));
+        let wishes = votes
+            .values()
+            .map(|vote| (ChangeRequest::of(subject, &vote.to), vote.force));
         wishes.filter_map(|(wish, force)| Some((wish?, force)))
     });
     let is_next = |entry: &&Entry| {
         let subject = entry.wish.subject();
-        entry.number_on(holds) == holds.next_number(&subject) && holds.decided(&subject) != entry.wish.to()
+        entry.number_on(holds) == holds.next_number(&subject) && holds.target_value(&subject) != entry.wish.to()
     };
     let declared = entries.iter().filter(is_next);
     let declared = declared.map(|entry| (entry.wish.clone(), entry.force));
@@ -37,7 +39,7 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
                 id: holds.id_of(&change),
                 effect: effect(holds, &wish),
                 ballot: Ballot {
-                    wish,
+                    request: wish,
                     number: change.number,
                     force,
                 },
@@ -50,9 +52,9 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
 }
 
 /// Describes the side effects of a change.
-fn effect(holds: &Governance, wish: &Wish) -> String {
+fn effect(holds: &Governance, wish: &ChangeRequest) -> String {
     match wish {
-        Wish::Role(node, to) => {
+        ChangeRequest::Role(node, to) => {
             let now = holds.sealers().len();
             let then = match (holds.role(node), to) {
                 (Role::Sealer, Role::Observer | Role::Free) => now.saturating_sub(1),
@@ -65,7 +67,7 @@ fn effect(holds: &Governance, wish: &Wish) -> String {
                 false => format!("{} instead of {}", of(then), of(now)),
             }
         }
-        Wish::Weight(account, weight) => {
+        ChangeRequest::Weight(account, weight) => {
             let sum = |seats: &mut dyn Iterator<Item = u32>| seats.map(u64::from).sum::<u64>();
             let all = sum(&mut holds.seats().values().copied());
             let others = sum(&mut holds
@@ -81,19 +83,19 @@ fn effect(holds: &Governance, wish: &Wish) -> String {
                 needed(all)
             )
         }
-        Wish::Threshold(percent) => {
+        ChangeRequest::Threshold(percent) => {
             format!(
                 "a change needs more than {percent}% of the votes instead of more than {}%; every open vote is void",
                 holds.threshold()
             )
         }
-        Wish::Operator(account, true) => {
+        ChangeRequest::Operator(account, true) => {
             format!("{account} may deploy contracts; who has no such right may not from then on")
         }
-        Wish::Operator(account, false) => format!("{account} may not deploy contracts, unless everybody may"),
-        Wish::Frozen(account, true) => format!("transactions of {account} do nothing until a vote undoes it"),
-        Wish::Frozen(account, false) => format!("transactions of {account} do something again"),
-        Wish::Config(key, _) => match holds.config(key) {
+        ChangeRequest::Operator(account, false) => format!("{account} may not deploy contracts, unless everybody may"),
+        ChangeRequest::Frozen(account, true) => format!("transactions of {account} do nothing until a vote undoes it"),
+        ChangeRequest::Frozen(account, false) => format!("transactions of {account} do something again"),
+        ChangeRequest::Config(key, _) => match holds.config(key) {
             Some(value) => format!("{key} was set to {value}"),
             None => format!("{key} has the value of the genesis"),
         },

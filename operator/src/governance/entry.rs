@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Agreed, AgreedSeat, MemberRole, SignedWishes};
-use althing_governance::{Ballot, Governance, Role, Wish};
+use althing_governance::{Ballot, ChangeRequest, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
@@ -12,7 +12,7 @@ use crate::name::{AgencyName, NodeName};
 pub struct Entry {
     /// Where it stands, for messages.
     pub field: String,
-    pub wish: Wish,
+    pub wish: ChangeRequest,
     /// The number of the change.
     pub number: u64,
     /// Whether without proofs of life.
@@ -34,7 +34,7 @@ impl Entry {
     /// lost (ADR 0021).
     pub fn number_on(&self, holds: &Governance) -> u64 {
         let ballot = Ballot {
-            wish: self.wish.clone(),
+            request: self.wish.clone(),
             number: self.number,
             force: self.force,
         };
@@ -46,7 +46,7 @@ impl Entry {
 
     /// Whether only a person may vote for it (spec/governance.md 1): what is forced, and who decides.
     pub const fn is_for_people(&self) -> bool {
-        self.force || matches!(self.wish, Wish::Weight(..) | Wish::Threshold(_))
+        self.force || matches!(self.wish, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
     }
 }
 
@@ -69,7 +69,7 @@ pub fn entries(
             MemberRole::Observer => Role::Observer,
             MemberRole::Free => Role::Free,
         };
-        entry(field, Wish::Role(*node, role), member.change, member.force)
+        entry(field, ChangeRequest::Role(*node, role), member.change, member.force)
     });
     let seats = agreed.committee.iter().map(|seat| {
         let field = Entry::of_seat(&seat.agency);
@@ -80,11 +80,11 @@ pub fn entries(
             )
         })?;
         let weight = u32::try_from(seat.weight).map_err(|_| format!("{field}.weight: found {}", seat.weight))?;
-        entry(field, Wish::Weight(*account, weight), seat.change, false)
+        entry(field, ChangeRequest::Weight(*account, weight), seat.change, false)
     });
     let settings = agreed.system_config.iter().map(|setting| {
         let field = format!("spec.agreed.systemConfig[{}]", setting.key);
-        let wish = Wish::Config(setting.key.clone(), setting.value.clone());
+        let wish = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
         entry(field, wish, setting.change, false)
     });
     let mut understood = vec![];
@@ -118,7 +118,7 @@ pub fn asked(
     entries(Some(&agreed), nodes, accounts).0
 }
 
-fn entry(field: String, wish: Wish, change: i64, force: bool) -> Result<Entry, String> {
+fn entry(field: String, wish: ChangeRequest, change: i64, force: bool) -> Result<Entry, String> {
     let number = u64::try_from(change).ok().filter(|number| *number > 0);
     let number = number.ok_or_else(|| format!("{field}.change: found {change}; accepted: 1 or more"))?;
     Ok(Entry {

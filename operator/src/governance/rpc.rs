@@ -2,7 +2,7 @@
 
 use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
-use althing_governance::{Moment, abi};
+use althing_governance::{BlockTime, abi};
 use althing_types::genesis::Cryptography;
 use althing_types::{B256, HashFn};
 use serde::de::DeserializeOwned;
@@ -38,7 +38,7 @@ pub fn told_state(answer: &Value) -> Result<ChainView, Answer> {
             found: format!("a block whose {field} is {found}"),
         })
     };
-    let now = Moment {
+    let now = BlockTime {
         height: number("number")?,
         unix_ms: number("timestamp")?.saturating_mul(1_000),
     };

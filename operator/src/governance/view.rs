@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::Bytes;
-use althing_governance::{DecodeError, Governance, Moment, abi};
+use althing_governance::{BlockTime, DecodeError, Governance, abi};
 use althing_types::GroupId;
 
 use crate::name::{GroupName, NodeName};
@@ -13,7 +13,7 @@ use crate::plan::{GroupRole, NodeReport};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChainView {
     /// That block.
-    pub now: Moment,
+    pub now: BlockTime,
     /// Excludes expired votes.
     pub governance: Governance,
 }
@@ -45,8 +45,8 @@ pub enum Answer {
 
 impl ChainView {
     /// From the answer to [`abi::state`] after the block of this height and time (milliseconds since 1970).
-    pub fn read(now: Moment, answer: &Bytes) -> Result<Self, Answer> {
-        let state = abi::state_in(answer).ok_or(Answer::NoState { found: answer.len() })?;
+    pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, Answer> {
+        let state = abi::decode_state(answer).ok_or(Answer::NoState { found: answer.len() })?;
         let governance = Governance::decode(&state)?.as_of(now);
         Ok(Self { now, governance })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_crypto::{CertifiedKey, Curve, SignedError, verify_signed};
+use althing_crypto::{CertifiedKey, Curve, VerifyError, verify_signed};
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -47,7 +47,7 @@ pub enum InspectError {
     },
     /// The signature is not by the issuer's key.
     #[error("it is not signed with the key of {issuer:?}: {why}")]
-    Signature { issuer: String, why: SignedError },
+    Signature { issuer: String, why: VerifyError },
     /// Its key is of another edition than its issuer's.
     #[error(
         "it is over {found}; accepted: {accepted}, because {issuer:?}, which signed it, has one: a chain is of one edition. Have it issued over {accepted}"

@@ -1,7 +1,7 @@
 //! An agency without a seat can only request changes (spec/governance.md 1); its bundle carries the requests.
 
 use althing_crds::v1alpha1::{Agency, MemberRole, SignedWishes, WishedSeat};
-use althing_governance::{Ballot, Governance, Moment, Outcome, Role, Wish};
+use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, Role};
 use althing_operator::controller::attestation::{Statement, wishes_text};
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::{Call, ChainView, Stage};
@@ -32,7 +32,7 @@ struct Scene {
     all: Manifests,
     edge: MemoryEdge,
     chain: Governance,
-    now: Moment,
+    now: BlockTime,
 }
 
 impl Scene {
@@ -41,7 +41,7 @@ impl Scene {
         let genesis = GenesisDocument::recorded(&edge.observed.genesis[&group()]).unwrap();
         Self {
             chain: Governance::new(&genesis.genesis, genesis.hash),
-            now: Moment {
+            now: BlockTime {
                 height: 1,
                 unix_ms: 1_000_000,
             },
@@ -166,14 +166,17 @@ fn what_is_granted_is_asked_for_no_more() {
     scene.tell();
     assert!(scene.wishes().is_some());
     let ballot = Ballot {
-        wish: Wish::Role(scene.id("node-5"), Role::Observer),
+        request: ChangeRequest::Role(scene.id("node-5"), Role::Observer),
         number: 1,
         force: false,
     };
     for agency in ["agency-b", "agency-c"] {
         let account = scene.account(agency);
         let outcome = scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
-        assert!(matches!(outcome, Outcome::Recorded | Outcome::Passed));
+        assert!(matches!(
+            outcome,
+            GovernanceOutcome::Recorded | GovernanceOutcome::Passed
+        ));
     }
     scene.tell();
     assert_eq!(scene.wishes(), None);
@@ -210,7 +213,7 @@ fn a_wish_of_an_older_number_is_inert() {
     let wishes = scene.wishes().unwrap();
     scene.read_from_elsewhere(vec![wishes]);
     let ballot = |role, number| Ballot {
-        wish: Wish::Role(scene.id("node-5"), role),
+        request: ChangeRequest::Role(scene.id("node-5"), role),
         number,
         force: true,
     };
@@ -219,7 +222,10 @@ fn a_wish_of_an_older_number_is_inert() {
     for ballot in [in_, out] {
         for account in voters {
             let outcome = scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
-            assert!(matches!(outcome, Outcome::Recorded | Outcome::Passed));
+            assert!(matches!(
+                outcome,
+                GovernanceOutcome::Recorded | GovernanceOutcome::Passed
+            ));
         }
     }
     scene.tell();

@@ -2,7 +2,7 @@
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_governance::{Role, Wish};
+use althing_governance::{ChangeRequest, Role};
 
 use super::{COMMITTEE, CONSENSUS, Call, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 use crate::console::table::Argument;
@@ -154,22 +154,26 @@ impl Function {
     }
 
     /// The change that the function votes for; `None` if a single account decides.
-    pub(crate) fn wish(self, arguments: &[Argument]) -> Option<Wish> {
+    pub(crate) fn wish(self, arguments: &[Argument]) -> Option<ChangeRequest> {
         Some(match (self, arguments) {
-            (Self::AddSealer, [Argument::Node(node)]) => Wish::Role(*node, Role::Sealer),
-            (Self::AddObserver, [Argument::Node(node)]) => Wish::Role(*node, Role::Observer),
-            (Self::RemoveNode, [Argument::Node(node)]) => Wish::Role(*node, Role::Free),
-            (Self::SetConfig, [Argument::Text(key), Argument::Text(value)]) => Wish::Config(key.clone(), value.clone()),
-            (Self::GrantMember, [Argument::Address(account)]) => Wish::Weight(*account, FIRST_WEIGHT),
-            (Self::RevokeMember, [Argument::Address(account)]) => Wish::Weight(*account, 0),
-            (Self::UpdateWeight, [Argument::Address(account), Argument::Number(weight)]) => {
-                Wish::Weight(*account, u32::try_from(*weight).ok()?)
+            (Self::AddSealer, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Sealer),
+            (Self::AddObserver, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Observer),
+            (Self::RemoveNode, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Free),
+            (Self::SetConfig, [Argument::Text(key), Argument::Text(value)]) => {
+                ChangeRequest::Config(key.clone(), value.clone())
             }
-            (Self::GrantOperator, [Argument::Address(account)]) => Wish::Operator(*account, true),
-            (Self::RevokeOperator, [Argument::Address(account)]) => Wish::Operator(*account, false),
-            (Self::FreezeAccount, [Argument::Address(account)]) => Wish::Frozen(*account, true),
-            (Self::UnfreezeAccount, [Argument::Address(account)]) => Wish::Frozen(*account, false),
-            (Self::UpdateThreshold, [Argument::Number(percent)]) => Wish::Threshold(u32::try_from(*percent).ok()?),
+            (Self::GrantMember, [Argument::Address(account)]) => ChangeRequest::Weight(*account, FIRST_WEIGHT),
+            (Self::RevokeMember, [Argument::Address(account)]) => ChangeRequest::Weight(*account, 0),
+            (Self::UpdateWeight, [Argument::Address(account), Argument::Number(weight)]) => {
+                ChangeRequest::Weight(*account, u32::try_from(*weight).ok()?)
+            }
+            (Self::GrantOperator, [Argument::Address(account)]) => ChangeRequest::Operator(*account, true),
+            (Self::RevokeOperator, [Argument::Address(account)]) => ChangeRequest::Operator(*account, false),
+            (Self::FreezeAccount, [Argument::Address(account)]) => ChangeRequest::Frozen(*account, true),
+            (Self::UnfreezeAccount, [Argument::Address(account)]) => ChangeRequest::Frozen(*account, false),
+            (Self::UpdateThreshold, [Argument::Number(percent)]) => {
+                ChangeRequest::Threshold(u32::try_from(*percent).ok()?)
+            }
             _ => return None,
         })
     }

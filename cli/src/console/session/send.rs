@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_governance::Wish;
+use althing_governance::ChangeRequest;
 use althing_operator::governance::{ChainView, rpc, value_text};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::PrivateKey;
@@ -145,14 +145,14 @@ impl<P: Place> Session<P> {
     }
 
     /// How far a vote that was recorded has come.
-    async fn tally(&self, node: &RunningNode, command: &'static str, wish: &Wish) -> anyhow::Result<Tally> {
+    async fn tally(&self, node: &RunningNode, command: &'static str, wish: &ChangeRequest) -> anyhow::Result<Tally> {
         let path = format!("/group/{}", self.group);
         let told = self.place.ask(node, &path, &rpc::ask_state(), Access::Anyone).await?;
         let view = rpc::told_state(&told).context("read how the vote stands")?;
         Ok(self.counted(&view, command, wish))
     }
 
-    fn counted(&self, view: &ChainView, command: &'static str, wish: &Wish) -> Tally {
+    fn counted(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
         let (holds, names, program) = (&view.governance, self.names(), self.place.program());
         let change = holds.change(wish, false);
         let (subject, to) = (wish.subject(), wish.to());
@@ -170,14 +170,17 @@ impl<P: Place> Session<P> {
             .take(ID_LETTERS)
             .collect::<String>();
         let look = match wish {
-            Wish::Weight(..) => "queryVotesOfMember and ",
-            Wish::Threshold(_) => "queryVotesOfThreshold and ",
-            Wish::Role(..) | Wish::Config(..) | Wish::Operator(..) | Wish::Frozen(..) => "",
+            ChangeRequest::Weight(..) => "queryVotesOfMember and ",
+            ChangeRequest::Threshold(_) => "queryVotesOfThreshold and ",
+            ChangeRequest::Role(..)
+            | ChangeRequest::Config(..)
+            | ChangeRequest::Operator(..)
+            | ChangeRequest::Frozen(..) => "",
         };
         Tally {
             what: format!("{} is to be {}", names.subject(&subject), value_text(&to)),
             votes,
-            needed: holds.needed(),
+            needed: holds.required_weight(),
             voted: named(voted),
             missing: named(missing),
             next: format!("others vote by {command} too, or by {program} vote {id}; see {look}{program} approvals"),
@@ -186,15 +189,18 @@ impl<P: Place> Session<P> {
     }
 
     /// Describes the consequences of a vote that passed.
-    fn what_follows(&self, wish: &Wish) -> Option<String> {
+    fn what_follows(&self, wish: &ChangeRequest) -> Option<String> {
         let name = self.names().subject(&wish.subject());
         match wish {
-            Wish::Role(..) => Some(format!(
+            ChangeRequest::Role(..) => Some(format!(
                 "passed: {name} is to be {}, step by step, while a quorum proves to live; getSealerList and getObserverList show when",
                 value_text(&wish.to())
             )),
-            Wish::Config(..) => Some(format!("passed: {name} holds from the next block")),
-            Wish::Weight(..) | Wish::Threshold(_) | Wish::Operator(..) | Wish::Frozen(..) => None,
+            ChangeRequest::Config(..) => Some(format!("passed: {name} holds from the next block")),
+            ChangeRequest::Weight(..)
+            | ChangeRequest::Threshold(_)
+            | ChangeRequest::Operator(..)
+            | ChangeRequest::Frozen(..) => None,
         }
     }
 }

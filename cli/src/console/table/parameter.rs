@@ -214,7 +214,7 @@ fn setting(word: &str, before: &[Argument]) -> Result<Argument, Wrong> {
         .map_err(|refusal| Wrong {
             code: Some(BAD_SETTING),
             accepted: match refusal {
-                althing_governance::Refusal::Config { accepted, .. } => accepted.to_owned(),
+                althing_governance::GovernanceRefusal::Config { accepted, .. } => accepted.to_owned(),
                 other => other.to_string(),
             },
         })

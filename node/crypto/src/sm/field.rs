@@ -12,7 +12,7 @@ use crate::curve::SM2_PRIME;
 /// The prime, lowest word first.
 const PRIME: [u64; 4] = SM2_PRIME.into_limbs();
 /// 2^512 modulo the prime: what takes a number to its form here.
-const INTO_FORM: Fe = Fe([
+const R_SQUARED: Fe = Fe([
     0x0000_0002_0000_0003,
     0x0000_0002_ffff_ffff,
     0x0000_0001_0000_0001,
@@ -30,7 +30,7 @@ impl Fe {
 
     /// A number; none where it is not below the prime.
     pub(super) fn new(number: U256) -> Option<Self> {
-        (number < SM2_PRIME).then(|| Self(*number.as_limbs()).mul(&INTO_FORM))
+        (number < SM2_PRIME).then(|| Self(*number.as_limbs()).mul(&R_SQUARED))
     }
 
     #[cfg(test)]

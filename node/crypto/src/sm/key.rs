@@ -29,7 +29,7 @@ impl Sm2Key {
     /// Signs deterministically, with the k of RFC 6979 over SM3.
     pub(super) fn sign(&self, digest: &B256) -> [u8; 64] {
         let signature: Option<Signature> = self.0.try_sign(digest.as_slice()).ok();
-        // It fails where k gives no signature, once in 2²⁵⁶ digests. Zeros hold for nobody, so nothing is ever given away.
+        // It fails where k gives no signature, once in 2²⁵⁶ digests. Zeros are valid for no key, and reveal nothing.
         signature.map_or([0; 64], |signature| signature.to_bytes().into())
     }
 }

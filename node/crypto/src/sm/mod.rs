@@ -8,12 +8,11 @@ mod verify;
 use std::sync::Arc;
 
 use alloy_primitives::{Address, B256};
-use p256::pkcs8::ObjectIdentifier;
 use sm3::{Digest, Sm3};
 use zeroize::Zeroizing;
 
 use self::key::Sm2Key;
-use crate::curve::{Curve, SM2_ORDER, SM2_PRIME, uncompressed};
+use crate::curve::{CurveParameters, SM2_NAME, SM2_ORDER, SM2_PRIME, uncompressed};
 use crate::signature::PUBLIC_KEY;
 use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Signer, Suite, key_file};
 
@@ -21,9 +20,8 @@ use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureEr
 const IDENTITY: &str = "1234567812345678";
 
 /// The curve of accounts and nodes.
-pub(crate) const SM2: Curve = Curve {
-    name: "SM2",
-    oid: ObjectIdentifier::new_unwrap("1.2.156.10197.1.301"),
+const SM2: CurveParameters = CurveParameters {
+    name: SM2_NAME,
     order: SM2_ORDER,
     prime: SM2_PRIME,
     public_key: |secret| Sm2Key::new(secret).map(|key| key.public_key()),
@@ -60,7 +58,7 @@ impl Suite for SmSuite {
     }
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-        key_file::secret(pem, &SM2)
+        key_file::parse_secret(pem, &SM2)
     }
 
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError> {
@@ -73,7 +71,7 @@ impl Suite for SmSuite {
     }
 
     fn node_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-        key_file::secret(pem, &SM2)
+        key_file::parse_secret(pem, &SM2)
     }
 
     fn node_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn NodeKey>, KeyError> {

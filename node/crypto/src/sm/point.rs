@@ -167,9 +167,9 @@ pub(super) fn has_x(s: U256, t: U256, key: Affine, x: U256, order: U256) -> bool
         return false;
     }
     let z2 = sum.z.square();
-    let is_it = |x: U256| Fe::new(x).is_some_and(|x| x.mul(&z2) == sum.x);
+    let matches = |x: U256| Fe::new(x).is_some_and(|x| x.mul(&z2) == sum.x);
     // A coordinate is below the prime, which is above the order: two of them may be the same modulo the order.
-    is_it(x) || x.checked_add(order).is_some_and(is_it)
+    matches(x) || x.checked_add(order).is_some_and(matches)
 }
 
 /// s·G + t·P: the doublings are done once for both (Straus), and digits that are zero cost nothing.

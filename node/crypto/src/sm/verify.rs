@@ -24,9 +24,9 @@ const CURVE: [u8; 128] = hex!(
 
 /// Whether a key made a signature r‖s over a digest.
 pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
-    match holds(public_key, digest, signature) {
+    match is_valid(public_key, digest, signature) {
         Some(true) => Ok(()),
-        _ => Err(match SM2.fault(public_key, signature) {
+        _ => Err(match SM2.diagnose(public_key, signature) {
             SignatureError::Mismatch if is_zero_sum(signature) => SignatureError::ZeroSum,
             fault => fault,
         }),
@@ -34,7 +34,7 @@ pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> 
 }
 
 /// None where the form is wrong already.
-fn holds(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Option<bool> {
+fn is_valid(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Option<bool> {
     let (r, s) = halves(signature.try_into().ok()?);
     if !SM2.has_scalar(&r) || !SM2.has_scalar(&s) {
         return None;

@@ -1,18 +1,16 @@
 //! Accounts on secp256k1, as Ethereum has them: the signer is computed from the signature.
 
 use alloy_primitives::{Address, B256, U256, uint};
-use p256::pkcs8::ObjectIdentifier;
 use secp256k1::ecdsa::{RecoverableSignature, RecoveryId};
 use secp256k1::{Message, PublicKey, SecretKey};
 
-use crate::curve::{Curve, SECP256K1_ORDER, SECP256K1_PRIME, coordinates, uncompressed};
+use crate::curve::{CurveParameters, SECP256K1_NAME, SECP256K1_ORDER, SECP256K1_PRIME, coordinates, uncompressed};
 use crate::signature::PARITY;
 use crate::{AccountKey, AccountSignature, SignatureError, Signer};
 
 /// The curve of accounts.
-pub(crate) const SECP256K1: Curve = Curve {
-    name: "secp256k1",
-    oid: ObjectIdentifier::new_unwrap("1.3.132.0.10"),
+pub(crate) const SECP256K1: CurveParameters = CurveParameters {
+    name: SECP256K1_NAME,
     order: SECP256K1_ORDER,
     prime: SECP256K1_PRIME,
     public_key: |secret| StandardAccountKey::new(secret).map(|key| key.public_key()),

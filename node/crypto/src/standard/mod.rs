@@ -10,8 +10,8 @@ use zeroize::Zeroizing;
 
 use crate::{AccountKey, AccountSignature, HashFn, KeyError, NodeKey, SignatureError, Suite, key_file};
 
-pub(crate) use account::SECP256K1;
-pub(crate) use node::P256;
+use account::SECP256K1;
+use node::P256;
 
 /// The standard edition.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,7 +31,7 @@ impl Suite for StandardSuite {
     }
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-        key_file::secret(pem, &SECP256K1)
+        key_file::parse_secret(pem, &SECP256K1)
     }
 
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError> {
@@ -44,7 +44,7 @@ impl Suite for StandardSuite {
     }
 
     fn node_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
-        key_file::secret(pem, &P256)
+        key_file::parse_secret(pem, &P256)
     }
 
     fn node_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn NodeKey>, KeyError> {

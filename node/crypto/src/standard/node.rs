@@ -3,16 +3,14 @@
 use alloy_primitives::B256;
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey};
-use p256::pkcs8::ObjectIdentifier;
 use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 
-use crate::curve::{Curve, P256_ORDER, P256_PRIME, coordinates, uncompressed};
+use crate::curve::{CurveParameters, P256_NAME, P256_ORDER, P256_PRIME, coordinates, uncompressed};
 use crate::{NodeKey, SignatureError};
 
 /// The curve of nodes.
-pub(crate) const P256: Curve = Curve {
-    name: "P-256",
-    oid: ObjectIdentifier::new_unwrap("1.2.840.10045.3.1.7"),
+pub(crate) const P256: CurveParameters = CurveParameters {
+    name: P256_NAME,
     order: P256_ORDER,
     prime: P256_PRIME,
     public_key: |secret| StandardNodeKey::new(secret).map(|key| key.public_key()),
@@ -23,7 +21,7 @@ pub(crate) const P256: Curve = Curve {
 pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
     UnparsedPublicKey::new(&ECDSA_P256_SHA256_FIXED, uncompressed(public_key))
         .verify(digest.as_slice(), signature)
-        .map_err(|_| P256.fault(public_key, signature))
+        .map_err(|_| P256.diagnose(public_key, signature))
 }
 
 /// A P-256 private key.

@@ -63,7 +63,7 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
             ..
         } => {
             let limits = &context.block.limits;
-            return Err(match high == limits.gas_of_one() && high < limits.gas {
+            return Err(match high == limits.transaction_gas_max() && high < limits.gas {
                 true => CallError::TransactionCap(high),
                 false => CallError::Allowance { allowance: high },
             });

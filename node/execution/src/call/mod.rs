@@ -166,7 +166,9 @@ pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutc
 
 /// The gas a request may use: what it asks for, within a block's gas, what a transaction may use, and the node's cap.
 fn allowance(context: &CallContext<'_>, request: &CallRequest) -> u64 {
-    let block = block_env(context).gas_limit.min(context.block.limits.gas_of_one());
+    let block = block_env(context)
+        .gas_limit
+        .min(context.block.limits.transaction_gas_max());
     request.gas.unwrap_or(u64::MAX).min(block).min(context.gas_cap)
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use alloy_sol_types::{SolCall, sol};
-use althing_governance::{Governance, Refusal, Wish};
+use althing_governance::{ChangeRequest, Governance, GovernanceRefusal};
 use althing_types::{Address, StateError, U256};
 
 use super::addresses::CHAIN_GOVERNANCE;
@@ -41,30 +41,30 @@ const FROZEN_ALREADY: i32 = -52_011;
 const FROZEN: U256 = U256::ZERO;
 
 /// Decodes a call into the requested change, or returns the reply to an invalid request.
-pub(super) fn wish(
+pub(super) fn request(
     governance: &Governance,
     env: &mut Call<'_, '_>,
     input: &[u8],
-) -> Result<Result<Wish, Reply>, StateError> {
+) -> Result<Result<ChangeRequest, Reply>, StateError> {
     let decoded = match selector(input) {
         Some(grantOperatorCall::SELECTOR) => {
-            grantOperatorCall::abi_decode(input).map(|call| Wish::Operator(call.user, true))
+            grantOperatorCall::abi_decode(input).map(|call| ChangeRequest::Operator(call.user, true))
         }
         Some(revokeOperatorCall::SELECTOR) => {
-            revokeOperatorCall::abi_decode(input).map(|call| Wish::Operator(call.user, false))
+            revokeOperatorCall::abi_decode(input).map(|call| ChangeRequest::Operator(call.user, false))
         }
         Some(freezeAccountCall::SELECTOR) => {
-            freezeAccountCall::abi_decode(input).map(|call| Wish::Frozen(call.account, true))
+            freezeAccountCall::abi_decode(input).map(|call| ChangeRequest::Frozen(call.account, true))
         }
         Some(unfreezeAccountCall::SELECTOR) => {
-            unfreezeAccountCall::abi_decode(input).map(|call| Wish::Frozen(call.account, false))
+            unfreezeAccountCall::abi_decode(input).map(|call| ChangeRequest::Frozen(call.account, false))
         }
         _ => return Ok(Err(Reply::Unknown)),
     };
-    let Ok(wish) = decoded else {
+    let Ok(request) = decoded else {
         return Ok(Err(Reply::Unknown));
     };
-    if let Wish::Frozen(account, _) = wish {
+    if let ChangeRequest::Frozen(account, _) = request {
         let is_known = governance.frozen().contains(&account) || governance.seats().contains_key(&account);
         match env.address_kind(account)? {
             AddressKind::Empty if !is_known => return Ok(Err(Reply::View(number(ACCOUNT_MISSING)))),
@@ -72,16 +72,16 @@ pub(super) fn wish(
             AddressKind::Empty | AddressKind::Account => {}
         }
     }
-    Ok(Ok(wish))
+    Ok(Ok(request))
 }
 
 /// FISCO's code where a wish says what is so already.
-pub(super) const fn code(wish: &Wish, refusal: &Refusal) -> Option<i32> {
-    match (wish, refusal) {
-        (Wish::Operator(_, true), Refusal::NoChange) => Some(OPERATOR_EXISTS),
-        (Wish::Operator(_, false), Refusal::NoChange) => Some(OPERATOR_MISSING),
-        (Wish::Frozen(_, true), Refusal::NoChange) => Some(FROZEN_ALREADY),
-        (Wish::Frozen(_, false), Refusal::NoChange) => Some(AVAILABLE_ALREADY),
+pub(super) const fn code(request: &ChangeRequest, refusal: &GovernanceRefusal) -> Option<i32> {
+    match (request, refusal) {
+        (ChangeRequest::Operator(_, true), GovernanceRefusal::NoChange) => Some(OPERATOR_EXISTS),
+        (ChangeRequest::Operator(_, false), GovernanceRefusal::NoChange) => Some(OPERATOR_MISSING),
+        (ChangeRequest::Frozen(_, true), GovernanceRefusal::NoChange) => Some(FROZEN_ALREADY),
+        (ChangeRequest::Frozen(_, false), GovernanceRefusal::NoChange) => Some(AVAILABLE_ALREADY),
         _ => None,
     }
 }

@@ -1,7 +1,7 @@
 //! The one shape of a system contract and of a call to it.
 
 use althing_crypto::Suite;
-use althing_governance::{Moment, SystemConfig};
+use althing_governance::{BlockTime, SystemConfig};
 use althing_types::{Address, B256, NodeId, StateError};
 use revm::context::{Block, ContextTr, Transaction};
 use revm::interpreter::Gas;
@@ -54,9 +54,9 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    pub(super) fn now(&self) -> Moment {
+    pub(super) fn now(&self) -> BlockTime {
         let block = self.context.block();
-        Moment {
+        BlockTime {
             height: block.number().saturating_to(),
             unix_ms: block.timestamp().saturating_to::<u64>().saturating_mul(1_000),
         }

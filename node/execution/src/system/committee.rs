@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_governance::{Governance, Outcome, Refusal, Subject, VOTE_BLOCKS, Value, Wish};
+use althing_governance::{
+    ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, VOTE_BLOCKS, Value,
+};
 use althing_types::{Address, StateError};
 
 use super::addresses::CHAIN_GOVERNANCE;
@@ -74,25 +76,25 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
 }
 
 fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
-    let wish = match wish(governance, input) {
-        Err(Reply::Unknown) => accounts::wish(governance, env, input)?,
-        wish => wish,
+    let request = match request(governance, input) {
+        Err(Reply::Unknown) => accounts::request(governance, env, input)?,
+        request => request,
     };
-    Ok(match wish {
-        Ok(wish) => answer(&wish, &vote(governance, env, wish.clone())),
+    Ok(match request {
+        Ok(request) => answer(&request, &vote(governance, env, request.clone())),
         Err(reply) => reply,
     })
 }
 
 /// Decodes a call into the requested change, or returns the reply to an invalid request.
-fn wish(governance: &Governance, input: &[u8]) -> Result<Wish, Reply> {
+fn request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply> {
     let unknown = |_| Reply::Unknown;
     let refuse = |code| Reply::View(number(code));
     let is_seat = |user: &Address| governance.seats().contains_key(user);
     match selector(input) {
         Some(grantCommitteeMemberCall::SELECTOR) => {
             let user = grantCommitteeMemberCall::abi_decode(input).map_err(unknown)?.user;
-            let granted = Wish::Weight(user, FIRST_WEIGHT);
+            let granted = ChangeRequest::Weight(user, FIRST_WEIGHT);
             if is_seat(&user) {
                 Err(refuse(MEMBER_EXISTS))
             } else {
@@ -101,7 +103,7 @@ fn wish(governance: &Governance, input: &[u8]) -> Result<Wish, Reply> {
         }
         Some(revokeCommitteeMemberCall::SELECTOR) => {
             let user = revokeCommitteeMemberCall::abi_decode(input).map_err(unknown)?.user;
-            let revoked = Wish::Weight(user, 0);
+            let revoked = ChangeRequest::Weight(user, 0);
             if is_seat(&user) {
                 Ok(revoked)
             } else {
@@ -113,7 +115,7 @@ fn wish(governance: &Governance, input: &[u8]) -> Result<Wish, Reply> {
             // A weight of 0 would take the seat, which is another call.
             let weight = u32::try_from(call.weight).ok().filter(|weight| *weight > 0);
             let weight = weight.ok_or_else(|| refuse(OUT_OF_RANGE))?;
-            let updated = Wish::Weight(call.user, weight);
+            let updated = ChangeRequest::Weight(call.user, weight);
             if is_seat(&call.user) {
                 Ok(updated)
             } else {
@@ -123,16 +125,16 @@ fn wish(governance: &Governance, input: &[u8]) -> Result<Wish, Reply> {
         Some(updateThresholdCall::SELECTOR) => {
             let threshold = updateThresholdCall::abi_decode(input).map_err(unknown)?.threshold;
             let percent = u32::try_from(threshold).map_err(|_| refuse(OUT_OF_RANGE))?;
-            Ok(Wish::Threshold(percent))
+            Ok(ChangeRequest::Threshold(percent))
         }
         _ => Err(Reply::Unknown),
     }
 }
 
-fn answer(wish: &Wish, outcome: &Result<Outcome, Refusal>) -> Reply {
+fn answer(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
     match outcome {
-        Err(Refusal::NoSeat(_) | Refusal::NoCommittee) => Reply::View(number(NOT_OF_THE_COMMITTEE)),
-        Err(refusal) => match accounts::code(wish, refusal) {
+        Err(GovernanceRefusal::NoSeat(_) | GovernanceRefusal::NoCommittee) => Reply::View(number(NOT_OF_THE_COMMITTEE)),
+        Err(refusal) => match accounts::code(request, refusal) {
             Some(code) => Reply::View(number(code)),
             None => reply(outcome),
         },
@@ -154,7 +156,7 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32, 
     let votes = governance.votes().get(subject).into_iter().flatten();
     let number = |value: &Value| match value {
         Value::Number(number) => Some(*number),
-        Value::Role(_) | Value::Text(_) | Value::Is(_) => None,
+        Value::Role(_) | Value::Text(_) | Value::Flag(_) => None,
     };
     votes
         .filter_map(|(account, vote)| Some((*account, number(&vote.to)?, vote.at.height + VOTE_BLOCKS - 1)))

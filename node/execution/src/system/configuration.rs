@@ -3,7 +3,7 @@
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_governance::{Governance, SystemConfig, Wish};
+use althing_governance::{ChangeRequest, Governance, SystemConfig};
 
 use super::addresses::SYSTEM_CONFIG;
 use super::call::{Call, Contract, Reply, selector};
@@ -36,7 +36,7 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
             Ok(call) => reply(&vote(
                 governance,
                 env,
-                Wish::Config(call.key.to_ascii_lowercase(), call.value),
+                ChangeRequest::Config(call.key.to_ascii_lowercase(), call.value),
             )),
             Err(_) => Reply::Unknown,
         },

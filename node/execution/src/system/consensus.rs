@@ -3,7 +3,7 @@
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_governance::{Ballot, Governance, Outcome, Refusal, Role, Wish};
+use althing_governance::{Ballot, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Role};
 use althing_types::NodeId;
 
 use super::addresses::CONSENSUS;
@@ -44,27 +44,31 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     let Ok(node) = node.parse::<NodeId>() else {
         return Reply::View(number(BAD_NODE_ID));
     };
-    let outcome = vote(governance, env, Wish::Role(node, role));
+    let outcome = vote(governance, env, ChangeRequest::Role(node, role));
     match (&outcome, role) {
-        (Err(Refusal::NoChange), Role::Sealer) => Reply::View(number(SEALER_ALREADY)),
-        (Err(Refusal::NoChange), Role::Observer) => Reply::View(number(OBSERVER_ALREADY)),
-        (Err(Refusal::NoChange), Role::Free) => Reply::View(number(NOT_IN_GROUP)),
+        (Err(GovernanceRefusal::NoChange), Role::Sealer) => Reply::View(number(SEALER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Observer) => Reply::View(number(OBSERVER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Free) => Reply::View(number(NOT_IN_GROUP)),
         _ => reply(&outcome),
     }
 }
 
 /// FISCO's interfaces name no number and no block: a call is about the next change, and is decided when it is carried out.
-pub(super) fn vote(governance: &mut Governance, env: &Call<'_, '_>, wish: Wish) -> Result<Outcome, Refusal> {
+pub(super) fn vote(
+    governance: &mut Governance,
+    env: &Call<'_, '_>,
+    request: ChangeRequest,
+) -> Result<GovernanceOutcome, GovernanceRefusal> {
     let ballot = Ballot {
-        number: governance.next_number(&wish.subject()),
-        wish,
+        number: governance.next_number(&request.subject()),
+        request,
         force: false,
     };
     let now = env.now();
     governance.vote(now, env.account(), &ballot, now.height)
 }
 
-pub(super) fn reply(outcome: &Result<Outcome, Refusal>) -> Reply {
+pub(super) fn reply(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
     match outcome {
         Ok(_) => Reply::Changed(number(code(outcome))),
         Err(_) => Reply::View(number(code(outcome))),
@@ -77,10 +81,10 @@ pub(super) fn number(code: i32) -> Vec<u8> {
 }
 
 /// FISCO's number for what became of a call.
-pub(super) fn code(outcome: &Result<Outcome, Refusal>) -> i32 {
+pub(super) fn code(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> i32 {
     match outcome {
-        Ok(Outcome::Recorded) => 0,
-        Ok(Outcome::Passed) => 1,
+        Ok(GovernanceOutcome::Recorded) => 0,
+        Ok(GovernanceOutcome::Passed) => 1,
         Err(refusal) => refusal.code(),
     }
 }

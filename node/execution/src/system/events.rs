@@ -5,7 +5,7 @@ use alloy_sol_types::SolEvent;
 use althing_governance::logs::{
     Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn, subject_name,
 };
-use althing_governance::{Event, Lapse};
+use althing_governance::{Event, LapseReason};
 use althing_types::{HashFn, Log};
 
 use super::addresses::GOVERNANCE;
@@ -80,11 +80,11 @@ fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
     data
 }
 
-fn reason(why: &Lapse) -> String {
+fn reason(why: &LapseReason) -> String {
     match why {
-        Lapse::Step(blocked) => blocked.to_string(),
-        Lapse::Expired => "its approval is too old; it can be voted on again".to_owned(),
-        Lapse::Overtaken => "something else was approved for the same node".to_owned(),
-        Lapse::Recovered => "the group was recovered since; it can be voted on again".to_owned(),
+        LapseReason::Step(blocked) => blocked.to_string(),
+        LapseReason::Expired => "its approval is too old; it can be voted on again".to_owned(),
+        LapseReason::Overtaken => "something else was approved for the same node".to_owned(),
+        LapseReason::Recovered => "the group was recovered since; it can be voted on again".to_owned(),
     }
 }

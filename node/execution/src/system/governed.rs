@@ -1,6 +1,6 @@
 //! The governance value inside a call. Only the contracts that need it read it, and pay for each of its words.
 
-use althing_governance::{Governance, Limits};
+use althing_governance::{Governance, GovernanceLimits};
 use althing_types::{Address, StateError, U256};
 use revm::context::{ContextTr, JournalTr};
 use revm::interpreter::{Gas, InstructionResult};
@@ -78,7 +78,7 @@ fn write(
     let events = governance.take_events();
     let after = store::words(governance);
     // A state that could not be read again is never written.
-    if after.len() > Limits::BYTES / 32 {
+    if after.len() > GovernanceLimits::BYTES / 32 {
         return Err(Failure::Halt(InstructionResult::PrecompileError));
     }
     // Both list the same slots in the same order, as far as the shorter one goes.

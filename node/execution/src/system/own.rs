@@ -8,7 +8,8 @@ use althing_governance::abi::{
     withdrawRoleCall, withdrawSettingCall, withdrawThresholdCall, withdrawWeightCall,
 };
 use althing_governance::{
-    Ballot, Governance, LeaseWish, Outcome, PROOF_BLOCKS, Proof, RecoveryFault, Refusal, Role, Subject, Wish,
+    Ballot, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, PROOF_BLOCKS, Proof,
+    RecoveryRefusal, Role, Subject,
 };
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
@@ -67,7 +68,7 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256) -> Vec<
 }
 
 /// The outer error is the code and message for arguments rejected before any governance rule is applied.
-type Asked = Result<Result<Outcome, Refusal>, (i32, &'static str)>;
+type Asked = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     if selector(input) == Some(stateCall::SELECTOR) {
@@ -100,35 +101,45 @@ fn told(code: i32, reason: &str) -> Vec<u8> {
 /// Everything that a seat does. The outer error is a call that no function of the contract is.
 fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Result<Asked, alloy_sol_types::Error> {
     let (now, account) = (env.now(), env.account());
-    let mut vote = |wish, number, force, seen| {
-        let ballot = Ballot { wish, number, force };
+    let mut vote = |request, number, force, seen| {
+        let ballot = Ballot { request, number, force };
         Ok(governance.vote(now, account, &ballot, seen))
     };
     Ok(match selector(input) {
         Some(voteRoleCall::SELECTOR) => {
             let call = voteRoleCall::abi_decode(input)?;
             match (call.node.parse(), Role::from_number(call.role)) {
-                (Ok(node), Some(role)) => vote(Wish::Role(node, role), call.number, call.force, call.seen),
+                (Ok(node), Some(role)) => vote(ChangeRequest::Role(node, role), call.number, call.force, call.seen),
                 (Err(_), _) => Err(NO_NODE_ID),
                 (_, None) => Err((NO_PERMISSION, "no role: 0 is free, 1 observer, 2 sealer")),
             }
         }
         Some(voteWeightCall::SELECTOR) => {
             let call = voteWeightCall::abi_decode(input)?;
-            vote(Wish::Weight(call.account, call.weight), call.number, false, call.seen)
+            vote(
+                ChangeRequest::Weight(call.account, call.weight),
+                call.number,
+                false,
+                call.seen,
+            )
         }
         Some(voteThresholdCall::SELECTOR) => {
             let call = voteThresholdCall::abi_decode(input)?;
-            vote(Wish::Threshold(call.percent), call.number, false, call.seen)
+            vote(ChangeRequest::Threshold(call.percent), call.number, false, call.seen)
         }
         Some(voteSettingCall::SELECTOR) => {
             let call = voteSettingCall::abi_decode(input)?;
-            vote(Wish::Config(call.key, call.value), call.number, false, call.seen)
+            vote(
+                ChangeRequest::Config(call.key, call.value),
+                call.number,
+                false,
+                call.seen,
+            )
         }
         Some(voteOperatorCall::SELECTOR) => {
             let call = voteOperatorCall::abi_decode(input)?;
             vote(
-                Wish::Operator(call.account, call.operator),
+                ChangeRequest::Operator(call.account, call.operator),
                 call.number,
                 false,
                 call.seen,
@@ -138,14 +149,14 @@ fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Resu
         Some(askLeaseCall::SELECTOR) => {
             let call = askLeaseCall::abi_decode(input)?;
             named(&call.node, |node| {
-                let wish = LeaseWish {
+                let request = LeaseRequest {
                     node,
                     reason: call.reason,
                     until_ms: call.untilMs,
                     pause: call.pause,
                     asked_in: call.askedIn,
                 };
-                governance.ask_lease(now, account, &wish)
+                governance.ask_lease(now, account, &request)
             })
         }
         Some(returnLeaseCall::SELECTOR) => {
@@ -192,7 +203,7 @@ fn withdraw(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Re
     })
 }
 
-fn named(node: &str, act: impl FnOnce(NodeId) -> Result<Outcome, Refusal>) -> Asked {
+fn named(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, GovernanceRefusal>) -> Asked {
     match node.parse() {
         Ok(node) => Ok(act(node)),
         Err(_) => Err(NO_NODE_ID),
@@ -208,7 +219,7 @@ fn account(governance: &mut Governance, env: &mut Call<'_, '_>, call: &voteAccou
         return Ok(Err((NO_ACCOUNT, "no account: managers freeze contracts, at 0x1007")));
     }
     let ballot = Ballot {
-        wish: Wish::Frozen(call.account, call.frozen),
+        request: ChangeRequest::Frozen(call.account, call.frozen),
         number: call.number,
         force: false,
     };
@@ -222,7 +233,7 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
     };
     let now = env.now();
     if call.height >= now.height || now.height - call.height > PROOF_BLOCKS {
-        return Ok(Ok(Err(Refusal::ProofHeight {
+        return Ok(Ok(Err(GovernanceRefusal::ProofHeight {
             found: call.height,
             height: now.height,
             accepted: PROOF_BLOCKS,
@@ -260,19 +271,19 @@ fn recover(
     governance: &mut Governance,
     env: &mut Call<'_, '_>,
     input: &[u8],
-) -> Result<Result<Outcome, Refusal>, StateError> {
+) -> Result<Result<GovernanceOutcome, GovernanceRefusal>, StateError> {
     let now = env.now();
     let parent = now.height.saturating_sub(1);
     // The place comes first: elsewhere no signature is looked at.
     if !env.leads() {
-        return Ok(Err(RecoveryFault::Place.into()));
+        return Ok(Err(RecoveryRefusal::Place.into()));
     }
     let recovery = match recovery_in(input) {
         Ok(recovery) => recovery,
         Err(fault) => return Ok(Err(fault.into())),
     };
     let Some((hash, _)) = env.ancestor(parent)? else {
-        return Ok(Err(RecoveryFault::Place.into()));
+        return Ok(Err(RecoveryRefusal::Place.into()));
     };
     Ok(match check_recovery(governance, &recovery, (parent, hash), env.suite) {
         Ok(()) => governance.recover(now, &recovery, recovery.digest(env.suite.hash_fn())),

@@ -2,7 +2,7 @@
 //! the name service, and who may write to a contract. Where a list is empty, everybody may.
 
 use alloy_sol_types::{SolCall, SolValue, sol};
-use althing_governance::{Governance, Limits};
+use althing_governance::{Governance, GovernanceLimits};
 use althing_types::Address;
 
 use super::addresses::PERMISSION;
@@ -214,4 +214,4 @@ fn json(table: &str, rows: &[Row]) -> String {
 }
 
 /// Every operator has room beside the rows that seats give.
-const _: () = assert!(Limits::OPERATORS as u64 + ROWS_BY_SEATS <= 1_024);
+const _: () = assert!(GovernanceLimits::OPERATORS as u64 + ROWS_BY_SEATS <= 1_024);

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use alloy_sol_types::SolCall;
 use althing_crypto::{AccountSignature, Suite};
 use althing_governance::abi::recoverCall;
-use althing_governance::{Governance, RecoveryFault};
+use althing_governance::{Governance, RecoveryRefusal};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Bytes, Recovery, Transaction};
 
@@ -31,28 +31,28 @@ pub fn calls_recover(transaction: &Transaction) -> bool {
 ///
 /// # Errors
 /// A call whose document is none.
-pub fn carried_recovery(first: Option<&Arc<Transaction>>) -> Result<Option<Recovery>, RecoveryFault> {
+pub fn carried_recovery(first: Option<&Arc<Transaction>>) -> Result<Option<Recovery>, RecoveryRefusal> {
     let first = first.filter(|first| calls_recover(first));
     first.map(|first| recovery_in(first.input())).transpose()
 }
 
 /// The recovery in the input of a call.
-pub(super) fn recovery_in(input: &[u8]) -> Result<Recovery, RecoveryFault> {
+pub(super) fn recovery_in(input: &[u8]) -> Result<Recovery, RecoveryRefusal> {
     let call =
-        recoverCall::abi_decode(&canonical(input)).map_err(|error| RecoveryFault::Document(error.to_string()))?;
-    Recovery::decode(&call.document).map_err(|error| RecoveryFault::Document(error.to_string()))
+        recoverCall::abi_decode(&canonical(input)).map_err(|error| RecoveryRefusal::Document(error.to_string()))?;
+    Recovery::decode(&call.document).map_err(|error| RecoveryRefusal::Document(error.to_string()))
 }
 
 /// Returns the accounts that signed a recovery.
 ///
 /// # Errors
 /// A signature is invalid.
-pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeSet<Address>, RecoveryFault> {
+pub fn recovery_signers(recovery: &Recovery, suite: &dyn Suite) -> Result<BTreeSet<Address>, RecoveryRefusal> {
     let digest = recovery.digest(suite.hash_fn());
     let signer = |(index, bytes): (usize, &AccountSignatureBytes)| {
         let signature = AccountSignature::from_bytes(bytes);
         let signer = signature.and_then(|signature| suite.recover_account(&digest, &signature));
-        signer.map_err(|_| RecoveryFault::Signature(index))
+        signer.map_err(|_| RecoveryRefusal::Signature(index))
     };
     recovery.signatures.iter().enumerate().map(signer).collect()
 }
@@ -66,6 +66,6 @@ pub fn check_recovery(
     recovery: &Recovery,
     newest: (u64, B256),
     suite: &dyn Suite,
-) -> Result<(), RecoveryFault> {
+) -> Result<(), RecoveryRefusal> {
     governance.check_recovery(recovery, newest, &recovery_signers(recovery, suite)?)
 }

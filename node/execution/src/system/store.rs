@@ -1,7 +1,7 @@
 //! The governance value in the storage of its contract: its length, then its bytes, 32 a slot.
 
 use alloy_primitives::keccak256;
-use althing_governance::{Governance, Limits};
+use althing_governance::{Governance, GovernanceLimits};
 use althing_types::{Address, B256, ChangeSet, StateError, StateReader, U256};
 
 use super::addresses::GOVERNANCE;
@@ -36,7 +36,9 @@ pub(super) fn load<E: From<StateError>>(
     if length.is_zero() {
         return Ok(None);
     }
-    let length = usize::try_from(length).ok().filter(|length| *length <= Limits::BYTES);
+    let length = usize::try_from(length)
+        .ok()
+        .filter(|length| *length <= GovernanceLimits::BYTES);
     let length = length.ok_or_else(|| StateError("the governance state has an impossible length".to_owned()))?;
     let mut bytes = Vec::with_capacity(length.next_multiple_of(32));
     for index in 0..length.div_ceil(32) {

@@ -14,7 +14,7 @@ use super::example::{CONTRACT, Example};
 use super::list::contracts;
 use crate::memory::MemoryState;
 use crate::selectors::selector;
-use crate::{BlockContext, CallContext, CallOutcome, CallRequest, ChainIds, Limits, Rules, genesis_changes};
+use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, genesis_changes};
 
 const LATER: u32 = u32::MAX;
 
@@ -44,7 +44,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
             unix_ms: 0,
             beneficiary: Address::ZERO,
             ids: ChainIds::of(&genesis),
-            limits: Limits::new(&config, 1 << 20),
+            limits: BlockLimits::new(&config, 1 << 20),
         },
         state_overrides: &Default::default(),
         block_overrides: &Default::default(),

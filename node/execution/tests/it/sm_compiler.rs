@@ -9,7 +9,7 @@ use althing_execution::{
     AccountOverride, BlockOverrides, CallContext, CallOutcome, CallRequest, GasEstimate, StateOverrides, call,
     create_access_list, decode_revert_reason, estimate_gas, status,
 };
-use althing_governance::Wish;
+use althing_governance::ChangeRequest;
 use althing_types::{Address, B256, Bytes, StateReader, U256};
 
 use crate::sm_evm::suite::compilers::called;
@@ -91,8 +91,11 @@ fn it_calls_contracts_of_the_ledger_and_whoever_signed_acts() {
     };
     assert_eq!(ok(&mut chain, 1, contract, &observe)[..], I256::ZERO.abi_encode());
     let votes = chain.group();
-    let wish = Wish::Role(node(7), althing_governance::Role::Observer);
-    assert_eq!(votes.votes()[&wish.subject()].keys().collect::<Vec<_>>(), [&sender(1)]);
+    let request = ChangeRequest::Role(node(7), althing_governance::Role::Observer);
+    assert_eq!(
+        votes.votes()[&request.subject()].keys().collect::<Vec<_>>(),
+        [&sender(1)]
+    );
     let data = Bytes::from_static(b"abc");
     assert_eq!(ok(&mut chain, 7, contract, &sm3Call { data })[..], sm3_of(b"abc")[..]);
 }

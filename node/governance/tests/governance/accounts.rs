@@ -1,26 +1,26 @@
 //! Operators and frozen accounts.
 
-use althing_governance::{Governance, Limits, Outcome, Refusal, Subject, Wish};
+use althing_governance::{ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Subject};
 use althing_types::Address;
 
 use crate::scene::{Scene, account};
 
-fn freeze(number: u8) -> Wish {
-    Wish::Frozen(account(number), true)
+fn freeze(number: u8) -> ChangeRequest {
+    ChangeRequest::Frozen(account(number), true)
 }
 
-fn operator(number: u8) -> Wish {
-    Wish::Operator(account(number), true)
+fn operator(number: u8) -> ChangeRequest {
+    ChangeRequest::Operator(account(number), true)
 }
 
 #[test]
 fn freezing_takes_a_majority_as_every_change_does() {
     let mut scene = Scene::new(4, 4);
-    assert_eq!(scene.vote(9, freeze(7)), Err(Refusal::NoSeat(account(9))));
+    assert_eq!(scene.vote(9, freeze(7)), Err(GovernanceRefusal::NoSeat(account(9))));
     scene.agree(&freeze(7));
     assert!(scene.group.frozen().contains(&account(7)));
-    assert_eq!(scene.vote(1, freeze(7)), Err(Refusal::NoChange));
-    scene.agree(&Wish::Frozen(account(7), false));
+    assert_eq!(scene.vote(1, freeze(7)), Err(GovernanceRefusal::NoChange));
+    scene.agree(&ChangeRequest::Frozen(account(7), false));
     assert!(scene.group.frozen().is_empty());
     assert_eq!(scene.group.next_number(&Subject::Account(account(7))), 3);
 }
@@ -31,17 +31,17 @@ fn who_decides_is_never_frozen_and_who_is_frozen_never_decides() {
     let refused = scene.vote(1, freeze(2)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&Refusal::SeatIsNotFrozen(account(2)), -50_000)
+        (&GovernanceRefusal::SeatIsNotFrozen(account(2)), -50_000)
     );
     scene.agree(&freeze(7));
-    let refused = scene.vote(1, Wish::Weight(account(7), 1)).unwrap_err();
+    let refused = scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&Refusal::FrozenHasNoSeat(account(7)), -52_011)
+        (&GovernanceRefusal::FrozenHasNoSeat(account(7)), -52_011)
     );
     // Once the seat is gone, it is an account like others.
-    scene.agree(&Wish::Weight(account(4), 0));
-    assert_eq!(scene.vote(1, freeze(4)), Ok(Outcome::Recorded));
+    scene.agree(&ChangeRequest::Weight(account(4), 0));
+    assert_eq!(scene.vote(1, freeze(4)), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -49,19 +49,22 @@ fn votes_to_freeze_an_account_are_void_when_it_gets_a_seat() {
     let mut scene = Scene::new(4, 4);
     scene.vote(1, freeze(7)).unwrap();
     scene.vote(2, freeze(7)).unwrap();
-    scene.agree(&Wish::Weight(account(7), 1));
-    assert_eq!(scene.vote(3, freeze(7)), Err(Refusal::SeatIsNotFrozen(account(7))));
+    scene.agree(&ChangeRequest::Weight(account(7), 1));
+    assert_eq!(
+        scene.vote(3, freeze(7)),
+        Err(GovernanceRefusal::SeatIsNotFrozen(account(7)))
+    );
     assert!(scene.group.frozen().is_empty());
 }
 
 #[test]
 fn seat_vote_fails_once_account_is_operator_or_frozen() {
-    for wish in [freeze(7), operator(7)] {
+    for request in [freeze(7), operator(7)] {
         let mut scene = Scene::new(4, 4);
-        scene.vote(1, Wish::Weight(account(7), 1)).unwrap();
-        scene.vote(2, Wish::Weight(account(7), 1)).unwrap();
-        scene.agree(&wish);
-        assert!(scene.vote(3, Wish::Weight(account(7), 1)).is_err());
+        scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap();
+        scene.vote(2, ChangeRequest::Weight(account(7), 1)).unwrap();
+        scene.agree(&request);
+        assert!(scene.vote(3, ChangeRequest::Weight(account(7), 1)).is_err());
         assert_eq!(scene.group.seats().len(), 4);
     }
 }
@@ -72,24 +75,27 @@ fn an_operator_has_no_seat_and_a_seat_is_no_operator() {
     let refused = scene.vote(1, operator(2)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&Refusal::SeatIsNoOperator(account(2)), -52_005)
+        (&GovernanceRefusal::SeatIsNoOperator(account(2)), -52_005)
     );
     scene.agree(&operator(7));
     assert_eq!(scene.group.operators().get(&account(7)), Some(&(scene.now.height + 1)));
-    let refused = scene.vote(1, Wish::Weight(account(7), 1)).unwrap_err();
+    let refused = scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&Refusal::OperatorHasNoSeat(account(7)), -52_004)
+        (&GovernanceRefusal::OperatorHasNoSeat(account(7)), -52_004)
     );
-    scene.agree(&Wish::Operator(account(7), false));
-    scene.agree(&Wish::Weight(account(7), 1));
+    scene.agree(&ChangeRequest::Operator(account(7), false));
+    scene.agree(&ChangeRequest::Weight(account(7), 1));
 }
 
 #[test]
 fn without_a_committee_anybody_freezes_and_thaws() {
     let mut scene = Scene::new(4, 0);
-    assert_eq!(scene.vote(9, freeze(7)), Ok(Outcome::Passed));
-    assert_eq!(scene.vote(8, Wish::Frozen(account(7), false)), Ok(Outcome::Passed));
+    assert_eq!(scene.vote(9, freeze(7)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(
+        scene.vote(8, ChangeRequest::Frozen(account(7), false)),
+        Ok(GovernanceOutcome::Passed)
+    );
 }
 
 #[test]
@@ -101,7 +107,7 @@ fn what_changes_often_moves_nothing_of_the_accounts() {
     let before = scene.group.encode();
     scene.prove(1..=4);
     scene.vote(1, operator(7)).unwrap();
-    scene.agree(&Wish::Config("tx_gas_limit".to_owned(), "20000000".to_owned()));
+    scene.agree(&ChangeRequest::Config("tx_gas_limit".to_owned(), "20000000".to_owned()));
     let after = scene.group.encode();
     // The length in front, the genesis hash, then 100 rows.
     let same = before
@@ -120,18 +126,18 @@ fn nth(number: u64) -> Address {
 fn nobody_makes_the_state_large_with_accounts() {
     let mut scene = Scene::new(1, 0);
     let before = scene.group.encode().len();
-    let is_full = |outcome| matches!(outcome, Err(Refusal::Full { .. }));
+    let is_full = |outcome| matches!(outcome, Err(GovernanceRefusal::Full { .. }));
     for number in 0..256 {
-        scene.vote(9, Wish::Operator(nth(number), true)).unwrap();
+        scene.vote(9, ChangeRequest::Operator(nth(number), true)).unwrap();
     }
-    assert!(is_full(scene.vote(9, Wish::Operator(nth(256), true))));
-    for number in 0..Limits::ACCOUNTS as u64 - 256 {
-        scene.vote(9, Wish::Frozen(nth(number), true)).unwrap();
+    assert!(is_full(scene.vote(9, ChangeRequest::Operator(nth(256), true))));
+    for number in 0..GovernanceLimits::ACCOUNTS as u64 - 256 {
+        scene.vote(9, ChangeRequest::Frozen(nth(number), true)).unwrap();
     }
-    assert!(is_full(scene.vote(9, Wish::Frozen(nth(9_999), true))));
+    assert!(is_full(scene.vote(9, ChangeRequest::Frozen(nth(9_999), true))));
     // An account that already has a counter can still change.
-    scene.vote(9, Wish::Frozen(nth(1), false)).unwrap();
-    scene.vote(9, Wish::Operator(nth(1), false)).unwrap();
+    scene.vote(9, ChangeRequest::Frozen(nth(1), false)).unwrap();
+    scene.vote(9, ChangeRequest::Operator(nth(1), false)).unwrap();
     let bytes = scene.group.encode();
     assert!(bytes.len() - before < 128 * 1_024, "{}", bytes.len());
     scene.group.take_events();

@@ -1,6 +1,8 @@
 //! The state as bytes.
 
-use althing_governance::{Ballot, DecodeError, Governance, LeaseWish, Limits, Moment, Role, Subject, VOTE_MS, Wish};
+use althing_governance::{
+    Ballot, BlockTime, ChangeRequest, DecodeError, Governance, GovernanceLimits, LeaseRequest, Role, Subject, VOTE_MS,
+};
 use althing_types::genesis::Seat;
 use althing_types::{Address, B256, NodeId, SealerSet};
 
@@ -10,29 +12,29 @@ use crate::scene::{MINUTE, Scene, account, genesis, node};
 fn a_state_with_everything_in_it_comes_back_as_it_was() {
     let mut scene = Scene::new(4, 4);
     scene.prove(1..=4);
-    scene.agree(&Wish::Weight(account(7), 1));
-    scene.agree(&Wish::Config("tx_count_limit".to_owned(), "10".to_owned()));
-    scene.agree(&Wish::Role(node(9), Role::Sealer));
-    scene.agree(&Wish::Role(node(4), Role::Free));
-    scene.agree(&Wish::Operator(account(8), true));
-    scene.agree(&Wish::Frozen(account(6), true));
-    scene.vote(2, Wish::Operator(account(8), false)).unwrap();
-    scene.vote(2, Wish::Frozen(account(5), true)).unwrap();
-    scene.vote(1, Wish::Threshold(70)).unwrap();
-    scene.vote(3, Wish::Threshold(70)).unwrap();
+    scene.agree(&ChangeRequest::Weight(account(7), 1));
+    scene.agree(&ChangeRequest::Config("tx_count_limit".to_owned(), "10".to_owned()));
+    scene.agree(&ChangeRequest::Role(node(9), Role::Sealer));
+    scene.agree(&ChangeRequest::Role(node(4), Role::Free));
+    scene.agree(&ChangeRequest::Operator(account(8), true));
+    scene.agree(&ChangeRequest::Frozen(account(6), true));
+    scene.vote(2, ChangeRequest::Operator(account(8), false)).unwrap();
+    scene.vote(2, ChangeRequest::Frozen(account(5), true)).unwrap();
+    scene.vote(1, ChangeRequest::Threshold(70)).unwrap();
+    scene.vote(3, ChangeRequest::Threshold(70)).unwrap();
     let voted_in = scene.now.height;
     scene
         .group
         .withdraw(scene.now, account(3), &Subject::Threshold, voted_in)
         .unwrap();
-    let wish = LeaseWish {
+    let request = LeaseRequest {
         node: node(2),
         reason: "upgrade".to_owned(),
         until_ms: scene.now.unix_ms + MINUTE,
         pause: false,
         asked_in: 0,
     };
-    scene.group.ask_lease(scene.now, account(2), &wish).unwrap();
+    scene.group.ask_lease(scene.now, account(2), &request).unwrap();
     scene.later(10 * MINUTE);
     scene.prove([1]);
     scene.group.take_events();
@@ -41,7 +43,7 @@ fn a_state_with_everything_in_it_comes_back_as_it_was() {
     scene.later(VOTE_MS);
     scene.prove([1]);
     let sealer = Ballot {
-        wish: Wish::Role(node(9), Role::Sealer),
+        request: ChangeRequest::Role(node(9), Role::Sealer),
         number: 1,
         force: false,
     };
@@ -66,7 +68,7 @@ fn everything_at_its_limit_fits() {
     };
     genesis.sealers = SealerSet::new((1..=1_024).map(node).collect());
     let mut group = Governance::new(&genesis, B256::repeat_byte(9));
-    let now = Moment {
+    let now = BlockTime {
         height: u64::from(u32::MAX),
         unix_ms: 4_000_000_000_000,
     };
@@ -74,7 +76,7 @@ fn everything_at_its_limit_fits() {
     for seat in 1..=256_u32 {
         for subject in 0..16 {
             let ballot = Ballot {
-                wish: Wish::Role(node(seat % 64 * 16 + subject + 1), Role::Observer),
+                request: ChangeRequest::Role(node(seat % 64 * 16 + subject + 1), Role::Observer),
                 number: 1,
                 force: false,
             };
@@ -85,7 +87,7 @@ fn everything_at_its_limit_fits() {
     assert!(open > 4_000, "{open}");
     let bytes = group.encode().len();
     // Beside them are the accounts (`accounts.rs`).
-    assert!(bytes + 128 * 1_024 < Limits::BYTES, "{bytes}");
+    assert!(bytes + 128 * 1_024 < GovernanceLimits::BYTES, "{bytes}");
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use althing_governance::{Ballot, FRESH_MS, Governance, LeaseWish, Moment, Proof, Role, Subject, Value, Wish};
+use althing_governance::{
+    Ballot, BlockTime, ChangeRequest, Governance, LeaseRequest, PROOF_AGE_MS_MAX, Proof, Role, Subject, Value,
+};
 use althing_types::{Address, NodeId, SealerSet};
 use proptest::prelude::*;
 
@@ -15,7 +17,7 @@ enum Act {
     /// A seat votes on a node's role, or on a seat.
     Vote {
         seat: u8,
-        wish: Wish,
+        request: ChangeRequest,
         ahead: u64,
         force: bool,
     },
@@ -51,23 +53,23 @@ fn asked_in(group: &Governance) -> u64 {
     group.lease().map_or(0, |lease| lease.asked.height)
 }
 
-fn wish() -> impl Strategy<Value = Wish> {
+fn request() -> impl Strategy<Value = ChangeRequest> {
     let role = prop_oneof![Just(Role::Free), Just(Role::Observer), Just(Role::Sealer)];
     prop_oneof![
-        8 => (1..=NODES, role).prop_map(|(number, role)| Wish::Role(node(number), role)),
-        1 => (1..=6_u8, 0..4_u32).prop_map(|(seat, weight)| Wish::Weight(account(seat), weight)),
-        1 => (45..105_u32).prop_map(Wish::Threshold),
-        2 => (1..=8_u8, any::<bool>()).prop_map(|(number, is)| Wish::Operator(account(number), is)),
-        2 => (1..=8_u8, any::<bool>()).prop_map(|(number, is)| Wish::Frozen(account(number), is)),
+        8 => (1..=NODES, role).prop_map(|(number, role)| ChangeRequest::Role(node(number), role)),
+        1 => (1..=6_u8, 0..4_u32).prop_map(|(seat, weight)| ChangeRequest::Weight(account(seat), weight)),
+        1 => (45..105_u32).prop_map(ChangeRequest::Threshold),
+        2 => (1..=8_u8, any::<bool>()).prop_map(|(number, is)| ChangeRequest::Operator(account(number), is)),
+        2 => (1..=8_u8, any::<bool>()).prop_map(|(number, is)| ChangeRequest::Frozen(account(number), is)),
     ]
 }
 
 fn act() -> impl Strategy<Value = Act> {
     let seat = || 1..=6_u8;
     prop_oneof![
-        12 => (seat(), wish(), prop_oneof![9 => Just(0_u64), 1 => 0..3_u64], prop::bool::weighted(0.1))
-            .prop_map(|(seat, wish, ahead, force)| Act::Vote { seat, wish, ahead, force }),
-        1 => (seat(), wish()).prop_map(|(seat, wish)| Act::Withdraw { seat, subject: wish.subject() }),
+        12 => (seat(), request(), prop_oneof![9 => Just(0_u64), 1 => 0..3_u64], prop::bool::weighted(0.1))
+            .prop_map(|(seat, request, ahead, force)| Act::Vote { seat, request, ahead, force }),
+        1 => (seat(), request()).prop_map(|(seat, request)| Act::Withdraw { seat, subject: request.subject() }),
         8 => Just(Act::Prove),
         2 => (1..=NODES).prop_map(Act::Turn),
         2 => (seat(), 1..=NODES, any::<bool>()).prop_map(|(seat, number, pause)| Act::Lease { seat, number, pause }),
@@ -80,10 +82,10 @@ fn act() -> impl Strategy<Value = Act> {
 
 /// Acts, among them all seats agreeing on something.
 fn acts() -> impl Strategy<Value = Vec<Act>> {
-    let agree = wish().prop_map(|wish| {
+    let agree = request().prop_map(|request| {
         let vote = |seat| Act::Vote {
             seat,
-            wish: wish.clone(),
+            request: request.clone(),
             ahead: 0,
             force: false,
         };
@@ -108,13 +110,13 @@ impl World {
         match act {
             Act::Vote {
                 seat,
-                wish,
+                request,
                 ahead,
                 force,
             } => {
                 let ballot = Ballot {
-                    wish: wish.clone(),
-                    number: group.next_number(&wish.subject()) + ahead,
+                    request: request.clone(),
+                    number: group.next_number(&request.subject()) + ahead,
                     force: *force,
                 };
                 drop(group.vote(now, account(*seat), &ballot, now.height));
@@ -142,14 +144,14 @@ impl World {
                 }
             }
             Act::Lease { seat, number, pause } => {
-                let wish = LeaseWish {
+                let request = LeaseRequest {
                     node: node(*number),
                     reason: "x".to_owned(),
                     until_ms: now.unix_ms + 300_000,
                     pause: *pause,
                     asked_in: asked_in(group),
                 };
-                drop(group.ask_lease(now, account(*seat), &wish));
+                drop(group.ask_lease(now, account(*seat), &request));
             }
             Act::Return { seat, number } => {
                 let asked_in = asked_in(group);
@@ -167,22 +169,25 @@ impl World {
         }
     }
 
-    fn proved_lately(&self, now: Moment) -> BTreeSet<NodeId> {
-        let fresh = self.proved.iter().filter(|(_, at)| at + FRESH_MS >= now.unix_ms);
+    fn proved_lately(&self, now: BlockTime) -> BTreeSet<NodeId> {
+        let fresh = self
+            .proved
+            .iter()
+            .filter(|(_, at)| at + PROOF_AGE_MS_MAX >= now.unix_ms);
         fresh.map(|(node, _)| *node).collect()
     }
 }
 
 /// The seats that voted for it, by weight, must be above the threshold: looked up in the value before the act.
-fn majority_of(before: &Governance, seat: Address, wish: &Wish, force: bool, now: Moment) -> bool {
-    let votes = before.votes().get(&wish.subject()).cloned().unwrap_or_default();
-    let is_old = |at: Moment| {
+fn majority_of(before: &Governance, seat: Address, request: &ChangeRequest, force: bool, now: BlockTime) -> bool {
+    let votes = before.votes().get(&request.subject()).cloned().unwrap_or_default();
+    let is_old = |at: BlockTime| {
         now.height - at.height >= althing_governance::VOTE_BLOCKS
             || now.unix_ms - at.unix_ms >= althing_governance::VOTE_MS
     };
     let mut agreed: BTreeSet<Address> = votes
         .into_iter()
-        .filter(|(_, vote)| vote.to == wish.to() && vote.force == force && !is_old(vote.at))
+        .filter(|(_, vote)| vote.to == request.to() && vote.force == force && !is_old(vote.at))
         .map(|(account, _)| account)
         .collect();
     agreed.insert(seat);
@@ -215,10 +220,10 @@ proptest! {
             for event in after.take_events() {
                 use althing_governance::Event;
                 if let Event::Passed { id } = event {
-                    let Act::Vote { seat, wish, force, .. } = act else {
+                    let Act::Vote { seat, request, force, .. } = act else {
                         return Err(TestCaseError::fail(format!("{act:?} passed a change")));
                     };
-                    prop_assert!(majority_of(&before, account(*seat), wish, *force, now), "{act:?} over {before:?}");
+                    prop_assert!(majority_of(&before, account(*seat), request, *force, now), "{act:?} over {before:?}");
                     if *force {
                         forced.insert(id);
                     }
@@ -245,7 +250,7 @@ proptest! {
             for number in 1..=8 {
                 let account = account(number);
                 for (subject, of) in [(Subject::Account(account), &mut frozen), (Subject::Operator(account), &mut operators)] {
-                    let is = group.value(&subject) == Value::Is(true);
+                    let is = group.value(&subject) == Value::Flag(true);
                     let was = of.contains(&account);
                     // An account's status changes if and only if a change to it passes.
                     prop_assert_eq!(is != was, before.next_number(&subject) != group.next_number(&subject), "{:?}", act);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_governance::{Ballot, Event, Lapse, Outcome, RecoveryFault, Role, Wish};
+use althing_governance::{Ballot, ChangeRequest, Event, GovernanceOutcome, LapseReason, RecoveryRefusal, Role};
 use althing_types::{Address, B256, GroupId, NodeId, Recovery, SealerSet};
 
 use crate::scene::*;
@@ -22,7 +22,7 @@ fn recovery(scene: &Scene, sealers: &[u8]) -> Recovery {
     }
 }
 
-fn check(scene: &Scene, recovery: &Recovery, seats: &[u8]) -> Result<(), RecoveryFault> {
+fn check(scene: &Scene, recovery: &Recovery, seats: &[u8]) -> Result<(), RecoveryRefusal> {
     let signers: BTreeSet<Address> = seats.iter().map(|number| account(*number)).collect();
     scene
         .group
@@ -34,7 +34,7 @@ fn recovery_needs_seat_weight_strictly_above_threshold() {
     let scene = Scene::new(4, 4);
     let recovery = recovery(&scene, &[1, 2]);
     assert_eq!(check(&scene, &recovery, &[1, 2, 3]), Ok(()));
-    let lacking = Err(RecoveryFault::Weight { found: 2, needed: 3 });
+    let lacking = Err(RecoveryRefusal::Weight { found: 2, needed: 3 });
     assert_eq!(check(&scene, &recovery, &[1, 2]), lacking);
     assert_eq!(check(&scene, &recovery, &[1, 2, 99]), lacking);
 }
@@ -43,7 +43,7 @@ fn recovery_needs_seat_weight_strictly_above_threshold() {
 fn recovery_is_refused_without_a_committee() {
     let scene = Scene::new(4, 0);
     let fault = check(&scene, &recovery(&scene, &[1, 2]), &[1, 2, 3]).unwrap_err();
-    assert_eq!(fault, RecoveryFault::NoCommittee);
+    assert_eq!(fault, RecoveryRefusal::NoCommittee);
     assert!(fault.to_string().contains("rebuild it from its data"));
 }
 
@@ -58,7 +58,7 @@ fn it_is_for_one_block_of_one_ledger_and_for_members_only() {
     };
     assert!(matches!(
         check(&scene, &other_ledger, &all),
-        Err(RecoveryFault::Genesis { .. })
+        Err(RecoveryRefusal::Genesis { .. })
     ));
     for other in [
         Recovery {
@@ -70,31 +70,37 @@ fn it_is_for_one_block_of_one_ledger_and_for_members_only() {
             ..good
         },
     ] {
-        assert!(matches!(check(&scene, &other, &all), Err(RecoveryFault::Block { .. })));
+        assert!(matches!(
+            check(&scene, &other, &all),
+            Err(RecoveryRefusal::Block { .. })
+        ));
     }
     let stranger: NodeId = node(9);
     let naming = recovery(&scene, &[1, 9]);
-    assert_eq!(check(&scene, &naming, &all), Err(RecoveryFault::NotAMember(stranger)));
+    assert_eq!(check(&scene, &naming, &all), Err(RecoveryRefusal::NotAMember(stranger)));
 }
 
 #[test]
 fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     let mut scene = Scene::new(4, 4);
-    scene.agree(&Wish::Role(node(5), Role::Observer));
-    scene.agree(&Wish::Role(node(4), Role::Observer));
-    assert!(scene.vote(1, Wish::Role(node(3), Role::Observer)).is_ok());
+    scene.agree(&ChangeRequest::Role(node(5), Role::Observer));
+    scene.agree(&ChangeRequest::Role(node(4), Role::Observer));
+    assert!(scene.vote(1, ChangeRequest::Role(node(3), Role::Observer)).is_ok());
     scene.group.take_events();
-    assert!(scene.group.wants_proofs());
+    assert!(scene.group.needs_proofs());
     scene.later(SECOND);
     let (epoch, recovery) = (scene.group.epoch(), recovery(&scene, &[1, 5]));
     assert_eq!(check(&scene, &recovery, &[1, 2, 3]), Ok(()));
-    assert_eq!(scene.group.recover(scene.now, &recovery, ID), Ok(Outcome::Passed));
+    assert_eq!(
+        scene.group.recover(scene.now, &recovery, ID),
+        Ok(GovernanceOutcome::Passed)
+    );
     assert_eq!(scene.sealers(), [1, 5]);
     assert_eq!([2, 3, 4].map(|number| scene.role(number)), [Role::Observer; 3]);
-    assert!(scene.group.votes().is_empty() && !scene.group.wants_proofs() && scene.group.lease().is_none());
+    assert!(scene.group.votes().is_empty() && !scene.group.needs_proofs() && scene.group.lease().is_none());
     assert!(scene.group.live(scene.now).is_empty());
     let void = Ballot {
-        wish: Wish::Role(node(4), Role::Observer),
+        request: ChangeRequest::Role(node(4), Role::Observer),
         number: 1,
         force: false,
     };
@@ -106,7 +112,7 @@ fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     assert!(events.iter().any(|event| matches!(
         event,
         Event::Lapsed {
-            why: Lapse::Recovered,
+            why: LapseReason::Recovered,
             ..
         }
     )));
@@ -124,11 +130,14 @@ fn recovery_excludes_other_sealer_changes_in_its_block() {
     let mut scene = Scene::new(4, 1);
     let recovery = recovery(&scene, &[1, 2]);
     scene.group.recover(scene.now, &recovery, ID).unwrap();
-    let wish = Wish::Role(node(3), Role::Sealer);
-    assert_eq!(scene.ballot(1, wish, 1, true), Ok(Outcome::Passed));
+    let request = ChangeRequest::Role(node(3), Role::Sealer);
+    assert_eq!(scene.ballot(1, request, 1, true), Ok(GovernanceOutcome::Passed));
     assert_eq!(scene.sealers(), [1, 2], "even by force it waits for the next block");
     scene.later(SECOND);
     let id = scene.group.pending(scene.now)[0].id;
-    assert_eq!(scene.group.advance(scene.now, account(1), id), Ok(Outcome::Passed));
+    assert_eq!(
+        scene.group.advance(scene.now, account(1), id),
+        Ok(GovernanceOutcome::Passed)
+    );
     assert_eq!(scene.sealers(), [1, 2, 3]);
 }

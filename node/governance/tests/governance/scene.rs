@@ -1,6 +1,8 @@
 //! A group whose blocks come when a test says so.
 
-use althing_governance::{Ballot, Governance, Moment, Outcome, Proof, Refusal, Role, Wish};
+use althing_governance::{
+    Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Proof, Role,
+};
 use althing_types::genesis::{Committee, Genesis, Seat};
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 
@@ -36,14 +38,14 @@ pub(crate) fn genesis(sealers: u8, seats: u8) -> Genesis {
 #[derive(Clone, Debug)]
 pub(crate) struct Scene {
     pub(crate) group: Governance,
-    pub(crate) now: Moment,
+    pub(crate) now: BlockTime,
 }
 
 impl Scene {
     pub(crate) fn new(sealers: u8, seats: u8) -> Self {
         Self {
             group: Governance::new(&genesis(sealers, seats), B256::repeat_byte(9)),
-            now: Moment {
+            now: BlockTime {
                 height: 1_000,
                 unix_ms: 1_000_000 * SECOND,
             },
@@ -56,21 +58,32 @@ impl Scene {
         self.now.unix_ms += ms;
     }
 
-    pub(crate) fn vote(&mut self, seat: u8, wish: Wish) -> Result<Outcome, Refusal> {
-        let number = self.group.next_number(&wish.subject());
-        self.ballot(seat, wish, number, false)
+    pub(crate) fn vote(&mut self, seat: u8, request: ChangeRequest) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        let number = self.group.next_number(&request.subject());
+        self.ballot(seat, request, number, false)
     }
 
-    pub(crate) fn ballot(&mut self, seat: u8, wish: Wish, number: u64, force: bool) -> Result<Outcome, Refusal> {
-        let ballot = Ballot { wish, number, force };
+    pub(crate) fn ballot(
+        &mut self,
+        seat: u8,
+        request: ChangeRequest,
+        number: u64,
+        force: bool,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        let ballot = Ballot { request, number, force };
         self.group.vote(self.now, account(seat), &ballot, self.now.height)
     }
 
     /// A copy of a vote that was decided after the block of this height.
-    pub(crate) fn late(&mut self, seat: u8, wish: Wish, seen: u64) -> Result<Outcome, Refusal> {
-        let number = self.group.next_number(&wish.subject());
+    pub(crate) fn late(
+        &mut self,
+        seat: u8,
+        request: ChangeRequest,
+        seen: u64,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        let number = self.group.next_number(&request.subject());
         let ballot = Ballot {
-            wish,
+            request,
             number,
             force: false,
         };
@@ -78,10 +91,10 @@ impl Scene {
     }
 
     /// Seats 1 and 2 and 3 vote: enough of four.
-    pub(crate) fn agree(&mut self, wish: &Wish) {
-        assert_eq!(self.vote(1, wish.clone()), Ok(Outcome::Recorded));
-        assert_eq!(self.vote(2, wish.clone()), Ok(Outcome::Recorded));
-        assert_eq!(self.vote(3, wish.clone()), Ok(Outcome::Passed));
+    pub(crate) fn agree(&mut self, request: &ChangeRequest) {
+        assert_eq!(self.vote(1, request.clone()), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(self.vote(2, request.clone()), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(self.vote(3, request.clone()), Ok(GovernanceOutcome::Passed));
     }
 
     /// These nodes prove that they hold the last block.

@@ -3,69 +3,70 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Change, Event, Outcome, Refusal, Role, Subject, SystemConfig, VOTE_BLOCKS, VOTE_MS, Value, Wish,
+    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, Subject, SystemConfig, VOTE_BLOCKS,
+    VOTE_MS, Value,
 };
 use althing_types::B256;
 
 use crate::scene::{Scene, account, genesis, node};
 
-fn observer(number: u8) -> Wish {
-    Wish::Role(node(number), Role::Observer)
+fn observer(number: u8) -> ChangeRequest {
+    ChangeRequest::Role(node(number), Role::Observer)
 }
 
 #[test]
 fn a_change_passes_strictly_above_the_threshold() {
     let mut scene = Scene::new(4, 4);
-    assert_eq!(scene.vote(1, observer(9)), Ok(Outcome::Recorded));
+    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
     // Two of four are half of the weight, which is not above half.
-    assert_eq!(scene.vote(2, observer(9)), Ok(Outcome::Recorded));
+    assert_eq!(scene.vote(2, observer(9)), Ok(GovernanceOutcome::Recorded));
     assert_eq!(scene.role(9), Role::Free);
-    assert_eq!(scene.vote(3, observer(9)), Ok(Outcome::Passed));
+    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Passed));
     assert_eq!(scene.role(9), Role::Observer);
 }
 
 #[test]
 fn weight_counts_and_not_heads() {
     let mut scene = Scene::new(4, 4);
-    scene.agree(&Wish::Weight(account(1), 10));
-    assert_eq!(scene.vote(1, observer(9)), Ok(Outcome::Passed));
+    scene.agree(&ChangeRequest::Weight(account(1), 10));
+    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn who_has_no_seat_decides_nothing() {
     let mut scene = Scene::new(4, 4);
     let before = scene.group.clone();
-    assert_eq!(scene.vote(9, observer(9)), Err(Refusal::NoSeat(account(9))));
+    assert_eq!(scene.vote(9, observer(9)), Err(GovernanceRefusal::NoSeat(account(9))));
     assert_eq!(scene.group, before);
-    assert_eq!(Refusal::NoSeat(account(9)).code(), -50_000);
+    assert_eq!(GovernanceRefusal::NoSeat(account(9)).code(), -50_000);
 }
 
 #[test]
 fn a_vote_of_the_same_seat_counts_once_and_the_newest_is_it() {
     let mut scene = Scene::new(4, 4);
     for _ in 0..5 {
-        assert_eq!(scene.vote(1, observer(9)), Ok(Outcome::Recorded));
+        assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
     }
     scene.vote(2, observer(9)).unwrap();
-    scene.vote(2, Wish::Role(node(9), Role::Sealer)).unwrap();
-    assert_eq!(scene.vote(3, observer(9)), Ok(Outcome::Recorded));
-    assert_eq!(scene.vote(4, observer(9)), Ok(Outcome::Passed));
+    scene.vote(2, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
+    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(scene.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn a_stale_manifest_votes_for_nothing() {
     let mut scene = Scene::new(4, 4);
     scene.agree(&observer(9));
-    let refused = scene.ballot(1, Wish::Role(node(9), Role::Free), 1, false);
-    assert_eq!(refused, Err(Refusal::Number { found: 1, next: 2 }));
-    let refused = scene.ballot(1, Wish::Role(node(9), Role::Free), 3, false);
-    assert_eq!(refused, Err(Refusal::Number { found: 3, next: 2 }));
+    let refused = scene.ballot(1, ChangeRequest::Role(node(9), Role::Free), 1, false);
+    assert_eq!(refused, Err(GovernanceRefusal::Number { found: 1, next: 2 }));
+    let refused = scene.ballot(1, ChangeRequest::Role(node(9), Role::Free), 3, false);
+    assert_eq!(refused, Err(GovernanceRefusal::Number { found: 3, next: 2 }));
 }
 
 #[test]
 fn passed_change_advances_counter_and_voids_rivals() {
     let mut scene = Scene::new(4, 4);
-    scene.vote(4, Wish::Role(node(9), Role::Sealer)).unwrap();
+    scene.vote(4, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
     scene.agree(&observer(9));
     assert_eq!(scene.group.next_number(&Subject::Node(node(9))), 2);
     assert!(scene.group.votes().is_empty());
@@ -74,16 +75,16 @@ fn passed_change_advances_counter_and_voids_rivals() {
 #[test]
 fn what_is_so_already_is_no_change() {
     let mut scene = Scene::new(4, 4);
-    let sealer = |number| Wish::Role(node(number), Role::Sealer);
-    assert_eq!(scene.vote(1, sealer(1)), Err(Refusal::NoChange));
+    let sealer = |number| ChangeRequest::Role(node(number), Role::Sealer);
+    assert_eq!(scene.vote(1, sealer(1)), Err(GovernanceRefusal::NoChange));
     // A decision counts even before it is applied.
     scene.agree(&sealer(9));
     assert_eq!(scene.role(9), Role::Observer);
-    assert_eq!(scene.vote(1, sealer(9)), Err(Refusal::NoChange));
+    assert_eq!(scene.vote(1, sealer(9)), Err(GovernanceRefusal::NoChange));
     // And it can be decided otherwise.
     scene.agree(&observer(9));
     assert_eq!(
-        scene.group.decided(&Subject::Node(node(9))),
+        scene.group.target_value(&Subject::Node(node(9))),
         Value::Role(Role::Observer)
     );
     assert!(scene.group.pending(scene.now).is_empty());
@@ -97,9 +98,9 @@ fn a_vote_that_was_withdrawn_does_not_count() {
     let subject = Subject::Node(node(9));
     let voted_in = scene.now.height;
     let withdraw = |scene: &mut Scene| scene.group.withdraw(scene.now, account(1), &subject, voted_in);
-    assert_eq!(withdraw(&mut scene), Ok(Outcome::Recorded));
-    assert_eq!(withdraw(&mut scene), Err(Refusal::Unknown("vote")));
-    assert_eq!(scene.vote(3, observer(9)), Ok(Outcome::Recorded));
+    assert_eq!(withdraw(&mut scene), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(withdraw(&mut scene), Err(GovernanceRefusal::Unknown("vote")));
+    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -108,14 +109,14 @@ fn stale_withdrawal_leaves_newer_vote_in_place() {
     scene.vote(1, observer(9)).unwrap();
     let (seen, subject) = (scene.now.height, Subject::Node(node(9)));
     scene.later(1_000);
-    scene.vote(1, Wish::Role(node(9), Role::Sealer)).unwrap();
+    scene.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
     let refused = scene.group.withdraw(scene.now, account(1), &subject, seen);
     let found = scene.now.height;
     let what = "vote";
-    assert_eq!(refused, Err(Refusal::Changed { what, seen, found }));
+    assert_eq!(refused, Err(GovernanceRefusal::Changed { what, seen, found }));
     assert!(scene.group.vote_of(&subject, &account(1)).is_some());
     let taken = scene.group.withdraw(scene.now, account(1), &subject, found);
-    assert_eq!(taken, Ok(Outcome::Recorded));
+    assert_eq!(taken, Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -134,14 +135,14 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
             let what = "this account's vote on it ended";
             assert_eq!(
                 scene.late(1, observer(9), seen),
-                Err(Refusal::Late { seen, height, what })
+                Err(GovernanceRefusal::Late { seen, height, what })
             );
         }
         assert!(scene.group.votes().is_empty());
     }
     // Others' votes are their own, and who decided anew may.
-    assert_eq!(scene.late(2, observer(9), seen), Ok(Outcome::Recorded));
-    assert_eq!(scene.late(1, observer(9), height), Ok(Outcome::Recorded));
+    assert_eq!(scene.late(2, observer(9), seen), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -152,17 +153,20 @@ fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
     let height = scene.now.height;
     scene.group.withdraw(scene.now, account(1), &subject, height).unwrap();
     scene.now.height = height + 1_000;
-    assert!(matches!(scene.late(1, observer(9), seen), Err(Refusal::Late { .. })));
+    assert!(matches!(
+        scene.late(1, observer(9), seen),
+        Err(GovernanceRefusal::Late { .. })
+    ));
     // Then it is forgotten, and so is whoever decided before it.
     scene.now.height = height + 1_001;
     for seen in [0, seen, height] {
         let (height, accepted) = (height + 1_001, 1_000);
         assert_eq!(
             scene.late(1, observer(9), seen),
-            Err(Refusal::LongAgo { seen, height, accepted })
+            Err(GovernanceRefusal::LongAgo { seen, height, accepted })
         );
     }
-    assert_eq!(scene.late(1, observer(9), height + 1), Ok(Outcome::Recorded));
+    assert_eq!(scene.late(1, observer(9), height + 1), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -172,12 +176,12 @@ fn a_late_copy_of_a_vote_does_not_overwrite_a_newer_one() {
     scene.later(1_000);
     scene.vote(1, observer(9)).unwrap();
     scene.later(1_000);
-    scene.vote(1, Wish::Role(node(9), Role::Sealer)).unwrap();
+    scene.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
     let (height, what) = (scene.now.height, "this account voted on it");
     scene.later(1_000);
     assert_eq!(
         scene.late(1, observer(9), seen),
-        Err(Refusal::Late { seen, height, what })
+        Err(GovernanceRefusal::Late { seen, height, what })
     );
     let vote = scene.group.vote_of(&Subject::Node(node(9)), &account(1)).unwrap();
     assert_eq!(vote.to, Value::Role(Role::Sealer));
@@ -195,10 +199,10 @@ fn a_late_copy_of_a_vote_that_expired_is_no_vote() {
     let what = "this account's vote on it ended";
     assert_eq!(
         scene.late(1, observer(9), seen),
-        Err(Refusal::Late { seen, height, what })
+        Err(GovernanceRefusal::Late { seen, height, what })
     );
     // A ballot signed after seeing the vote's block is a new decision.
-    assert_eq!(scene.late(1, observer(9), height), Ok(Outcome::Recorded));
+    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -206,14 +210,14 @@ fn late_vote_is_void_when_signed_under_another_committee() {
     let mut scene = Scene::new(4, 4);
     let seen = scene.now.height;
     scene.later(1_000);
-    scene.agree(&Wish::Weight(account(4), 0));
+    scene.agree(&ChangeRequest::Weight(account(4), 0));
     let (height, what) = (scene.now.height, "the committee was changed");
     scene.later(1_000);
     assert_eq!(
         scene.late(1, observer(9), seen),
-        Err(Refusal::Late { seen, height, what })
+        Err(GovernanceRefusal::Late { seen, height, what })
     );
-    assert_eq!(scene.late(1, observer(9), height), Ok(Outcome::Recorded));
+    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
@@ -225,7 +229,10 @@ fn votes_that_ended_lately_take_the_room_of_open_ones() {
         scene.group.withdraw(now, account(1), &subject, now.height).unwrap();
     }
     let refused = scene.vote(1, observer(200)).unwrap_err();
-    assert!(matches!(refused, Refusal::Full { found: 16, .. }), "{refused}");
+    assert!(
+        matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
+        "{refused}"
+    );
     // On the same subjects there is room.
     scene.vote(1, observer(100)).unwrap();
     scene.now.height += 1_001;
@@ -240,10 +247,10 @@ fn a_vote_expires_by_blocks_and_by_time() {
         scene.vote(2, observer(9)).unwrap();
         scene.now.height += blocks;
         scene.now.unix_ms += ms;
-        assert_eq!(scene.vote(3, observer(9)), Ok(Outcome::Recorded));
+        assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
         // Voting again is allowed.
         scene.vote(1, observer(9)).unwrap();
-        assert_eq!(scene.vote(2, observer(9)), Ok(Outcome::Passed));
+        assert_eq!(scene.vote(2, observer(9)), Ok(GovernanceOutcome::Passed));
     }
 }
 
@@ -257,7 +264,7 @@ fn a_vote_counts_to_its_last_block_and_its_last_millisecond() {
         scene.now.unix_ms += ms;
         assert_eq!(
             scene.vote(3, observer(9)),
-            Ok(Outcome::Passed),
+            Ok(GovernanceOutcome::Passed),
             "{blocks} blocks, {ms} ms"
         );
     }
@@ -268,14 +275,14 @@ fn change_id_depends_on_every_part_but_not_on_vote_order() {
     let scene = Scene::new(4, 4);
     let first = scene.group.change(&observer(9), false);
     let mut all = vec![scene.group.id_of(&first)];
-    let seal = Wish::Role(node(9), Role::Sealer);
+    let seal = ChangeRequest::Role(node(9), Role::Sealer);
     let others = [
         Change {
-            wish: observer(8),
+            request: observer(8),
             ..first.clone()
         },
         Change {
-            wish: seal,
+            request: seal,
             ..first.clone()
         },
         Change {
@@ -314,11 +321,14 @@ fn change_id_depends_on_every_part_but_not_on_vote_order() {
 #[test]
 fn tally_uses_current_weights() {
     let mut scene = Scene::new(4, 4);
-    scene.agree(&Wish::Weight(account(1), 4));
+    scene.agree(&ChangeRequest::Weight(account(1), 4));
     // Four of seven.
-    assert_eq!(scene.vote(1, observer(9)), Ok(Outcome::Passed));
-    assert_eq!(scene.vote(1, Wish::Weight(account(1), 1)), Ok(Outcome::Passed));
-    assert_eq!(scene.vote(1, observer(8)), Ok(Outcome::Recorded));
+    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(
+        scene.vote(1, ChangeRequest::Weight(account(1), 1)),
+        Ok(GovernanceOutcome::Passed)
+    );
+    assert_eq!(scene.vote(1, observer(8)), Ok(GovernanceOutcome::Recorded));
     assert_eq!(
         scene
             .group
@@ -334,36 +344,39 @@ fn a_committee_change_voids_all_open_votes_and_every_identity() {
     let id = scene.group.id_of(&change);
     scene.vote(1, observer(9)).unwrap();
     scene.vote(2, observer(9)).unwrap();
-    scene.vote(4, Wish::Threshold(60)).unwrap();
-    scene.agree(&Wish::Weight(account(7), 1));
+    scene.vote(4, ChangeRequest::Threshold(60)).unwrap();
+    scene.agree(&ChangeRequest::Weight(account(7), 1));
     assert_eq!(scene.group.epoch(), 1);
     assert!(scene.group.votes().is_empty());
-    assert_eq!(scene.vote(3, observer(9)), Ok(Outcome::Recorded));
+    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
     assert_ne!(scene.group.id_of(&change), id);
 }
 
 #[test]
 fn a_seat_that_goes_has_no_voice() {
     let mut scene = Scene::new(4, 4);
-    scene.agree(&Wish::Weight(account(4), 0));
-    assert_eq!(scene.vote(4, observer(9)), Err(Refusal::NoSeat(account(4))));
+    scene.agree(&ChangeRequest::Weight(account(4), 0));
+    assert_eq!(scene.vote(4, observer(9)), Err(GovernanceRefusal::NoSeat(account(4))));
 }
 
 #[test]
 fn the_last_seat_stays() {
     let mut scene = Scene::new(4, 1);
-    assert_eq!(scene.vote(1, Wish::Weight(account(1), 0)), Err(Refusal::LastSeat));
+    assert_eq!(
+        scene.vote(1, ChangeRequest::Weight(account(1), 0)),
+        Err(GovernanceRefusal::LastSeat)
+    );
 }
 
 #[test]
 fn a_threshold_below_half_is_refused() {
     let mut scene = Scene::new(4, 4);
     for percent in [0, 49, 100] {
-        let refused = scene.vote(1, Wish::Threshold(percent)).unwrap_err();
+        let refused = scene.vote(1, ChangeRequest::Threshold(percent)).unwrap_err();
         assert_eq!(refused.code(), -52_003, "{refused}");
     }
     scene.vote(4, observer(9)).unwrap();
-    scene.agree(&Wish::Threshold(80));
+    scene.agree(&ChangeRequest::Threshold(80));
     assert_eq!(scene.group.threshold(), 80);
     assert_eq!(
         (scene.group.epoch(), scene.group.votes().len()),
@@ -371,15 +384,15 @@ fn a_threshold_below_half_is_refused() {
         "it is a change of the committee"
     );
     for seat in 1..=3 {
-        assert_eq!(scene.vote(seat, observer(9)), Ok(Outcome::Recorded));
+        assert_eq!(scene.vote(seat, observer(9)), Ok(GovernanceOutcome::Recorded));
     }
-    assert_eq!(scene.vote(4, observer(9)), Ok(Outcome::Passed));
+    assert_eq!(scene.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn system_configuration_is_voted_on_and_written_in_one_way() {
     let mut scene = Scene::new(4, 4);
-    let set = |key: &str, value: &str| Wish::Config(key.to_owned(), value.to_owned());
+    let set = |key: &str, value: &str| ChangeRequest::Config(key.to_owned(), value.to_owned());
     for (key, value) in [
         ("tx_count_limit", "0"),
         ("tx_count_limit", "0100"),
@@ -405,7 +418,7 @@ fn voted_settings_override_genesis_from_the_next_block() {
     let genesis = SystemConfig::from(&genesis(4, 4));
     assert_eq!(scene.group.system_config(&genesis), genesis);
     assert_eq!(scene.group.setting("tx_gas_limit"), None);
-    let set = |key: &str, value: &str| Wish::Config(key.to_owned(), value.to_owned());
+    let set = |key: &str, value: &str| ChangeRequest::Config(key.to_owned(), value.to_owned());
     scene.agree(&set("tx_count_limit", "7"));
     scene.agree(&set("consensus_timeout", "5"));
     let expected = SystemConfig {
@@ -418,15 +431,24 @@ fn voted_settings_override_genesis_from_the_next_block() {
     assert_eq!((setting.value.as_str(), setting.since), ("7", scene.now.height + 1));
     assert_eq!(expected.text("consensus_timeout").unwrap(), "5");
     assert_eq!(expected.text("colour"), None);
-    assert_eq!(scene.vote(1, set("tx_count_limit", "7")), Err(Refusal::NoChange));
+    assert_eq!(
+        scene.vote(1, set("tx_count_limit", "7")),
+        Err(GovernanceRefusal::NoChange)
+    );
 }
 
 #[test]
 fn any_account_acts_but_gets_no_seat_without_a_committee() {
     let mut scene = Scene::new(4, 0);
-    assert_eq!(scene.vote(9, observer(9)), Ok(Outcome::Passed));
-    assert_eq!(scene.vote(9, Wish::Weight(account(9), 1)), Err(Refusal::NoCommittee));
-    assert_eq!(scene.vote(9, Wish::Threshold(60)), Err(Refusal::NoCommittee));
+    assert_eq!(scene.vote(9, observer(9)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(
+        scene.vote(9, ChangeRequest::Weight(account(9), 1)),
+        Err(GovernanceRefusal::NoCommittee)
+    );
+    assert_eq!(
+        scene.vote(9, ChangeRequest::Threshold(60)),
+        Err(GovernanceRefusal::NoCommittee)
+    );
 }
 
 #[test]
@@ -436,10 +458,13 @@ fn an_account_cannot_open_votes_without_end() {
         scene.vote(1, observer(number)).unwrap();
     }
     let refused = scene.vote(1, observer(200)).unwrap_err();
-    assert!(matches!(refused, Refusal::Full { found: 16, .. }), "{refused}");
+    assert!(
+        matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
+        "{refused}"
+    );
     // Others still can, and it can still say otherwise about what it has voted on.
     scene.vote(2, observer(200)).unwrap();
-    scene.vote(1, Wish::Role(node(100), Role::Sealer)).unwrap();
+    scene.vote(1, ChangeRequest::Role(node(100), Role::Sealer)).unwrap();
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
 
 use super::recent::Recent;
-use super::{Head, Inner, Ledger, Prepared, StoredBlock};
+use super::{Head, Inner, Ledger, PreparedState, StoredBlock};
 use crate::error::During;
 use crate::records::{BodyRecord, HeadRecord, StoredHeader, StoredReceipt, encode_sealers};
 use crate::storage::{Batch, Column};
@@ -14,7 +14,7 @@ use crate::{LedgerError, keys};
 
 /// A decided block with all that belongs to it.
 #[derive(Clone, Debug)]
-pub struct Committed {
+pub struct BlockCommit {
     /// The block; its parent is the head.
     pub block: Arc<Block>,
     pub hash: B256,
@@ -23,7 +23,7 @@ pub struct Committed {
     /// The senders, in the order of the transactions.
     pub senders: Vec<Address>,
     /// The state after it.
-    pub prepared: Prepared,
+    pub prepared: PreparedState,
     /// The proof that a quorum decided for it. It is stored as it is; checking it is consensus' work.
     pub certificate: CommitCertificate,
     /// The sealers of the next height, whose hash the block's section carries.
@@ -35,7 +35,7 @@ pub struct Committed {
 impl Ledger {
     /// Writes a block. When this returns, the block is durable and is the head. After a failed write the ledger takes
     /// no more blocks until it is opened again: what is on disk is unknown until then.
-    pub fn commit(&self, committed: Committed) -> Result<Arc<Head>, LedgerError> {
+    pub fn commit(&self, committed: BlockCommit) -> Result<Arc<Head>, LedgerError> {
         let mut failed = self.inner.commits.lock();
         if let Some(why) = failed.as_ref() {
             return Err(LedgerError::Halted(why.clone()));
@@ -158,11 +158,11 @@ pub(super) fn write_head(batch: &mut Batch, head: &Head, sealers_changed: bool) 
 }
 
 /// Everything that must fit before a byte is written.
-fn check(inner: &Inner, parent: &Head, committed: &Committed) -> Result<(), LedgerError> {
+fn check(inner: &Inner, parent: &Head, committed: &BlockCommit) -> Result<(), LedgerError> {
     let (block, layer) = (&committed.block, committed.prepared.layer());
     let height = block.height();
-    let misfit = |what, found: String, expected: String| {
-        Err(LedgerError::Misfit {
+    let mismatch = |what, found: String, expected: String| {
+        Err(LedgerError::Mismatch {
             height,
             what,
             found,
@@ -170,10 +170,10 @@ fn check(inner: &Inner, parent: &Head, committed: &Committed) -> Result<(), Ledg
         })
     };
     if height != parent.height + 1 {
-        return misfit("its height", height.to_string(), (parent.height + 1).to_string());
+        return mismatch("its height", height.to_string(), (parent.height + 1).to_string());
     }
     if layer.height != height {
-        return misfit(
+        return mismatch(
             "the height of its prepared state",
             layer.height.to_string(),
             height.to_string(),
@@ -185,12 +185,12 @@ fn check(inner: &Inner, parent: &Head, committed: &Committed) -> Result<(), Ledg
         ("the number of its senders", committed.senders.len()),
     ] {
         if found != transactions {
-            return misfit(what, found.to_string(), transactions.to_string());
+            return mismatch(what, found.to_string(), transactions.to_string());
         }
     }
     let section = block.section.hash(inner.hash);
     if block.header.extra_data[..] != section[..] {
-        return misfit(
+        return mismatch(
             "its extraData",
             block.header.extra_data.to_string(),
             section.to_string(),
@@ -214,7 +214,7 @@ fn check(inner: &Inner, parent: &Head, committed: &Committed) -> Result<(), Ledg
         ),
     ];
     match hashes.into_iter().find(|(_, found, expected)| found != expected) {
-        Some((what, found, expected)) => misfit(what, found.to_string(), expected.to_string()),
+        Some((what, found, expected)) => mismatch(what, found.to_string(), expected.to_string()),
         None => Ok(()),
     }
 }

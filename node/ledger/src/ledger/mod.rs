@@ -20,10 +20,10 @@ use crate::state::{StateCache, StateHasher};
 use crate::storage::Storage;
 use recent::RecentBlocks;
 
-pub use commit::Committed;
+pub use commit::BlockCommit;
 pub use logs::{LogEntry, LogFilter, LogQuery};
-pub use open::{OpenOptions, Opened};
-pub use prepare::Prepared;
+pub use open::{OpenOptions, OpenedLedger};
+pub use prepare::PreparedState;
 pub use proof::{AccountProof, SlotProof};
 pub use read::StoredBlock;
 

@@ -27,7 +27,7 @@ const CHECKED_AT_OPEN: u64 = 128;
 
 /// An open ledger.
 #[derive(Debug)]
-pub struct Opened {
+pub struct OpenedLedger {
     pub ledger: Ledger,
     /// Where the genesis it was opened with differs from block 0's, which holds (left: block 0, right: the file).
     /// Anything here is an alarm.
@@ -62,7 +62,7 @@ impl Ledger {
         identity: NodeId,
         suite: Arc<dyn Suite>,
         engine: &dyn Engine,
-    ) -> Result<Opened, OpenError> {
+    ) -> Result<OpenedLedger, OpenError> {
         std::fs::create_dir_all(folder).map_err(|error| folder_error(folder, &error))?;
         let storage = engine.open(folder).map_err(|source| OpenError::Storage {
             folder: folder.into(),
@@ -81,7 +81,7 @@ impl Ledger {
         identity: NodeId,
         suite: Arc<dyn Suite>,
         options: OpenOptions,
-    ) -> Result<Opened, OpenError> {
+    ) -> Result<OpenedLedger, OpenError> {
         let hash = suite.hash_fn();
         let found = format::check(storage.as_ref(), folder)?;
         let damaged = |source| OpenError::Damaged {
@@ -91,7 +91,7 @@ impl Ledger {
         if found == Found::Nothing {
             let inner = Inner::new(storage, genesis.clone(), suite, options, placeholder(genesis, hash));
             let ledger = inner.create(identity, genesis_changes).map_err(damaged)?;
-            return Ok(Opened {
+            return Ok(OpenedLedger {
                 ledger,
                 genesis_differences: Vec::new(),
             });
@@ -104,7 +104,7 @@ impl Ledger {
         if let Some(hasher) = &inner.hasher {
             hasher.start(inner.head.read().height);
         }
-        Ok(Opened {
+        Ok(OpenedLedger {
             ledger: Self { inner: Arc::new(inner) },
             genesis_differences,
         })

@@ -11,13 +11,13 @@ use crate::state::{Layer, LayeredNodes, StateAt, net_changes, state_digest, trie
 
 /// A candidate block's state: its root, and all that committing it will write. Several may coexist; cloning shares.
 #[derive(Clone, Debug)]
-pub struct Prepared {
+pub struct PreparedState {
     layer: Arc<Layer>,
     /// Candidates between the head and this one, oldest first.
     above: Vec<Arc<Layer>>,
 }
 
-impl Prepared {
+impl PreparedState {
     /// The height it is for.
     pub fn height(&self) -> u64 {
         self.layer.height
@@ -40,10 +40,10 @@ impl Ledger {
     /// [`LedgerError::Stale`] when another block was committed meanwhile.
     pub fn prepare(
         &self,
-        parent: Option<&Prepared>,
+        parent: Option<&PreparedState>,
         protocol_version: u32,
         changes: &ChangeSet,
-    ) -> Result<Prepared, LedgerError> {
+    ) -> Result<PreparedState, LedgerError> {
         let head = self.head();
         let above = unstored(&head, parent)?;
         let stored = StateAt::new(self.inner.clone(), head.height);
@@ -54,7 +54,7 @@ impl Ledger {
             .map_or_else(|| head.state_root(), |parent| parent.state_root);
         self.inner.finish(&mut layer, &above, protocol_version)?;
         match self.head().height {
-            now if now == head.height => Ok(Prepared {
+            now if now == head.height => Ok(PreparedState {
                 layer: Arc::new(layer),
                 above,
             }),
@@ -96,7 +96,7 @@ impl Inner {
 }
 
 /// The candidates up to `parent` that are not committed yet. They must stand on the head without a gap.
-fn unstored(head: &Head, parent: Option<&Prepared>) -> Result<Vec<Arc<Layer>>, LedgerError> {
+fn unstored(head: &Head, parent: Option<&PreparedState>) -> Result<Vec<Arc<Layer>>, LedgerError> {
     let Some(parent) = parent else { return Ok(Vec::new()) };
     let stale = || LedgerError::Stale {
         base: parent.height(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_types::transaction::Transaction;
-use althing_types::{Address, B256, Block, Bytes, CommitCertificate, Recovered, SealerSet, U256, fisco};
+use althing_types::{Address, B256, Block, Bytes, CommitCertificate, RecoveredTransaction, SealerSet, U256, fisco};
 
 use super::recent::Recent;
 use super::{Inner, Ledger};
@@ -104,10 +104,10 @@ impl Ledger {
     }
 
     /// A transaction with its sender; none when there is no such block or index.
-    pub fn transaction(&self, height: u64, index: u32) -> Result<Option<Recovered>, LedgerError> {
+    pub fn transaction(&self, height: u64, index: u32) -> Result<Option<RecoveredTransaction>, LedgerError> {
         let recovered = |transaction: &Arc<Transaction>, sender: &Address| {
             let (transaction, sender) = (transaction.clone(), *sender);
-            Recovered { transaction, sender }
+            RecoveredTransaction { transaction, sender }
         };
         let at = index as usize;
         if let Some(Recent { block: stored, .. }) = self.recent(height) {

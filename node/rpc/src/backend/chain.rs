@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use althing_types::{Account, Address, B256, Block, Bytes, Header, Log, Receipt, Recovered, U256};
+use althing_types::{Account, Address, B256, Block, Bytes, Header, Log, Receipt, RecoveredTransaction, U256};
 
 /// A committed block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub struct TransactionLocation {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MinedTransaction {
     /// The transaction and who signed it.
-    pub recovered: Recovered,
+    pub recovered: RecoveredTransaction,
     /// Its place.
     pub location: TransactionLocation,
 }

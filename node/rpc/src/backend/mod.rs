@@ -14,7 +14,9 @@ mod status;
 
 use std::sync::Arc;
 
-use althing_types::{Account, Address, B256, Bytes, CommitCertificate, GroupId, NodeId, Receipt, Recovered, U256};
+use althing_types::{
+    Account, Address, B256, Bytes, CommitCertificate, GroupId, NodeId, Receipt, RecoveredTransaction, U256,
+};
 use tokio::sync::broadcast;
 
 pub use call::{
@@ -165,7 +167,7 @@ pub trait GroupBackend: Send + Sync {
     /// numbers take turns.
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>>;
     /// A transaction of the pool; visible as soon as [`Self::submit`] returned its hash. Cheap.
-    fn pending_transaction(&self, hash: &B256) -> Option<Recovered>;
+    fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction>;
     /// Whether the pool dropped this transaction lately because it had waited too long. Cheap.
     fn has_expired(&self, _hash: &B256) -> bool {
         false

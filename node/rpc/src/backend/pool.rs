@@ -1,6 +1,6 @@
 //! The pool: what is in it, and why it refuses.
 
-use althing_types::{Recovered, U256};
+use althing_types::{RecoveredTransaction, U256};
 
 /// Why the pool refused a transaction.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -108,7 +108,7 @@ pub struct PoolStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PoolContent {
     /// Transactions that could be included now.
-    pub pending: Vec<Recovered>,
+    pub pending: Vec<RecoveredTransaction>,
     /// Transactions that wait for an earlier nonce.
-    pub queued: Vec<Recovered>,
+    pub queued: Vec<RecoveredTransaction>,
 }

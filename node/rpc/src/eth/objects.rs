@@ -4,7 +4,7 @@
 use alloy_consensus::{EMPTY_OMMER_ROOT_HASH, Header, Transaction as _, TxEnvelope, Typed2718};
 use alloy_rlp::Encodable;
 use althing_types::transaction::Envelope;
-use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, Recovered, U256};
+use althing_types::{Address, B256, Bloom, Bytes, FiscoTransaction, Log, Receipt, RecoveredTransaction, U256};
 use serde::Serialize;
 
 use crate::backend::{BlockView, LogEntry, MinedReceipt, TransactionLocation};
@@ -174,7 +174,7 @@ pub(crate) struct TransactionObject<'a> {
 
 impl<'a> TransactionObject<'a> {
     /// A transaction of the pool, or one with its place.
-    pub(crate) fn new(recovered: &'a Recovered, location: Option<TransactionLocation>) -> Self {
+    pub(crate) fn new(recovered: &'a RecoveredTransaction, location: Option<TransactionLocation>) -> Self {
         Self::build(&recovered.transaction, recovered.sender, location)
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use alloy_consensus::Transaction as _;
 use althing_types::transaction::Envelope;
-use althing_types::{Address, Recovered, U256};
+use althing_types::{Address, RecoveredTransaction, U256};
 use serde::{Serialize, Serializer};
 
 use crate::eth::objects::TransactionObject;
@@ -35,7 +35,7 @@ type ByNonce<T> = BTreeMap<Number, T>;
 struct Number(U256);
 
 impl Number {
-    fn of(recovered: &Recovered) -> Self {
+    fn of(recovered: &RecoveredTransaction) -> Self {
         Self(match recovered.transaction.envelope() {
             Envelope::Ethereum(envelope) => U256::from(envelope.nonce()),
             Envelope::Fisco(fisco) => fisco.request.random_id,
@@ -49,7 +49,7 @@ impl Serialize for Number {
     }
 }
 
-fn by_sender<'a, T>(list: &'a [Recovered], show: fn(&'a Recovered) -> T) -> BySender<T> {
+fn by_sender<'a, T>(list: &'a [RecoveredTransaction], show: fn(&'a RecoveredTransaction) -> T) -> BySender<T> {
     let mut senders = BySender::new();
     for recovered in list {
         senders
@@ -60,7 +60,7 @@ fn by_sender<'a, T>(list: &'a [Recovered], show: fn(&'a Recovered) -> T) -> BySe
     senders
 }
 
-fn object(recovered: &Recovered) -> TransactionObject<'_> {
+fn object(recovered: &RecoveredTransaction) -> TransactionObject<'_> {
     TransactionObject::new(recovered, None)
 }
 
@@ -95,7 +95,7 @@ pub(super) fn inspect(call: &Call<'_>) -> Answer {
     })
 }
 
-fn line(recovered: &Recovered) -> String {
+fn line(recovered: &RecoveredTransaction) -> String {
     let transaction = &recovered.transaction;
     let to = transaction
         .to()

@@ -1,6 +1,6 @@
 //! Transactions and receipts.
 
-use althing_types::{B256, Bytes, Recovered};
+use althing_types::{B256, Bytes, RecoveredTransaction};
 
 use crate::backend::TransactionLocation;
 use crate::error::RpcError;
@@ -10,7 +10,7 @@ use crate::session::{Answer, Call};
 use crate::types::Quantity;
 
 /// The transaction that a call names by its hash, with its place in a block; without one while it waits in the pool.
-fn find(call: &Call<'_>) -> Result<Option<(Recovered, Option<TransactionLocation>)>, RpcError> {
+fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<TransactionLocation>)>, RpcError> {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
     // The pool first: a transaction leaves it only after its block can be read.

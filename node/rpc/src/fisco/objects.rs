@@ -2,7 +2,9 @@
 
 use alloy_consensus::{Transaction as _, TxEnvelope};
 use althing_types::transaction::Envelope;
-use althing_types::{Address, B256, Bloom, Bytes, CommitCertificate, FiscoTransaction, NodeId, Recovered, U256};
+use althing_types::{
+    Address, B256, Bloom, Bytes, CommitCertificate, FiscoTransaction, NodeId, RecoveredTransaction, U256,
+};
 use serde::Serialize;
 
 use crate::backend::{BlockView, GroupInfo, MinedReceipt, TransactionLocation};
@@ -159,7 +161,11 @@ impl Signature {
 
 impl<'a> TransactionObject<'a> {
     /// A transaction of the pool, or one with its place.
-    pub(super) fn new(recovered: &'a Recovered, location: Option<TransactionLocation>, info: &GroupInfo) -> Self {
+    pub(super) fn new(
+        recovered: &'a RecoveredTransaction,
+        location: Option<TransactionLocation>,
+        info: &GroupInfo,
+    ) -> Self {
         Self::build(&recovered.transaction, recovered.sender, location, info)
     }
 

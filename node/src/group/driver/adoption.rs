@@ -122,7 +122,7 @@ impl Driver {
         self.vote_log.sync()?;
         let group = self.context.ledger.genesis().group_id;
         info!(
-            %group, height = adopted.recovery.decides(), digest = %adopted.digest, sealers = adopted.recovery.sealers.len(),
+            %group, height = adopted.recovery.recovered_height(), digest = %adopted.digest, sealers = adopted.recovery.sealers.len(),
             "group {group} goes on by its committee's recovery"
         );
         self.recovery.adopted = Some(adopted);

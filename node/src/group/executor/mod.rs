@@ -11,9 +11,9 @@ use std::time::Instant;
 
 use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Protocol, Slot};
 use althing_crypto::Suite;
-use althing_ledger::{Committed, Ledger};
+use althing_ledger::{BlockCommit, Ledger};
 use althing_rpc::backend::GroupEvent;
-use althing_types::{B256, Block, CommitCertificate, NodeId, Recovered};
+use althing_types::{B256, Block, CommitCertificate, NodeId, RecoveredTransaction};
 use crossbeam_channel::{Receiver, Sender};
 use tokio::sync::broadcast;
 use tracing::{debug, info, warn};
@@ -244,7 +244,7 @@ impl Executor {
     }
 
     /// The senders of a block: from the pool where it knows the transaction, recovered in parallel where not.
-    fn senders(&self, block: &Block) -> Result<Vec<Recovered>, AssembleError> {
+    fn senders(&self, block: &Block) -> Result<Vec<RecoveredTransaction>, AssembleError> {
         let context = &self.context;
         let known = context
             .pool
@@ -260,7 +260,7 @@ impl Executor {
         let mut result = Vec::with_capacity(block.transactions.len());
         for (transaction, sender) in block.transactions.iter().zip(known) {
             result.push(match sender {
-                Some(sender) => Recovered {
+                Some(sender) => RecoveredTransaction {
                     transaction: Arc::clone(transaction),
                     sender,
                 },
@@ -323,7 +323,7 @@ impl Executor {
         let transactions = block.transactions.len();
         let limits = self.context.assembler.active_config().limits();
         let costs = costs_of(&block, &senders, &executed, seconds, &limits);
-        let committed = Committed {
+        let committed = BlockCommit {
             block,
             hash,
             receipts: executed.receipts,

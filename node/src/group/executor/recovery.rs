@@ -1,7 +1,7 @@
 //! The executor's part of a recovery: the blocks that it builds, votes for and accepts from peers at the recovered height.
 
 use althing_consensus::Slot;
-use althing_types::{B256, Block, Recovered};
+use althing_types::{B256, Block, RecoveredTransaction};
 use tracing::warn;
 
 use super::Executor;
@@ -18,7 +18,7 @@ impl Executor {
     }
 
     /// The transaction that records a recovery, where the next block has to.
-    pub(super) fn first(&self, slot: Slot) -> Option<Recovered> {
+    pub(super) fn first(&self, slot: Slot) -> Option<RecoveredTransaction> {
         let context = &self.context;
         let made = recording(
             &self.required_recovery()?.recovery,

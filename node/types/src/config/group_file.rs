@@ -2,14 +2,14 @@
 
 use super::ConfigError;
 use super::group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
-use super::syntax::{Syntax, boolean, choice, number};
-use super::table::{File, Rows, Section, Setting};
+use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
+use crate::ini_file::syntax::{Syntax, boolean, choice, number};
 use crate::ini_file::{IniFile, IniWriter};
 
 /// Reads a `group.N.ini`; `file_name` is for errors only.
 pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, ConfigError> {
     let (mut file, mut config) = (IniFile::parse(file_name, text)?, GroupConfig::default());
-    sections(&mut File::Read(&mut file), &mut config)?;
+    sections(&mut FileVisitor::Read(&mut file), &mut config)?;
     file.finish()?;
     Ok(config)
 }
@@ -18,18 +18,18 @@ pub fn parse_group_config(file_name: &str, text: &str) -> Result<GroupConfig, Co
 pub fn render_group_config(config: &GroupConfig) -> String {
     let mut writer = IniWriter::default();
     // Only a free text can be unwritable, and this file has none.
-    let _ = sections(&mut File::Write(&mut writer), &mut config.clone());
+    let _ = sections(&mut FileVisitor::Write(&mut writer), &mut config.clone());
     writer.finish()
 }
 
 /// The keys of `group.N.ini`.
 pub fn group_settings() -> Vec<Setting> {
     let mut settings = vec![];
-    let _ = sections(&mut File::Describe(&mut settings), &mut GroupConfig::default());
+    let _ = sections(&mut FileVisitor::Describe(&mut settings), &mut GroupConfig::default());
     settings
 }
 
-fn sections(file: &mut File<'_>, c: &mut GroupConfig) -> Rows {
+fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
     file.section(&["consensus"], |s| consensus(s, c))?;
     file.section(&["storage"], |s| storage(s, c))?;
     file.section(&["tx_pool", "txpool"], |s| tx_pool(s, &mut c.tx_pool))?;
@@ -43,7 +43,7 @@ fn sections(file: &mut File<'_>, c: &mut GroupConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn consensus(s: &mut Section<'_>, c: &mut GroupConfig) -> Rows {
+fn consensus(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.value("min_block_generation_time", &mut c.min_block_generation_ms, number(0..=60_000), "Milliseconds between blocks that are not full.")?;
     s.ignored(&[
         "ttl", "enable_dynamic_block_size", "block_size_increase_ratio", "enable_ttl_optimization", "enable_prepare_with_txsHash",
@@ -53,7 +53,7 @@ fn consensus(s: &mut Section<'_>, c: &mut GroupConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn storage(s: &mut Section<'_>, c: &mut GroupConfig) -> Rows {
+fn storage(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.value("type", &mut c.storage, choice(StorageEngine::NAMES), "The storage engine.")?;
     s.value("max_capacity", &mut c.storage_cache_mb, number(1..=65_536), "MiB of cache. The groups of a node share the largest.")?;
     s.ignored(&[
@@ -64,7 +64,7 @@ fn storage(s: &mut Section<'_>, c: &mut GroupConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn tx_pool(s: &mut Section<'_>, c: &mut TxPoolConfig) -> Rows {
+fn tx_pool(s: &mut SectionVisitor<'_>, c: &mut TxPoolConfig) -> Rows {
     s.value("limit", &mut c.limit, number(1..=10_000_000), "Waiting transactions.")?;
     s.value("memory_limit", &mut c.memory_mb, number(1..=65_536), "MiB of waiting transactions.")?;
     s.value("txs_expiration_time", &mut c.expiration_seconds, number(1..=604_800), "Seconds until a waiting transaction is dropped.")?;
@@ -73,7 +73,7 @@ fn tx_pool(s: &mut Section<'_>, c: &mut TxPoolConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn sync(s: &mut Section<'_>, c: &mut SyncConfig) -> Rows {
+fn sync(s: &mut SectionVisitor<'_>, c: &mut SyncConfig) -> Rows {
     s.value("allow_free_node", &mut c.allow_free_node, boolean(), "Send blocks, transactions and votes to peers outside the group too.")?;
     s.fixed("max_block_sync_memory_size", "512")?;
     s.fixed("idle_wait_ms", "200")?;
@@ -84,13 +84,13 @@ fn sync(s: &mut Section<'_>, c: &mut SyncConfig) -> Rows {
 }
 
 /// FISCO's files have this section and the next without keys. A key asks for a protection that the node lacks, so it must not pass silently.
-pub(super) fn flow_control(s: &mut Section<'_>) -> Rows {
+pub(super) fn flow_control(s: &mut SectionVisitor<'_>) -> Rows {
     let accepted = "none: this limit is not implemented. Remove the key; docs/limits.md has the limits in force";
     s.value("limit_req", &mut None, refused(accepted).optional(), "")?;
     s.value("outgoing_bandwidth_limit", &mut None, refused(accepted).optional(), "")
 }
 
-fn sdk_allowlist(s: &mut Section<'_>) -> Rows {
+fn sdk_allowlist(s: &mut SectionVisitor<'_>) -> Rows {
     let accepted = "none: this list is not implemented. Remove the key; docs/security.md says how to restrict clients";
     s.list("public_key", &mut vec![], refused(accepted), "")
 }

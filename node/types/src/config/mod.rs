@@ -11,7 +11,6 @@ mod node;
 mod node_file;
 mod nodes_json;
 mod ports;
-mod syntax;
 mod table;
 
 pub use address::{PeerAddress, PeerAddressError};

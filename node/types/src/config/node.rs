@@ -16,7 +16,7 @@ pub struct NodeConfig {
     pub p2p: P2pConfig,
     /// `[metrics]`: where `/metrics`, `/livez` and `/readyz` are served.
     pub metrics: MetricsConfig,
-    /// `[certificate_blacklist]`: who is refused, before the whitelist is asked.
+    /// `[certificate_blacklist]`: refused peers; it overrides the whitelist.
     pub blacklist: Blacklist,
     /// `[certificate_whitelist]`: when not empty, only these nodes are admitted.
     pub whitelist: BTreeSet<NodeId>,
@@ -100,10 +100,10 @@ pub struct RpcTls {
 /// Whether clients of a TLS listener show a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum ClientAuth {
-    /// `required`: who shows none is not served.
+    /// `required`: a client without one is not served.
     #[default]
     Required,
-    /// `optional`: who shows none reads and submits, and administers nothing.
+    /// `optional`: a client without one reads and submits, and administers nothing.
     Optional,
 }
 
@@ -114,7 +114,7 @@ pub struct P2pConfig {
     pub listen_ip: IpAddr,
     /// `listen_port`.
     pub listen_port: u16,
-    /// `node.N`: who is dialled, besides those in `nodes.json`.
+    /// `node.N`: the peers to dial, besides those in `nodes.json`.
     pub nodes: Vec<PeerAddress>,
     /// `nodes_path`: the folder of the peer list.
     pub nodes_path: String,
@@ -314,7 +314,7 @@ pub enum LogLevel {
     Warning,
     /// Informational messages.
     Info,
-    /// How it happens.
+    /// Details for debugging.
     Debug,
     /// Every step.
     Trace,

@@ -8,10 +8,10 @@ use super::node::{
     Blacklist, ClientAuth, GroupPaths, LogConfig, LogFormat, LogLevel, MetricsConfig, NetworkSecurity, NodeConfig,
     P2pConfig, RpcConfig, RpcTls,
 };
-use super::syntax::{Syntax, boolean, choice, number, parsed};
-use super::table::{File, Rows, Section, Setting};
+use super::table::{FileVisitor, Rows, SectionVisitor, Setting};
 use crate::GroupId;
 use crate::genesis::{CHAIN_IDS, Cryptography};
+use crate::ini_file::syntax::{Syntax, boolean, choice, number, parsed};
 use crate::ini_file::{IniFile, IniWriter};
 
 const NODE_ID: &str = "a nodeID of 128 hex digits";
@@ -28,7 +28,7 @@ const LEVELS: &[(&str, LogLevel)] = &[
 pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, ConfigError> {
     let mut file = IniFile::parse(file_name, text)?;
     let (mut config, mut tls) = (NodeConfig::default(), TlsKeys::default());
-    sections(&mut File::Read(&mut file), &mut config, &mut tls)?;
+    sections(&mut FileVisitor::Read(&mut file), &mut config, &mut tls)?;
     file.finish()?;
     config.rpc.tls = tls.check().map_err(|what| ConfigError::Rule {
         file: file_name.to_owned(),
@@ -41,7 +41,7 @@ pub fn parse_node_config(file_name: &str, text: &str) -> Result<NodeConfig, Conf
 pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
     let mut writer = IniWriter::default();
     let mut tls = config.rpc.tls.clone().map(TlsKeys::of).unwrap_or_default();
-    sections(&mut File::Write(&mut writer), &mut config.clone(), &mut tls)?;
+    sections(&mut FileVisitor::Write(&mut writer), &mut config.clone(), &mut tls)?;
     Ok(writer.finish())
 }
 
@@ -49,14 +49,14 @@ pub fn render_node_config(config: &NodeConfig) -> Result<String, ConfigError> {
 pub fn node_settings() -> Vec<Setting> {
     let mut settings = vec![];
     let _ = sections(
-        &mut File::Describe(&mut settings),
+        &mut FileVisitor::Describe(&mut settings),
         &mut NodeConfig::default(),
         &mut TlsKeys::default(),
     );
     settings
 }
 
-fn sections(file: &mut File<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -> Rows {
+fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -> Rows {
     file.section(&["rpc"], |s| rpc(s, &mut c.rpc, tls))?;
     file.section(&["p2p"], |s| p2p(s, &mut c.p2p))?;
     file.section(&["metrics"], |s| metrics(s, &mut c.metrics))?;
@@ -81,7 +81,7 @@ fn sections(file: &mut File<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -> Rows 
 }
 
 /// The edition gives the default names of key files. FISCO's older files name no edition, and then the key's name tells it.
-fn edition(file: &mut File<'_>, c: &mut NodeConfig) -> Rows {
+fn edition(file: &mut FileVisitor<'_>, c: &mut NodeConfig) -> Rows {
     let mut is_sm = (!file.is_read()).then(|| c.chain.cryptography.sm_crypto());
     file.section(&["chain"], |s| {
         s.value(
@@ -102,7 +102,7 @@ fn edition(file: &mut File<'_>, c: &mut NodeConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn rpc(s: &mut Section<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
+fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
     let mut both = None;
     s.value("listen_ip", &mut both, ip().optional(), "FISCO's older key for both addresses.")?;
     if let Some(address) = both {
@@ -131,7 +131,7 @@ fn rpc(s: &mut Section<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
 }
 
 #[rustfmt::skip]
-fn p2p(s: &mut Section<'_>, c: &mut P2pConfig) -> Rows {
+fn p2p(s: &mut SectionVisitor<'_>, c: &mut P2pConfig) -> Rows {
     s.value("listen_ip", &mut c.listen_ip, ip(), "The address for peers.")?;
     s.value("listen_port", &mut c.listen_port, port(), "The port for peers.")?;
     s.text("nodes_path", &mut c.nodes_path, "The folder of `nodes_file`.")?;
@@ -143,27 +143,27 @@ fn p2p(s: &mut Section<'_>, c: &mut P2pConfig) -> Rows {
 }
 
 #[rustfmt::skip]
-fn metrics(s: &mut Section<'_>, c: &mut MetricsConfig) -> Rows {
+fn metrics(s: &mut SectionVisitor<'_>, c: &mut MetricsConfig) -> Rows {
     s.value("listen_ip", &mut c.listen_ip, ip(), "The address of metrics and probes.")?;
     s.value("listen_port", &mut c.listen_port, port(), "The port of metrics and probes.")
 }
 
 #[rustfmt::skip]
-fn blacklist(s: &mut Section<'_>, c: &mut Blacklist) -> Rows {
+fn blacklist(s: &mut SectionVisitor<'_>, c: &mut Blacklist) -> Rows {
     s.list("crl", &mut c.node_ids, parsed(NODE_ID), "Refused nodes.")?;
     s.list("agency", &mut c.agencies, parsed("the name of an agency"), "Refused agencies.")?;
     s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "Refused certificates.")
 }
 
 #[rustfmt::skip]
-fn groups(s: &mut Section<'_>, c: &mut GroupPaths) -> Rows {
+fn groups(s: &mut SectionVisitor<'_>, c: &mut GroupPaths) -> Rows {
     s.text("group_data_path", &mut c.data_path, "The folder of the ledgers.")?;
     s.text("group_config_path", &mut c.config_path, "The folder of `group.N.genesis` and `group.N.ini`.")?;
     s.list("group_config", &mut vec![], Syntax::new("a path", |_| Some("")), "Ignored.")
 }
 
 #[rustfmt::skip]
-fn security(s: &mut Section<'_>, c: &mut NetworkSecurity) -> Rows {
+fn security(s: &mut SectionVisitor<'_>, c: &mut NetworkSecurity) -> Rows {
     s.text("data_path", &mut c.data_path, "The folder of the next three files. The SM edition has other default names.")?;
     s.text("key", &mut c.key, "The node's private key.")?;
     s.text("cert", &mut c.certificate, "The node's certificate, followed by its agency's.")?;
@@ -173,7 +173,7 @@ fn security(s: &mut Section<'_>, c: &mut NetworkSecurity) -> Rows {
 }
 
 #[rustfmt::skip]
-fn log(s: &mut Section<'_>, c: &mut LogConfig) -> Rows {
+fn log(s: &mut SectionVisitor<'_>, c: &mut LogConfig) -> Rows {
     s.value("enable", &mut c.enable, boolean(), "Write a log.")?;
     s.text("log_path", &mut c.path, "The folder of the log files.")?;
     s.value("level", &mut c.level, choice(LEVELS), "The minimum level.")?;

@@ -2,7 +2,7 @@
 //!
 //! A section is a function with one call for each key. The same function fills a value from a file, writes the value, or lists the keys.
 
-use super::syntax::Syntax;
+use crate::ini_file::syntax::Syntax;
 use crate::ini_file::{IniError, IniFile, IniWriter, SectionReader};
 
 /// One key, as docs/configuration.md shows it.
@@ -22,39 +22,47 @@ pub struct Setting {
 
 pub(super) type Rows = Result<(), IniError>;
 
-pub(super) enum File<'a> {
+pub(super) enum FileVisitor<'a> {
     Read(&'a mut IniFile),
     Write(&'a mut IniWriter),
     Describe(&'a mut Vec<Setting>),
 }
 
-pub(super) enum Section<'a> {
+pub(super) enum SectionVisitor<'a> {
     Read(&'a mut SectionReader),
     Write(&'a mut IniWriter),
     Describe(&'static str, &'a mut Vec<Setting>),
 }
 
-impl File<'_> {
+impl FileVisitor<'_> {
     pub(super) const fn is_read(&self) -> bool {
         matches!(self, Self::Read(_))
     }
 
     /// The first name is written; the others are FISCO's older ones.
-    pub(super) fn section(&mut self, names: &[&'static str], rows: impl FnOnce(&mut Section<'_>) -> Rows) -> Rows {
+    pub(super) fn section(
+        &mut self,
+        names: &[&'static str],
+        rows: impl FnOnce(&mut SectionVisitor<'_>) -> Rows,
+    ) -> Rows {
         let name = names.first().copied().unwrap_or_default();
         match self {
             Self::Read(file) => {
                 let mut reader = file.section(names)?;
-                rows(&mut Section::Read(&mut reader))?;
+                rows(&mut SectionVisitor::Read(&mut reader))?;
                 reader.finish()
             }
-            Self::Write(writer) => rows(&mut Section::Write(writer.section(name))),
-            Self::Describe(settings) => rows(&mut Section::Describe(name, settings)),
+            Self::Write(writer) => rows(&mut SectionVisitor::Write(writer.section(name))),
+            Self::Describe(settings) => rows(&mut SectionVisitor::Describe(name, settings)),
         }
     }
 
     /// A section of FISCO without a setting of this node. It is never written.
-    pub(super) fn foreign(&mut self, names: &[&'static str], rows: impl FnOnce(&mut Section<'_>) -> Rows) -> Rows {
+    pub(super) fn foreign(
+        &mut self,
+        names: &[&'static str],
+        rows: impl FnOnce(&mut SectionVisitor<'_>) -> Rows,
+    ) -> Rows {
         match self {
             Self::Write(_) => Ok(()),
             _ => self.section(names, rows),
@@ -62,7 +70,7 @@ impl File<'_> {
     }
 }
 
-impl Section<'_> {
+impl SectionVisitor<'_> {
     /// A missing key leaves the field as it is.
     pub(super) fn value<T>(
         &mut self,
@@ -73,7 +81,7 @@ impl Section<'_> {
     ) -> Rows {
         match (self, (syntax.write)(field)) {
             (Self::Read(reader), _) => {
-                if let Some(value) = reader.optional(&[key], &syntax.accepted, syntax.read)? {
+                if let Some(value) = reader.value(&[key], syntax)? {
                     *field = value;
                 }
             }

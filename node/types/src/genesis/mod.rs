@@ -23,7 +23,7 @@ use crate::{Address, FaultModel, GroupId, SealerSet};
 
 /// The format version of the canonical document.
 pub const FORMAT_VERSION: u32 = 1;
-/// The newest protocol version this code speaks: EVM specification, gas table, system contracts, digest rules.
+/// The newest protocol version this code supports: EVM specification, gas table, system contracts, digest rules.
 pub const PROTOCOL_VERSION: u32 = 1;
 /// FISCO's default gas limit, of a transaction and of a block's gas used.
 pub const GAS_LIMIT_DEFAULT: u64 = 300_000_000;
@@ -195,7 +195,7 @@ pub struct Committee {
     pub threshold: u32,
 }
 
-/// One agency's voice.
+/// One agency's seat in the committee.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Seat {
     /// The agency's governance account.

@@ -7,6 +7,7 @@ use super::{
     BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, GAS_LIMIT_DEFAULT, Genesis,
     PROTOCOL_VERSION, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
+use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
 use crate::{GroupId, NodeId, SealerSet};
 
@@ -75,15 +76,15 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
 }
 
 fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusConfig, SealerSet), GenesisError> {
-    let kinds = [
+    let kinds = &[
         ("pbft", ConsensusKind::Pbft),
         ("raft", ConsensusKind::Raft),
         ("aura", ConsensusKind::Aura),
     ];
-    let kind = section.choice(&["consensus_type"], &kinds, ConsensusKind::Pbft)?;
+    let kind = section.value_or(&["consensus_type"], choice(kinds), ConsensusKind::Pbft)?;
     let keys = ["max_trans_num", "block_tx_count_limit"];
-    let max_transactions = section.number(&keys, limits::TRANSACTIONS, TRANSACTIONS_DEFAULT)?;
-    let timeout = section.optional_thousandths("consensus_timeout", limits::TIMEOUTS)?;
+    let max_transactions = section.value_or(&keys, number(limits::TRANSACTIONS), TRANSACTIONS_DEFAULT)?;
+    let timeout = section.value(&["consensus_timeout"], thousandths(limits::TIMEOUTS))?;
     let accepted = "a nodeID of 128 hex digits";
     let nodes: Vec<NodeId> = section.list("node", accepted, |text| text.parse().ok())?;
     if nodes.is_empty() {
@@ -92,7 +93,7 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
             .into());
     }
     // Of rPBFT and Raft only; FISCO's tools write them into every file.
-    section.without_effect(&[
+    section.ignore(&[
         "epoch_sealer_num",
         "epoch_block_num",
         "min_elect_time",
@@ -116,14 +117,14 @@ fn read_consensus(file: &str, mut section: SectionReader) -> Result<(ConsensusCo
 }
 
 fn read_state(mut section: SectionReader) -> Result<StateKind, IniError> {
-    let kinds = [("storage", StateKind::Storage), ("mpt", StateKind::Mpt)];
-    let state = section.choice(&["type"], &kinds, StateKind::Storage)?;
+    let kinds = &[("storage", StateKind::Storage), ("mpt", StateKind::Mpt)];
+    let state = section.value_or(&["type"], choice(kinds), StateKind::Storage)?;
     section.finish()?;
     Ok(state)
 }
 
 fn read_gas_limit(mut section: SectionReader) -> Result<u64, IniError> {
-    let limit = section.number(&["gas_limit"], limits::GAS_LIMITS, GAS_LIMIT_DEFAULT)?;
+    let limit = section.value_or(&["gas_limit"], number(limits::GAS_LIMITS), GAS_LIMIT_DEFAULT)?;
     section.finish()?;
     Ok(limit)
 }
@@ -133,26 +134,30 @@ fn read_group(mut section: SectionReader) -> Result<(GroupId, u64), IniError> {
     let id = section.optional(&["id"], accepted, |text| {
         GroupId::try_from(text.parse::<u32>().ok()?).ok()
     })?;
-    let timestamp_ms = section.number(&["timestamp"], limits::TIMESTAMPS, 0)?;
+    let timestamp_ms = section.value_or(&["timestamp"], number(limits::TIMESTAMPS), 0)?;
     let id = id.ok_or_else(|| section.missing("id", accepted))?;
     section.finish()?;
     Ok((id, timestamp_ms))
 }
 
 fn read_chain(mut section: SectionReader) -> Result<(u64, Cryptography, u32), IniError> {
-    let id = section.number(&["id"], limits::CHAIN_IDS, CHAIN_ID_DEFAULT)?;
-    let cryptography = Cryptography::of_sm_crypto(section.boolean("sm_crypto", false)?);
-    let version = section.number(&["protocol_version"], limits::PROTOCOL_VERSIONS, PROTOCOL_VERSION)?;
+    let id = section.value_or(&["id"], number(limits::CHAIN_IDS), CHAIN_ID_DEFAULT)?;
+    let cryptography = Cryptography::of_sm_crypto(section.value_or(&["sm_crypto"], boolean(), false)?);
+    let version = section.value_or(
+        &["protocol_version"],
+        number(limits::PROTOCOL_VERSIONS),
+        PROTOCOL_VERSION,
+    )?;
     section.finish()?;
     Ok((id, cryptography, version))
 }
 
 fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result<(u64, EvmHash), IniError> {
-    let id = section.optional_number(&["chain_id"], limits::EVM_CHAIN_IDS)?;
-    let hashes = [("keccak256", EvmHash::Keccak256), ("sm3", EvmHash::Sm3)];
-    let hash = section.choice(&["hash", "evm_hash"], &hashes, EvmHash::Keccak256)?;
-    // FISCO's free storage changes the gas table, which here is the protocol version's business.
-    section.choice(&["enable_free_storage"], &[("false", ())], ())?;
+    let id = section.value(&["chain_id"], number(limits::EVM_CHAIN_IDS))?;
+    let hashes = &[("keccak256", EvmHash::Keccak256), ("sm3", EvmHash::Sm3)];
+    let hash = section.value_or(&["hash", "evm_hash"], choice(hashes), EvmHash::Keccak256)?;
+    // FISCO's free storage changes the gas table, which the protocol version fixes here.
+    section.value(&["enable_free_storage"], choice(&[("false", ())]))?;
     let id = id.or_else(|| default_evm_chain_id(chain_id, group));
     let id = id.ok_or_else(|| section.missing("chain_id", "a number below 2^53"))?;
     section.finish()?;
@@ -160,14 +165,14 @@ fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result
 }
 
 fn read_block(mut section: SectionReader) -> Result<(u64, Option<u64>), IniError> {
-    let bytes = section.number(&["bytes"], limits::BLOCK_BYTES, BLOCK_BYTES_DEFAULT)?;
-    let heartbeat = section.optional_number(&["heartbeat_ms"], limits::HEARTBEATS)?;
+    let bytes = section.value_or(&["bytes"], number(limits::BLOCK_BYTES), BLOCK_BYTES_DEFAULT)?;
+    let heartbeat = section.value(&["heartbeat_ms"], number(limits::HEARTBEATS))?;
     section.finish()?;
     Ok((bytes, heartbeat))
 }
 
 fn read_committee(file: &str, mut section: SectionReader) -> Result<Committee, GenesisError> {
-    let threshold = section.optional_number(&["threshold"], limits::THRESHOLDS)?;
+    let threshold = section.value(&["threshold"], number(limits::THRESHOLDS))?;
     let mut seats = section.list(
         "seat",
         "address:weight, 0x and 40 hex digits, weight 1 to 1000000",
@@ -215,7 +220,7 @@ fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, In
         ("create2", Predeploy::Create2),
         ("erc1820", Predeploy::Erc1820),
     ] {
-        if section.boolean(key, false)? {
+        if section.value_or(&[key], boolean(), false)? {
             found.insert(predeploy);
         }
     }
@@ -227,9 +232,9 @@ fn read_predeploys(mut section: SectionReader) -> Result<BTreeSet<Predeploy>, In
 fn ignore_fisco_only(file: &mut IniFile) -> Result<(), IniError> {
     // Up to 2.0.0-rc2 the engine was named here; now it is each node's own choice.
     let mut section = file.section(&["storage"])?;
-    section.without_effect(&["type", "topic"])?;
+    section.ignore(&["type", "topic"])?;
     section.finish()?;
     let mut section = file.section(&["event_filter"])?;
-    section.without_effect(&["max_block_range", "max_block_per_process"])?;
+    section.ignore(&["max_block_range", "max_block_per_process"])?;
     section.finish()
 }

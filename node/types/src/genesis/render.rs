@@ -7,7 +7,7 @@ use crate::ini_file::{IniWriter, thousandths_text};
 pub fn render_genesis(genesis: &Genesis) -> String {
     let mut ini = IniWriter::default();
     write_consensus(&mut ini, genesis);
-    ini.section("state").plain("type", state_word(genesis.state));
+    ini.section("state").plain("type", state_name(genesis.state));
     ini.section("tx").plain("gas_limit", genesis.gas_limit);
     ini.section("group")
         .plain("id", genesis.group_id)
@@ -18,7 +18,7 @@ pub fn render_genesis(genesis: &Genesis) -> String {
         .plain("protocol_version", genesis.protocol_version);
     ini.section("evm")
         .plain("chain_id", genesis.evm_chain_id)
-        .plain("hash", hash_word(genesis.evm_hash));
+        .plain("hash", hash_name(genesis.evm_hash));
     ini.section("block").plain("bytes", genesis.block_bytes);
     if let Some(heartbeat_ms) = genesis.consensus.heartbeat_ms {
         ini.plain("heartbeat_ms", heartbeat_ms);
@@ -61,14 +61,14 @@ const fn kind_word(kind: ConsensusKind) -> &'static str {
     }
 }
 
-const fn state_word(state: StateKind) -> &'static str {
+const fn state_name(state: StateKind) -> &'static str {
     match state {
         StateKind::Storage => "storage",
         StateKind::Mpt => "mpt",
     }
 }
 
-const fn hash_word(hash: EvmHash) -> &'static str {
+const fn hash_name(hash: EvmHash) -> &'static str {
     match hash {
         EvmHash::Keccak256 => "keccak256",
         EvmHash::Sm3 => "sm3",

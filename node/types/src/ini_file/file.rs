@@ -1,23 +1,9 @@
 //! A file taken apart into sections and lines.
 
+use super::section::{Entry, RawSection};
 use super::{FILE_BYTES_MAX, IniError, SectionReader, is_plain_value, shortened};
 
-/// A key with its value and where it stands.
-#[derive(Debug, Clone)]
-pub(super) struct Entry {
-    pub(super) key: String,
-    pub(super) value: String,
-    pub(super) line: usize,
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct RawSection {
-    pub(super) name: String,
-    pub(super) line: usize,
-    pub(super) entries: Vec<Entry>,
-}
-
-/// A file taken apart, whose sections are taken out one by one by who knows them.
+/// A parsed file. Reading a section removes it, and [`IniFile::finish`] refuses the rest.
 #[derive(Debug)]
 pub struct IniFile {
     file: String,
@@ -75,7 +61,7 @@ impl IniFile {
     fn open_section(&mut self, line: usize, name: String) -> Result<(), IniError> {
         if let Some(first) = self.sections.iter().find(|section| section.name == name) {
             let what = format!("[{name}]");
-            return Err(IniError::Twice {
+            return Err(IniError::Duplicate {
                 file: self.file.clone(),
                 line,
                 first: first.line,
@@ -100,7 +86,7 @@ impl IniFile {
         };
         if let Some(first) = section.entries.iter().find(|other| other.key == entry.key) {
             let what = format!("[{}] {}", section.name, entry.key);
-            return Err(IniError::Twice {
+            return Err(IniError::Duplicate {
                 file: self.file.clone(),
                 line: entry.line,
                 first: first.line,
@@ -122,7 +108,7 @@ impl IniFile {
             let section = self.sections.remove(position);
             if let Some(first) = &found {
                 let what = format!("[{}] under its two names ({})", first.name, names.join(", "));
-                return Err(IniError::Twice {
+                return Err(IniError::Duplicate {
                     file: self.file.clone(),
                     line: section.line,
                     first: first.line,
@@ -132,7 +118,6 @@ impl IniFile {
             found = Some(section);
         }
         let name = names.first().copied().unwrap_or_default();
-        let present = found.is_some();
         let section = found.unwrap_or_else(|| RawSection {
             name: name.to_owned(),
             line: 0,
@@ -141,12 +126,11 @@ impl IniFile {
         Ok(SectionReader {
             file: self.file.clone(),
             section,
-            present,
             accepted: Vec::new(),
         })
     }
 
-    /// Refuses the sections nobody took.
+    /// Refuses the sections that were not read.
     pub fn finish(self) -> Result<(), IniError> {
         match self.sections.into_iter().next() {
             None => Ok(()),

@@ -1,7 +1,7 @@
 //! FISCO's INI files, read strictly and written by type.
 //!
 //! ```text
-//! text ──IniFile::parse──▶ sections, keys, lines ──SectionReader (typed, asks for what it knows)──▶ finish: nothing unread
+//! text ──IniFile::parse──▶ sections, keys, lines ──SectionReader (typed)──▶ finish: nothing unread
 //! values ──IniWriter (checked)──▶ text that reads back to the same values
 //! ```
 //!
@@ -12,11 +12,13 @@
 
 mod file;
 mod section;
+pub(crate) mod syntax;
 mod writer;
 
 pub use file::IniFile;
 pub use section::SectionReader;
-pub use writer::{IniWriter, thousandths_text};
+pub use syntax::thousandths_text;
+pub use writer::IniWriter;
 
 /// Bytes an INI file may have.
 pub const FILE_BYTES_MAX: usize = 1024 * 1024;
@@ -54,7 +56,7 @@ pub enum IniError {
     },
     /// A section or key given twice, or under its old and its new name.
     #[error("{file} line {line}: {what} is given twice, first in line {first}; remove one of them")]
-    Twice {
+    Duplicate {
         file: String,
         /// The second line.
         line: usize,
@@ -63,7 +65,7 @@ pub enum IniError {
         /// `[section]` or `[section] key`.
         what: String,
     },
-    /// A section nobody reads.
+    /// A section that was not read.
     #[error("{file} line {line}: unknown section [{section}]; accepted are {accepted}")]
     UnknownSection {
         file: String,
@@ -72,7 +74,7 @@ pub enum IniError {
         /// The sections that are known.
         accepted: String,
     },
-    /// A key nobody reads.
+    /// A key that was not read.
     #[error("{file} line {line}: [{section}] has the unknown key {key:?}; accepted are {accepted}")]
     UnknownKey {
         file: String,
@@ -138,13 +140,13 @@ fn shortened(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::writer::read_thousandths;
+    use super::syntax::{number, read_thousandths};
     use super::*;
 
     fn read(text: &str) -> Result<(u16, Vec<String>), IniError> {
         let mut file = IniFile::parse("config.ini", text)?;
         let mut section = file.section(&["p2p", "network"])?;
-        let port = section.number(&["listen_port", "port"], 1..=65_535_u16, 30_300)?;
+        let port = section.value_or(&["listen_port", "port"], number(1..=65_535_u16), 30_300)?;
         let nodes = section.list("node", "host:port", |text| (text != "bad").then(|| text.to_owned()))?;
         section.finish()?;
         file.finish()?;

@@ -1,30 +1,35 @@
 //! The keys of a section, read by type.
 
-use std::ops::RangeInclusive;
-use std::str::FromStr;
-
-use super::file::{Entry, RawSection};
-use super::writer::{read_thousandths, thousandths_text};
+use super::syntax::{Syntax, digits};
 use super::{IniError, shortened};
 
 /// The largest index in a list (`node.N`), and so the longest list.
 const INDEX_MAX: u32 = 9_999;
 
-/// The keys of one section, taken out by type. [`SectionReader::finish`] refuses what nobody asked for.
+/// A key with its value and its line.
+#[derive(Debug, Clone)]
+pub(super) struct Entry {
+    pub(super) key: String,
+    pub(super) value: String,
+    pub(super) line: usize,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct RawSection {
+    pub(super) name: String,
+    pub(super) line: usize,
+    pub(super) entries: Vec<Entry>,
+}
+
+/// The keys of one section. Reading a key removes it, and [`SectionReader::finish`] refuses the rest.
 #[derive(Debug)]
 pub struct SectionReader {
     pub(super) file: String,
     pub(super) section: RawSection,
-    pub(super) present: bool,
     pub(super) accepted: Vec<String>,
 }
 
 impl SectionReader {
-    /// Whether the file has this section.
-    pub const fn is_present(&self) -> bool {
-        self.present
-    }
-
     /// A value under any of its keys (the current one first), read by `read`; `accepted` completes "accepted is …".
     pub fn optional<T>(
         &mut self,
@@ -46,7 +51,7 @@ impl SectionReader {
                     first.key,
                     keys.join(", ")
                 );
-                return Err(IniError::Twice {
+                return Err(IniError::Duplicate {
                     file: self.file.clone(),
                     line: entry.line,
                     first: first.line,
@@ -80,65 +85,13 @@ impl SectionReader {
         }
     }
 
-    /// A whole number in a range, none when absent.
-    pub fn optional_number<T>(&mut self, keys: &[&'static str], range: RangeInclusive<T>) -> Result<Option<T>, IniError>
-    where
-        T: FromStr + PartialOrd + std::fmt::Display,
-    {
-        let accepted = format!("a whole number from {} to {}", range.start(), range.end());
-        self.optional(keys, &accepted, |text| {
-            digits(text)?.parse().ok().filter(|number| range.contains(number))
-        })
+    /// As [`Self::optional`], with a syntax.
+    pub(crate) fn value<T>(&mut self, keys: &[&'static str], syntax: Syntax<T>) -> Result<Option<T>, IniError> {
+        self.optional(keys, &syntax.accepted, syntax.read)
     }
 
-    /// A whole number in a range.
-    pub fn number<T>(&mut self, keys: &[&'static str], range: RangeInclusive<T>, default: T) -> Result<T, IniError>
-    where
-        T: FromStr + PartialOrd + std::fmt::Display,
-    {
-        Ok(self.optional_number(keys, range)?.unwrap_or(default))
-    }
-
-    /// A decimal number of thousandths (`2.5` is 2500), none when absent.
-    pub fn optional_thousandths(
-        &mut self,
-        key: &'static str,
-        range: RangeInclusive<u64>,
-    ) -> Result<Option<u64>, IniError> {
-        let (low, high) = (thousandths_text(*range.start()), thousandths_text(*range.end()));
-        let accepted = format!("a number from {low} to {high} with at most three decimals");
-        self.optional(&[key], &accepted, |text| {
-            read_thousandths(text).filter(|number| range.contains(number))
-        })
-    }
-
-    /// `true` or `false`.
-    pub fn boolean(&mut self, key: &'static str, default: bool) -> Result<bool, IniError> {
-        self.choice(&[key], &[("true", true), ("false", false)], default)
-    }
-
-    /// One of some words, in any case.
-    pub fn choice<T: Copy>(
-        &mut self,
-        keys: &[&'static str],
-        words: &[(&'static str, T)],
-        default: T,
-    ) -> Result<T, IniError> {
-        let accepted = words.iter().map(|(word, _)| *word).collect::<Vec<_>>().join(", ");
-        let found = self.optional(keys, &accepted, |text| {
-            words
-                .iter()
-                .find(|(word, _)| word.eq_ignore_ascii_case(text))
-                .map(|(_, value)| *value)
-        })?;
-        Ok(found.unwrap_or(default))
-    }
-
-    /// Any text, none when absent or empty.
-    pub fn optional_text(&mut self, key: &'static str) -> Result<Option<String>, IniError> {
-        Ok(self
-            .optional(&[key], "a text", |text| Some(text.to_owned()))?
-            .filter(|text| !text.is_empty()))
+    pub(crate) fn value_or<T>(&mut self, keys: &[&'static str], syntax: Syntax<T>, default: T) -> Result<T, IniError> {
+        Ok(self.value(keys, syntax)?.unwrap_or(default))
     }
 
     /// The values of `prefix.0`, `prefix.1`, … in the order of their numbers; gaps are allowed.
@@ -162,11 +115,12 @@ impl SectionReader {
     }
 
     /// Accepts keys of FISCO's that change nothing here: any text.
-    pub fn without_effect(&mut self, keys: &[&'static str]) -> Result<(), IniError> {
-        keys.iter().try_for_each(|key| self.optional_text(key).map(|_| ()))
+    pub fn ignore(&mut self, keys: &[&'static str]) -> Result<(), IniError> {
+        keys.iter()
+            .try_for_each(|key| self.optional(&[key], "a text", |_| Some(())).map(drop))
     }
 
-    /// Refuses the keys nobody asked for.
+    /// Refuses the keys that were not read.
     pub fn finish(self) -> Result<(), IniError> {
         match self.section.entries.into_iter().next() {
             None => Ok(()),
@@ -179,11 +133,6 @@ impl SectionReader {
             }),
         }
     }
-}
-
-/// A text of decimal digits only: `+1` is no number of ours.
-pub(super) fn digits(text: &str) -> Option<&str> {
-    (!text.is_empty() && text.bytes().all(|b| b.is_ascii_digit())).then_some(text)
 }
 
 /// The number behind `prefix.`, written without leading zeros so that no two keys mean the same entry.

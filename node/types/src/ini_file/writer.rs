@@ -1,31 +1,6 @@
 //! Writes what reads back to the same values.
 
-use super::section::digits;
 use super::{IniError, is_plain_value, shortened};
-
-pub(super) fn read_thousandths(text: &str) -> Option<u64> {
-    let (whole, fraction) = text
-        .split_once('.')
-        .map_or((text, "0"), |(whole, fraction)| (whole, fraction));
-    let digits_of_fraction = digits(fraction)?;
-    if digits_of_fraction.len() > 3 {
-        return None;
-    }
-    let thousandths: u64 = format!("{digits_of_fraction:0<3}").parse().ok()?;
-    digits(whole)?
-        .parse::<u64>()
-        .ok()?
-        .checked_mul(1000)?
-        .checked_add(thousandths)
-}
-
-/// Thousandths as a decimal number, the way [`SectionReader::optional_thousandths`](super::SectionReader::optional_thousandths) reads them.
-pub fn thousandths_text(number: u64) -> String {
-    match number % 1000 {
-        0 => (number / 1000).to_string(),
-        rest => format!("{}.{rest:03}", number / 1000).trim_end_matches('0').to_owned(),
-    }
-}
 
 /// Writes an INI file section by section.
 #[derive(Debug, Default)]

@@ -1,6 +1,6 @@
 //! `group.N.recovery`: what is written is read again, and nothing else is.
 
-use althing_types::recovery::{AccountSignatureBytes, AccountSignatureLength, parse_recovery, render_recovery};
+use althing_types::recovery::{AccountSignatureBytes, SignatureLengthError, parse_recovery, render_recovery};
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use proptest::prelude::*;
 
@@ -131,7 +131,7 @@ fn recovery_error_names_file_key_found_and_accepted() {
 fn signature_is_refused_when_length_fits_no_edition() {
     for length in [0, 1, 64, 66, 127, 129] {
         let found = AccountSignatureBytes::try_from(&vec![8; length][..]);
-        assert_eq!(found, Err(AccountSignatureLength(length)));
+        assert_eq!(found, Err(SignatureLengthError(length)));
     }
     let text = render_recovery(&recovery());
     let longer = text.replacen(&"08".repeat(128), &"08".repeat(129), 1);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use althing_governance::Moment;
+use althing_governance::BlockTime;
 use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
@@ -113,7 +113,7 @@ fn gist(heard: &Heard) -> Heard {
         ..report.clone()
     };
     let at_rest = |chain: &ChainView| ChainView {
-        now: Moment { height: 0, unix_ms: 0 },
+        now: BlockTime { height: 0, unix_ms: 0 },
         governance: chain.governance.clone(),
     };
     let (reports, chains) = (heard.reports.iter(), heard.chains.iter());

@@ -1,6 +1,6 @@
 //! One chain is of one edition, whatever somebody tries.
 
-use althing_crypto::SignedError;
+use althing_crypto::VerifyError;
 use x509_cert::SubjectPublicKeyInfo;
 use x509_cert::builder::{Builder, CertificateBuilder};
 use x509_cert::der::{Decode, EncodePem};
@@ -144,7 +144,7 @@ fn a_damaged_signature_is_refused_and_named_after_its_issuer() {
         let error = inspect::verify_issued_by(&damaged, &chain.chain).unwrap_err();
         let expected = InspectError::Signature {
             issuer: "trade".into(),
-            why: SignedError::Signature,
+            why: VerifyError::Signature,
         };
         assert_eq!(error, expected);
     }

@@ -24,7 +24,8 @@ pub(super) fn word(entry: &Entry, passed: &Passed, holds: &Governance) -> Word {
     let (subject, wanted) = (entry.wish.subject(), (entry.wish.to(), entry.force));
     let next = holds.next_number(&subject);
     let has_passed = |number| passed.get(&(subject.clone(), number)) == Some(&wanted);
-    let has_lapsed = entry.number < next && holds.decided(&subject) != wanted.0 && (entry.number..next).all(has_passed);
+    let has_lapsed =
+        entry.number < next && holds.target_value(&subject) != wanted.0 && (entry.number..next).all(has_passed);
     (if has_lapsed { next } else { entry.number }, wanted.0, wanted.1)
 }
 
@@ -84,7 +85,7 @@ impl Agency {
         let mut played = holds.clone();
         for act in &acts {
             let subject = match &act.call {
-                Call::Vote { ballot, .. } => ballot.wish.subject(),
+                Call::Vote { ballot, .. } => ballot.request.subject(),
                 Call::Withdraw { subject, .. } => subject.clone(),
                 Call::Advance(id) => {
                     let pending = holds.pending(now).into_iter().find(|found| found.id == *id);
@@ -100,7 +101,7 @@ impl Agency {
             let is_next = word.0 == holds.next_number(&subject);
             match &act.call {
                 Call::Vote { ballot, .. } => {
-                    let voted = (ballot.number, ballot.wish.to(), ballot.force);
+                    let voted = (ballot.number, ballot.request.to(), ballot.force);
                     prop_assert_eq!(voted, word, "{}", act);
                     prop_assert!(is_next && !self.needs_person(entry), "{act}: {entry:?}");
                 }
@@ -112,7 +113,7 @@ impl Agency {
                         "{act}: {entry:?}"
                     );
                 }
-                Call::Advance(_) => prop_assert_eq!(holds.decided(&subject), entry.wish.to(), "{}", act),
+                Call::Advance(_) => prop_assert_eq!(holds.target_value(&subject), entry.wish.to(), "{}", act),
                 Call::AskLease { .. } | Call::ReturnLease { .. } => {}
             }
             let outcome = act.call.play(&mut played, now, self.account);
@@ -128,7 +129,7 @@ impl Agency {
             let subject = entry.wish.subject();
             let is_next = word(entry, passed, holds).0 == holds.next_number(&subject);
             // A manifest withdraws a manual vote only if it declares the current value.
-            let is_its_own = !self.seat.is_manual || holds.decided(&subject) == entry.wish.to();
+            let is_its_own = !self.seat.is_manual || holds.target_value(&subject) == entry.wish.to();
             is_next && is_its_own && !refused.contains(&subject)
         };
         let said = self.manifest.iter().filter(is_said);

@@ -8,7 +8,7 @@ mod world;
 
 use std::fmt;
 
-use althing_governance::{PATIENCE_MS, Role, Subject, Wish};
+use althing_governance::{ChangeRequest, Role, Subject, WAIT_MS_MAX};
 use althing_types::NodeId;
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
@@ -33,10 +33,10 @@ enum Want {
 }
 
 impl Want {
-    fn wish(self) -> Wish {
+    fn wish(self) -> ChangeRequest {
         match self {
-            Self::Role(number, role) => Wish::Role(node(number), role),
-            Self::Config(key, value) => Wish::Config(key.to_owned(), value.to_owned()),
+            Self::Role(number, role) => ChangeRequest::Role(node(number), role),
+            Self::Config(key, value) => ChangeRequest::Config(key.to_owned(), value.to_owned()),
         }
     }
 }
@@ -147,7 +147,7 @@ fn step() -> impl Strategy<Value = Step> {
     let ahead = prop_oneof![12 => Just(0_i64), 1 => Just(-1), 1 => Just(1), 1 => Just(2)];
     let some = || prop::sample::subsequence((0..AGENCIES).collect::<Vec<_>>(), 1..=AGENCIES);
     let sight = prop_oneof![3 => Just(Sight::Newest), 1 => Just(Sight::Stale), 1 => Just(Sight::Away)];
-    let ms = prop_oneof![20 => 0..90_000_u64, 2 => Just(PATIENCE_MS + 1), 1 => Just(DAYS_8_MS)];
+    let ms = prop_oneof![20 => 0..90_000_u64, 2 => Just(WAIT_MS_MAX + 1), 1 => Just(DAYS_8_MS)];
     prop_oneof![
         12 => (some(), want(), ahead, prop::bool::weighted(0.1))
             .prop_map(|(who, want, ahead, force)| Step::Edit { who, want, ahead, force }),
@@ -217,7 +217,7 @@ fn acts_that_are_planned_together_are_played_together() {
             edit(&[0, 3, 4], 1, Role::Free),
             block(0),
             edit(&[2], 4, Role::Free),
-            block(PATIENCE_MS + 1),
+            block(WAIT_MS_MAX + 1),
             Step::Prove(vec![1, 2, 3]),
             edit(&[0], 4, Role::Free),
             block(0),

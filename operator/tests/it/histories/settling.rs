@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, Moment, PATIENCE_MS, Refusal, Subject, Value};
+use althing_governance::{Ballot, BlockTime, GovernanceRefusal, Subject, Value, WAIT_MS_MAX};
 use althing_operator::governance::{Stage, open};
 use proptest::prelude::*;
 
@@ -32,11 +32,11 @@ impl World {
                 let word = word(entry, &self.passed, &self.chain);
                 let is_next = word.0 == self.chain.next_number(&subject);
                 let is_willing = agency.seat.assents || !agency.needs_person(entry);
-                if !is_next || !is_willing || self.chain.decided(&subject) == entry.wish.to() {
+                if !is_next || !is_willing || self.chain.target_value(&subject) == entry.wish.to() {
                     continue;
                 }
                 let ballot = Ballot {
-                    wish: entry.wish.clone(),
+                    request: entry.wish.clone(),
                     number: word.0,
                     force: entry.force,
                 };
@@ -73,7 +73,7 @@ impl World {
                     .collect::<Vec<_>>()
             );
             let before = self.facts();
-            let ms = if rounds % 4 == 0 { PATIENCE_MS + 1 } else { 1_000 };
+            let ms = if rounds % 4 == 0 { WAIT_MS_MAX + 1 } else { 1_000 };
             let made = self.block(0, ms)?;
             self.prove(1..=NODES)?;
             let approved = self.people()?;
@@ -86,7 +86,7 @@ impl World {
                 // Until everybody has acted on the last manifest, a change may pass that was wanted before.
                 let rival = |expected: &Expected| {
                     let passed = self.passed.get(&(expected.subject.clone(), expected.ballot.number));
-                    passed.is_some_and(|passed| passed.0 != expected.ballot.wish.to())
+                    passed.is_some_and(|passed| passed.0 != expected.ballot.request.to())
                 };
                 expected.retain(|expected| !rival(expected));
             }
@@ -116,7 +116,7 @@ impl World {
             });
             let words: Vec<_> = mine.map(|entry| (entry.wish.clone(), entry.force)).collect();
             for open in open(&view, &agency.manifest) {
-                if words.contains(&(open.ballot.wish.clone(), open.ballot.force)) {
+                if words.contains(&(open.ballot.request.clone(), open.ballot.force)) {
                     taken += usize::from(self.by_hand(who, open.ballot.clone())?);
                 }
             }
@@ -128,7 +128,7 @@ impl World {
     fn is_not_lost(&self, expected: &Expected) -> Checked {
         let Expected { subject, ballot, who } = expected;
         let passed = self.passed.get(&(subject.clone(), ballot.number));
-        if passed.is_some_and(|passed| passed.0 == ballot.wish.to()) {
+        if passed.is_some_and(|passed| passed.0 == ballot.request.to()) {
             return Ok(());
         }
         let ballot = Ballot {
@@ -140,7 +140,10 @@ impl World {
             .clone()
             .vote(self.now, self.agencies[who[0]].account, &ballot, self.now.height);
         prop_assert!(
-            matches!(refusal, Err(Refusal::LastSealer | Refusal::Config { .. })),
+            matches!(
+                refusal,
+                Err(GovernanceRefusal::LastSealer | GovernanceRefusal::Config { .. })
+            ),
             "lost: {ballot:?}, {passed:?} instead: {refusal:?}"
         );
         let name = match subject {
@@ -152,7 +155,7 @@ impl World {
             let is_asked = agency.entry(subject).is_some_and(|entry| agency.needs_person(entry));
             // Given before the chain would have refused it; it counts again when others can vote too.
             let vote = self.chain.vote_of(subject, &agency.account);
-            let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&ballot.wish.to(), ballot.force));
+            let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&ballot.request.to(), ballot.force));
             let changes = agency.agreement().changes;
             let is_shown = changes
                 .iter()
@@ -167,7 +170,7 @@ impl World {
 
     /// Checks that every approved and declared change still pending is blocked by something that no agency can provide.
     fn nothing_waits_for_an_act(&self) -> Checked {
-        let next = Moment {
+        let next = BlockTime {
             height: self.now.height + 1,
             ..self.now
         };
@@ -177,7 +180,7 @@ impl World {
             let is_declared = entries.clone().any(|entry| {
                 entry.number < self.chain.next_number(&subject) && entry.wish.to() == Value::Role(pending.to)
             });
-            prop_assert!(!is_declared || pending.lacks.is_some(), "{pending:?}");
+            prop_assert!(!is_declared || pending.blocked_by.is_some(), "{pending:?}");
         }
         Ok(())
     }
@@ -185,9 +188,12 @@ impl World {
     /// All that acts can change.
     fn facts(&self) -> String {
         let pending = self.chain.pending(self.now);
-        let pending: Vec<_> = pending.iter().map(|found| (found.id, found.gave_way)).collect();
+        let pending: Vec<_> = pending.iter().map(|found| (found.id, found.is_deferred)).collect();
         let (votes, members) = (self.chain.votes(), self.chain.members());
-        let values: Vec<_> = subjects().iter().map(|subject| self.chain.decided(subject)).collect();
+        let values: Vec<_> = subjects()
+            .iter()
+            .map(|subject| self.chain.target_value(subject))
+            .collect();
         format!("{pending:?} {votes:?} {members:?} {values:?}")
     }
 }

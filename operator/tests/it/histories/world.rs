@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, Governance, Moment, Proof, Subject};
+use althing_governance::{Ballot, BlockTime, Governance, Proof, Subject};
 use althing_operator::governance::{Call, ChainView, Entry, Voice, open};
 use althing_operator::name::AgencyName;
 use althing_types::genesis::{Committee, Genesis, Seat};
@@ -19,7 +19,7 @@ const SEALERS: u8 = 4;
 pub(super) struct World {
     pub(super) agencies: Vec<Agency>,
     pub(super) chain: Governance,
-    pub(super) now: Moment,
+    pub(super) now: BlockTime,
     pub(super) passed: Passed,
     /// The votes that the chain took, and whose they were.
     taken: Vec<(usize, Call)>,
@@ -40,7 +40,7 @@ impl World {
             threshold: history.threshold,
         };
         let chain = Governance::new(&genesis(committee), B256::repeat_byte(9));
-        let now = Moment {
+        let now = BlockTime {
             height: 1_000,
             unix_ms: 1_000_000_000,
         };
@@ -172,7 +172,7 @@ impl World {
             for act in &acts {
                 made += 1;
                 let subject = match &act.call {
-                    Call::Vote { ballot, .. } => ballot.wish.subject(),
+                    Call::Vote { ballot, .. } => ballot.request.subject(),
                     Call::Withdraw { subject, .. } => subject.clone(),
                     Call::Advance(_) | Call::AskLease { .. } | Call::ReturnLease { .. } => Subject::Threshold,
                 };
@@ -200,10 +200,10 @@ impl World {
         let ballot = match what {
             Call::Vote { ballot, .. } if is_taken => {
                 self.taken.push((who, what.clone()));
-                let word = (ballot.number, ballot.wish.to(), ballot.force);
+                let word = (ballot.number, ballot.request.to(), ballot.force);
                 // A vote stands above what was meant before: a person's, and one of who sees an old chain.
-                self.agencies[who].means.remove(&ballot.wish.subject());
-                self.agencies[who].voted.insert(ballot.wish.subject(), word);
+                self.agencies[who].means.remove(&ballot.request.subject());
+                self.agencies[who].voted.insert(ballot.request.subject(), word);
                 Some(ballot)
             }
             _ => None,
@@ -232,14 +232,14 @@ impl World {
         for subject in subjects() {
             let (number, next) = (before.next_number(&subject), after.next_number(&subject));
             if number == next {
-                prop_assert_eq!(before.decided(&subject), after.decided(&subject));
+                prop_assert_eq!(before.target_value(&subject), after.target_value(&subject));
                 continue;
             }
-            let vote = vote.filter(|(_, ballot)| ballot.wish.subject() == subject);
+            let vote = vote.filter(|(_, ballot)| ballot.request.subject() == subject);
             let (voter, ballot) = vote.ok_or_else(|| TestCaseError::fail(format!("{subject:?} moved by itself")))?;
-            let word = (number, ballot.wish.to(), ballot.force);
+            let word = (number, ballot.request.to(), ballot.force);
             prop_assert_eq!((ballot.number, next), (number, number + 1));
-            prop_assert_eq!(&after.decided(&subject), &word.1);
+            prop_assert_eq!(&after.target_value(&subject), &word.1);
             let agrees = |agency: &&Agency| {
                 let vote = before.vote_of(&subject, &agency.account);
                 agency.account == voter || vote.is_some_and(|vote| (&vote.to, vote.force) == (&word.1, word.2))

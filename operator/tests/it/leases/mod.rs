@@ -3,7 +3,7 @@
 mod histories;
 mod world;
 
-use althing_governance::{LEASE_MS_MAX, LeaseWish};
+use althing_governance::{LEASE_MS_MAX, LeaseRequest};
 use althing_operator::governance::{Call, GIVEN_BACK};
 use althing_operator::plan::disruption::{Rule, Taken};
 use althing_operator::plan::{Disruption, Verdict};
@@ -266,7 +266,7 @@ fn what_a_person_took_by_hand_is_neither_used_nor_given_back() {
     let (now, id) = (block.view.now, world_id());
     let until = now.unix_ms + LEASE_MS_MAX;
     let chain = &mut block.view.governance;
-    let wish = LeaseWish {
+    let wish = LeaseRequest {
         node: id,
         reason: "a new disk".to_owned(),
         until_ms: until,

@@ -4,7 +4,7 @@ mod removed;
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, Governance, Moment, Proof, Refusal, Role, VOTE_MS, Wish};
+use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceRefusal, Proof, Role, VOTE_MS};
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::{Act, Call, ChainView, Stage};
 use althing_operator::manifest::Manifests;
@@ -21,7 +21,7 @@ struct Scene {
     all: Manifests,
     edge: MemoryEdge,
     chain: Governance,
-    now: Moment,
+    now: BlockTime,
 }
 
 impl Scene {
@@ -32,7 +32,7 @@ impl Scene {
         let genesis = GenesisDocument::recorded(document).unwrap();
         let mut scene = Self {
             chain: Governance::new(&genesis.genesis, genesis.hash),
-            now: Moment {
+            now: BlockTime {
                 height: 1,
                 unix_ms: 1_000_000,
             },
@@ -366,7 +366,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
     scene.declare(member("node-1", "Observer", 1));
     let plan = scene.plan();
     scene.block(&plan.acts);
-    scene.now.unix_ms += althing_governance::PATIENCE_MS + 1;
+    scene.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
     scene.now.height += 10;
     // Only one sealer proves that it lives, which is a look at what waits.
     let proof = Proof {
@@ -376,7 +376,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
     };
     for _ in 0..2 {
         drop(scene.chain.alive(scene.now, &proof));
-        scene.now.unix_ms += althing_governance::PATIENCE_MS + 1;
+        scene.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
         scene.now.height += 1;
     }
     scene.tell();
@@ -446,7 +446,7 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
     };
     let account = scene.account("agency-a");
     let ballot = Ballot {
-        wish: Wish::Role(scene.id("node-2"), Role::Free),
+        request: ChangeRequest::Role(scene.id("node-2"), Role::Free),
         number: 1,
         force: true,
     };
@@ -454,7 +454,7 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
     scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
     scene.tell();
     let late = withdrawal.call.play(&mut scene.chain.clone(), scene.now, account);
-    assert!(matches!(late, Err(Refusal::Changed { .. })), "{late:?}");
+    assert!(matches!(late, Err(GovernanceRefusal::Changed { .. })), "{late:?}");
     assert!(scene.plan().acts.is_empty(), "and the newest view asks for none");
 }
 

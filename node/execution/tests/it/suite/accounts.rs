@@ -3,7 +3,7 @@
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_execution::{CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, PERMISSION, status};
 use althing_governance::abi;
-use althing_governance::{Ballot, Subject, Wish};
+use althing_governance::{Ballot, ChangeRequest, Subject};
 use althing_types::Address;
 
 use super::support::*;
@@ -120,7 +120,7 @@ fn the_status_of_an_account_is_told_in_fisco_s_words() {
 fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
     let mut chain = Chain::new();
     let ballot = Ballot {
-        wish: Wish::Frozen(sender(99), true),
+        request: ChangeRequest::Frozen(sender(99), true),
         number: 1,
         force: false,
     };
@@ -138,7 +138,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
     );
     chain.agree(CHAIN_GOVERNANCE, &unfreeze(sender(99)));
     let ballot = Ballot {
-        wish: Wish::Frozen(place(1), true),
+        request: ChangeRequest::Frozen(place(1), true),
         ..ballot
     };
     let (code, reason) = chain.told(1, abi::vote(&ballot, chain.height).to_vec());
@@ -211,7 +211,7 @@ fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
     let seen = chain.height;
     let vote = |number| {
         let ballot = Ballot {
-            wish: Wish::Operator(sender(7), true),
+            request: ChangeRequest::Operator(sender(7), true),
             number,
             force: false,
         };

@@ -1,8 +1,8 @@
 //! Builder and verifier agree bit for bit, and a block does what its transactions would do one block each.
 
 use althing_execution::memory::MemoryState;
-use althing_execution::{BlockBuilder, BlockContext, Limits, PushOutcome, execute_block};
-use althing_types::{Receipt, Recovered};
+use althing_execution::{BlockBuilder, BlockContext, BlockLimits, PushOutcome, execute_block};
+use althing_types::{Receipt, RecoveredTransaction};
 use proptest::prelude::*;
 
 use super::support::*;
@@ -65,7 +65,7 @@ fn attempt() -> impl Strategy<Value = Attempt> {
 }
 
 impl Attempt {
-    fn make(&self, nonce: u64) -> Recovered {
+    fn make(&self, nonce: u64) -> RecoveredTransaction {
         let from = sender(self.from);
         let nonce = nonce.saturating_add_signed(i64::from(self.nonce_error));
         let stored = words(&[self.a, self.b, self.flag]);
@@ -90,7 +90,7 @@ fn build(
     state: &MemoryState,
     context: &BlockContext,
     attempts: &[Attempt],
-) -> (Vec<Recovered>, althing_execution::Executed) {
+) -> (Vec<RecoveredTransaction>, althing_execution::ExecutedBlock) {
     let rules = rules();
     let mut builder = BlockBuilder::new(&rules, state, &NONE_USED, context, &NEVER);
     let mut nonces = [0_u64; 5];
@@ -120,7 +120,7 @@ proptest! {
         gas in prop_oneof![Just(1_000_000_u64), Just(2_500_000), Just(GAS)],
     ) {
         let state = state();
-        let context = BlockContext { limits: Limits { gas, ..LIMITS }, ..context(1) };
+        let context = BlockContext { limits: BlockLimits { gas, ..LIMITS }, ..context(1) };
         let (transactions, built) = build(&state, &context, &attempts);
         let verified = execute_block(&rules(), &state, &NONE_USED, &context, &transactions, &NEVER).unwrap();
         prop_assert_eq!(&built, &verified);

@@ -8,7 +8,7 @@ use super::support::*;
 
 fn invalid(
     state: &althing_execution::memory::MemoryState,
-    transactions: &[althing_types::Recovered],
+    transactions: &[althing_types::RecoveredTransaction],
 ) -> (usize, InvalidReason) {
     match execute(state, transactions) {
         Err(ExecutionError::InvalidTransaction { index, reason }) => (index, reason),

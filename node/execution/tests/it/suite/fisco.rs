@@ -9,7 +9,8 @@ use althing_execution::{
 };
 use althing_types::genesis::Cryptography;
 use althing_types::{
-    Address, BLOCK_LIMIT_BLOCKS, ChangeSet, FiscoRequest, FiscoSignature, Recovered, StateReader, Transaction, U256,
+    Address, BLOCK_LIMIT_BLOCKS, ChangeSet, FiscoRequest, FiscoSignature, RecoveredTransaction, StateReader,
+    Transaction, U256,
 };
 use proptest::prelude::*;
 
@@ -31,21 +32,21 @@ fn request(random_id: u64, to: Option<Address>) -> FiscoRequest {
 }
 
 /// The signature is none: recovery has tests of its own.
-fn made(request: FiscoRequest, sender: Address) -> Recovered {
+fn made(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
     let signature = FiscoSignature::recoverable(U256::from(1), U256::from(1), false);
     let raw = request.signed(signature).encode();
     let transaction = Transaction::decode(raw, suite().hash_fn()).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender,
     }
 }
 
-fn call(random_id: u64) -> Recovered {
+fn call(random_id: u64) -> RecoveredTransaction {
     made(request(random_id, Some(place(1))), sender(1))
 }
 
-fn creation(random_id: u64, runtime: &[u8]) -> Recovered {
+fn creation(random_id: u64, runtime: &[u8]) -> RecoveredTransaction {
     let request = FiscoRequest {
         input: init_code(runtime).into(),
         ..request(random_id, None)
@@ -54,7 +55,7 @@ fn creation(random_id: u64, runtime: &[u8]) -> Recovered {
 }
 
 /// Why a block of this one transaction is none.
-fn invalid(height: u64, used: &RandomIds, recovered: Recovered) -> Option<InvalidReason> {
+fn invalid(height: u64, used: &RandomIds, recovered: RecoveredTransaction) -> Option<InvalidReason> {
     let state = state_with(&[(place(1), READ)]);
     match execute_block(&rules(), &state, used, &context(height), &[recovered], &NEVER) {
         Ok(_) => None,
@@ -295,7 +296,7 @@ fn the_gas_in_force_applies_and_nothing_is_paid() {
     let executed = execute(&state, &[endless]).unwrap();
     assert_eq!(
         (executed.receipts[0].status, executed.gas_used),
-        (status::OUT_OF_GAS, LIMITS.gas_of_one())
+        (status::OUT_OF_GAS, LIMITS.transaction_gas_max())
     );
 }
 

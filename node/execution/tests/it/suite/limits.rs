@@ -1,12 +1,12 @@
 //! A block holds so many transactions, bytes and gas used, and no more (spec/ledger.md 2).
 
 use althing_execution::{
-    BlockBuilder, BlockContext, ExecutionError, InvalidReason, Limit, Limits, PushOutcome, execute_block,
+    BlockBuilder, BlockContext, BlockLimits, ExecutionError, InvalidReason, Limit, PushOutcome, execute_block,
 };
 
 use super::support::*;
 
-fn limited(limits: Limits) -> BlockContext {
+fn limited(limits: BlockLimits) -> BlockContext {
     BlockContext { limits, ..context(1) }
 }
 
@@ -20,7 +20,7 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
     let gas = execute(&state, &block).unwrap().gas_used;
     let cases = [
         (
-            Limits {
+            BlockLimits {
                 transactions: 2,
                 ..LIMITS
             },
@@ -29,7 +29,7 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
             2,
         ),
         (
-            Limits {
+            BlockLimits {
                 bytes: bytes - 1,
                 ..LIMITS
             },
@@ -37,7 +37,7 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
             bytes,
             bytes - 1,
         ),
-        (Limits { gas: gas - 1, ..LIMITS }, Limit::Gas, gas, gas - 1),
+        (BlockLimits { gas: gas - 1, ..LIMITS }, Limit::Gas, gas, gas - 1),
     ];
     for (limits, limit, found, accepted) in cases {
         let context = limited(limits);
@@ -58,7 +58,7 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
             execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER)
         );
     }
-    let exact = Limits {
+    let exact = BlockLimits {
         transactions: 3,
         bytes,
         gas,
@@ -82,7 +82,7 @@ fn a_transaction_longer_than_a_block_is_skipped_not_waited_for() {
     let state = state_with(&[(place(1), STORE)]);
     let long = Tx::call(sender(1), 0, place(1), vec![1; 2000]).make();
     let size = long.transaction.raw().len() as u64;
-    let (rules, context) = (rules(), limited(Limits { bytes: 1000, ..LIMITS }));
+    let (rules, context) = (rules(), limited(BlockLimits { bytes: 1000, ..LIMITS }));
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
     let reason = InvalidReason::Bytes {
         found: size,
@@ -96,7 +96,7 @@ fn a_transaction_longer_than_a_block_is_skipped_not_waited_for() {
 #[test]
 fn code_is_counted_again_when_its_first_user_was_left_out() {
     let state = state_with(&[(place(1), STORE)]);
-    let context = limited(Limits { gas: 60_000, ..LIMITS });
+    let context = limited(BlockLimits { gas: 60_000, ..LIMITS });
     let call = |from, to, value| {
         Tx::call(sender(from), 0, place(to), words(&[0, value]))
             .gas(60_000)

@@ -63,7 +63,7 @@ fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
 }
 
 /// Executes a transaction for each count. It writes a word and loads so many contracts of 256 KiB that no other one loads.
-fn load(counts: &[usize], by_creation: bool) -> Result<althing_execution::Executed, ExecutionError> {
+fn load(counts: &[usize], by_creation: bool) -> Result<althing_execution::ExecutedBlock, ExecutionError> {
     let codes: Vec<Vec<u8>> = (0..140).map(|number| vec![number; 256 << 10]).collect();
     let mut contracts: Vec<(Address, &[u8])> = (10..).map(place).zip(codes.iter().map(Vec::as_slice)).collect();
     // PUSH20 each address, EXTCODESIZE, POP.

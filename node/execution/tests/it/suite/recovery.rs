@@ -7,12 +7,12 @@ use alloy_sol_types::SolValue;
 use althing_crypto::AccountKey;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockContext, Executed, GOVERNANCE, calls_recover, carried_recovery, check_recovery, execute_block,
+    BlockContext, ExecutedBlock, GOVERNANCE, calls_recover, carried_recovery, check_recovery, execute_block,
     genesis_changes, governance, recover_call, recovery_signers, status,
 };
-use althing_governance::{RecoveryFault, Role};
+use althing_governance::{RecoveryRefusal, Role};
 use althing_types::genesis::{Committee, Seat};
-use althing_types::{Address, B256, Bytes, GroupId, NodeId, Recovered, Recovery, SealerSet};
+use althing_types::{Address, B256, Bytes, GroupId, NodeId, RecoveredTransaction, Recovery, SealerSet};
 
 use super::genesis::genesis;
 use super::support::*;
@@ -66,11 +66,11 @@ fn recovery(signers: &[u8]) -> Recovery {
     recovery
 }
 
-fn call(nonce: u64, to: Address, input: Bytes) -> Recovered {
+fn call(nonce: u64, to: Address, input: Bytes) -> RecoveredTransaction {
     Tx::call(sender(9), nonce, to, input.to_vec()).gas(20_000_000).make()
 }
 
-fn block(state: &MemoryState, transactions: &[Recovered]) -> Executed {
+fn block(state: &MemoryState, transactions: &[RecoveredTransaction]) -> ExecutedBlock {
     let context = BlockContext {
         unix_ms: 1_700_000_001_000,
         ..context(HEIGHT + 1)
@@ -79,13 +79,13 @@ fn block(state: &MemoryState, transactions: &[Recovered]) -> Executed {
 }
 
 /// The code and reason returned to the transaction at index `place`.
-fn told(executed: &Executed, place: usize) -> (i64, String) {
+fn told(executed: &ExecutedBlock, place: usize) -> (i64, String) {
     assert_eq!(executed.receipts[place].status, status::OK);
     let (code, reason) = <(I256, String)>::abi_decode_params(&executed.receipts[place].output).unwrap();
     (i64::try_from(code).unwrap(), reason)
 }
 
-fn sealers(mut state: MemoryState, executed: &Executed) -> SealerSet {
+fn sealers(mut state: MemoryState, executed: &ExecutedBlock) -> SealerSet {
     state.apply(&executed.changes);
     governance(&state).unwrap().unwrap().sealers()
 }
@@ -157,7 +157,7 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
     let spoilt = call(0, GOVERNANCE, spoilt.into());
     assert!(matches!(
         carried_recovery(Some(&spoilt.transaction)),
-        Err(RecoveryFault::Document(_))
+        Err(RecoveryRefusal::Document(_))
     ));
     let executed = block(&state, &[spoilt]);
     assert_eq!(told(&executed, 0).0, -50_000);

@@ -9,9 +9,12 @@ use alloy_eips::eip2930::AccessList;
 use alloy_primitives::{Signature, TxKind, hex};
 use althing_crypto::{NodeKey, Signer, Suite};
 use althing_execution::memory::MemoryState;
-use althing_execution::{BlockContext, ChainIds, Executed, ExecutionError, Limits, RandomIds, Rules, execute_block};
+use althing_execution::{
+    BlockContext, BlockLimits, ChainIds, ExecutedBlock, ExecutionError, RandomIds, Rules, execute_block,
+};
 use althing_types::{
-    Account, Address, B256, Bytes, ChangeSet, FiscoRequest, FiscoSignature, GroupId, Recovered, Transaction, U256,
+    Account, Address, B256, Bytes, ChangeSet, FiscoRequest, FiscoSignature, GroupId, RecoveredTransaction, Transaction,
+    U256,
 };
 
 pub(crate) use super::super::KIND;
@@ -99,7 +102,7 @@ pub(crate) fn signed(request: &FiscoRequest, secret: &[u8; 32]) -> Arc<Transacti
     Arc::new(Transaction::decode(request.clone().signed(signature).encode(), suite().hash_fn()).unwrap())
 }
 
-pub(crate) const LIMITS: Limits = Limits {
+pub(crate) const LIMITS: BlockLimits = BlockLimits {
     transactions: 1000,
     bytes: 4 << 20,
     gas: GAS,
@@ -220,7 +223,7 @@ impl Tx {
     }
 
     /// An EIP-1559 transaction. The signature is none: recovery is tested where it belongs.
-    pub(crate) fn make(&self) -> Recovered {
+    pub(crate) fn make(&self) -> RecoveredTransaction {
         let transaction = TxEip1559 {
             chain_id: self.chain_id,
             nonce: self.nonce,
@@ -241,7 +244,7 @@ pub(crate) fn no_signature() -> Signature {
 }
 
 /// A legacy transaction, with or without a chain id.
-pub(crate) fn legacy(from: Address, chain_id: Option<u64>, to: Address, price: u128) -> Recovered {
+pub(crate) fn legacy(from: Address, chain_id: Option<u64>, to: Address, price: u128) -> RecoveredTransaction {
     let transaction = TxLegacy {
         chain_id,
         nonce: 0,
@@ -254,9 +257,9 @@ pub(crate) fn legacy(from: Address, chain_id: Option<u64>, to: Address, price: u
     recovered(transaction.into_signed(no_signature()).into(), from)
 }
 
-pub(crate) fn recovered(envelope: TxEnvelope, sender: Address) -> Recovered {
+pub(crate) fn recovered(envelope: TxEnvelope, sender: Address) -> RecoveredTransaction {
     let transaction = Transaction::decode(envelope.encoded_2718().into(), suite().hash_fn()).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender,
     }
@@ -266,7 +269,10 @@ pub(crate) static NEVER: AtomicBool = AtomicBool::new(false);
 /// No account has used any randomid.
 pub(crate) static NONE_USED: LazyLock<RandomIds> = LazyLock::new(RandomIds::default);
 
-pub(crate) fn execute(state: &MemoryState, transactions: &[Recovered]) -> Result<Executed, ExecutionError> {
+pub(crate) fn execute(
+    state: &MemoryState,
+    transactions: &[RecoveredTransaction],
+) -> Result<ExecutedBlock, ExecutionError> {
     execute_block(&rules(), state, &NONE_USED, &context(1), transactions, &NEVER)
 }
 

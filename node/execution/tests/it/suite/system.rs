@@ -7,7 +7,7 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_crypto::NodeKey;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockContext, CHAIN_GOVERNANCE, CONSENSUS, Executed, GOVERNANCE, alive_call, alive_digest, changed_governance,
+    BlockContext, CHAIN_GOVERNANCE, CONSENSUS, ExecutedBlock, GOVERNANCE, alive_call, alive_digest, changed_governance,
     execute_block, genesis_changes, governance, intrinsic_gas, status,
 };
 use althing_governance::{Governance, Role};
@@ -77,19 +77,29 @@ impl Chain {
     }
 
     /// One call in a block of its own: status, output, and what the block did.
-    pub(crate) fn call(&mut self, from: Address, to: Address, input: impl Into<Vec<u8>>) -> (u32, Bytes, Executed) {
+    pub(crate) fn call(
+        &mut self,
+        from: Address,
+        to: Address,
+        input: impl Into<Vec<u8>>,
+    ) -> (u32, Bytes, ExecutedBlock) {
         self.transact(from, Some(to), input.into())
     }
 
     /// One transaction in a block of its own; a creation where it goes nowhere.
-    pub(crate) fn transact(&mut self, from: Address, to: Option<Address>, input: Vec<u8>) -> (u32, Bytes, Executed) {
+    pub(crate) fn transact(
+        &mut self,
+        from: Address,
+        to: Option<Address>,
+        input: Vec<u8>,
+    ) -> (u32, Bytes, ExecutedBlock) {
         let executed = self.block(&[(from, to, input)]);
         let receipt = &executed.receipts[0];
         (receipt.status, receipt.output.clone(), executed)
     }
 
     /// Transactions in a block.
-    pub(crate) fn block(&mut self, transactions: &[(Address, Option<Address>, Vec<u8>)]) -> Executed {
+    pub(crate) fn block(&mut self, transactions: &[(Address, Option<Address>, Vec<u8>)]) -> ExecutedBlock {
         self.height += 1;
         self.state
             .set_block(self.height - 1, BLOCK, (NOW + self.height - 1) * 1_000);
@@ -243,8 +253,8 @@ fn liveness_proof_needs_node_signature_and_known_block() {
     assert_eq!(chain.group().live(now(&chain)).len(), 1);
 }
 
-fn now(chain: &Chain) -> althing_governance::Moment {
-    althing_governance::Moment {
+fn now(chain: &Chain) -> althing_governance::BlockTime {
+    althing_governance::BlockTime {
         height: chain.height,
         unix_ms: (NOW + chain.height) * 1_000,
     }

@@ -78,7 +78,7 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
         let prepared = ledger.prepare(None, PROTOCOL_VERSION, &ChangeSet::default()).unwrap();
         assemble(&ledger, &head, prepared, Content::default())
     };
-    type Spoil = fn(&mut althing_ledger::Committed);
+    type Spoil = fn(&mut althing_ledger::BlockCommit);
     let cases: [(&str, Spoil); 6] = [
         ("its height", |c| Arc::make_mut(&mut c.block).header.number += 1),
         ("its parent hash", |c| {
@@ -96,7 +96,7 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
         spoil(&mut spoiled);
         let error = ledger.commit(spoiled).unwrap_err();
         assert!(
-            matches!(error, LedgerError::Misfit { .. }) && error.to_string().contains(what),
+            matches!(error, LedgerError::Mismatch { .. }) && error.to_string().contains(what),
             "{what}: {error}"
         );
     }
@@ -104,7 +104,7 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
     changes.accounts.insert(address(5), Some(account(1, 1)));
     let other = ledger.prepare(None, PROTOCOL_VERSION, &changes).unwrap();
     let error = ledger
-        .commit(althing_ledger::Committed {
+        .commit(althing_ledger::BlockCommit {
             prepared: other,
             ..good()
         })

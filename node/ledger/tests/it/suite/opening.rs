@@ -10,7 +10,7 @@ use althing_types::{GroupId, SealerSet, StateReader, U256};
 
 use super::support::{address, contract, genesis, genesis_changes, node, open, open_with, pay, suite};
 
-fn refused(result: Result<althing_ledger::Opened, OpenError>, words: &[&str]) {
+fn refused(result: Result<althing_ledger::OpenedLedger, OpenError>, words: &[&str]) {
     let error = result.expect_err("it must be refused").to_string();
     for word in words {
         assert!(error.contains(word), "{word:?} is not in: {error}");

@@ -7,7 +7,7 @@ use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, logs_bloom};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_ledger::{Committed, Head, Ledger, OpenError, Opened, Prepared, RocksDb};
+use althing_ledger::{BlockCommit, Head, Ledger, OpenError, OpenedLedger, PreparedState, RocksDb};
 use althing_types::genesis::{
     Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, PROTOCOL_VERSION, Seat, StateKind,
 };
@@ -98,7 +98,7 @@ pub(crate) fn contract() -> Address {
     Address::repeat_byte(0xcc)
 }
 
-pub(crate) fn open_with(folder: &Path, genesis: &Genesis, id: NodeId) -> Result<Opened, OpenError> {
+pub(crate) fn open_with(folder: &Path, genesis: &Genesis, id: NodeId) -> Result<OpenedLedger, OpenError> {
     Ledger::open_or_create(folder, genesis, &genesis_changes(), id, suite(), &RocksDb::default())
 }
 
@@ -160,7 +160,7 @@ pub(crate) struct Content {
 }
 
 /// A block on the head that holds this.
-pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: Prepared, content: Content) -> Committed {
+pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, content: Content) -> BlockCommit {
     let hash = suite().hash_fn();
     let next_sealers = content.next_sealers.unwrap_or_else(|| head.next_sealers.clone());
     let (transactions, receipts): (Vec<_>, Vec<_>) = content.transactions.into_iter().unzip();
@@ -197,7 +197,7 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: Prepared, content
         block: hash,
         signatures: Vec::new(),
     };
-    Committed {
+    BlockCommit {
         block,
         hash,
         receipts,

@@ -9,7 +9,7 @@ use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
 use althing_types::genesis::{ConsensusKind, StateKind};
 use althing_types::{
-    Account, Block, CommitCertificate, GroupId, Header, NodeId, Receipt, Recovered, Section, Transaction,
+    Account, Block, CommitCertificate, GroupId, Header, NodeId, Receipt, RecoveredTransaction, Section, Transaction,
 };
 use tokio::sync::broadcast;
 
@@ -39,7 +39,7 @@ pub(crate) fn node_id(byte: u8) -> NodeId {
 struct Chain {
     blocks: Vec<BlockView>,
     receipts: Vec<Arc<Vec<Receipt>>>,
-    pool: Vec<Recovered>,
+    pool: Vec<RecoveredTransaction>,
 }
 
 pub(crate) struct MemoryGroup {
@@ -80,7 +80,7 @@ impl MemoryGroup {
     }
 
     /// Commits a block and says so.
-    pub(crate) fn commit(&self, transactions: Vec<Recovered>) -> Head {
+    pub(crate) fn commit(&self, transactions: Vec<RecoveredTransaction>) -> Head {
         let head = append(&mut self.chain.write().unwrap(), transactions);
         let _ = self.events.send(GroupEvent::Committed {
             height: head.height,
@@ -95,7 +95,7 @@ impl MemoryGroup {
     }
 
     /// Takes a transaction into the pool, as [`GroupBackend::submit`] does.
-    pub(crate) fn pend(&self, recovered: &Recovered) -> B256 {
+    pub(crate) fn pend(&self, recovered: &RecoveredTransaction) -> B256 {
         self.submit_one(recovered.transaction.raw().clone()).unwrap()
     }
 
@@ -109,7 +109,7 @@ impl MemoryGroup {
     }
 }
 
-fn append(chain: &mut Chain, transactions: Vec<Recovered>) -> Head {
+fn append(chain: &mut Chain, transactions: Vec<RecoveredTransaction>) -> Head {
     let height = chain.blocks.len() as u64;
     let parent_hash = chain.blocks.last().map(|b| b.hash).unwrap_or_default();
     let section = Section {
@@ -164,7 +164,7 @@ fn append(chain: &mut Chain, transactions: Vec<Recovered>) -> Head {
 fn mined(view: &BlockView, index: usize) -> MinedTransaction {
     let header = &view.block.header;
     MinedTransaction {
-        recovered: Recovered {
+        recovered: RecoveredTransaction {
             transaction: Arc::clone(&view.block.transactions[index]),
             sender: view.senders[index],
         },
@@ -382,7 +382,7 @@ impl GroupBackend for MemoryGroup {
         transactions.into_iter().map(|raw| self.submit_one(raw)).collect()
     }
 
-    fn pending_transaction(&self, hash: &B256) -> Option<Recovered> {
+    fn pending_transaction(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.read(|chain| chain.pool.iter().find(|t| t.transaction.hash() == *hash).cloned())
     }
 
@@ -399,7 +399,7 @@ impl GroupBackend for MemoryGroup {
     }
 
     fn pool_content(&self, sender: Option<&Address>, limit: usize) -> PoolContent {
-        let of_sender = |t: &&Recovered| sender.is_none_or(|sender| t.sender == *sender);
+        let of_sender = |t: &&RecoveredTransaction| sender.is_none_or(|sender| t.sender == *sender);
         let pending = self.read(|chain| chain.pool.iter().filter(of_sender).take(limit).cloned().collect());
         PoolContent {
             pending,
@@ -516,7 +516,7 @@ impl MemoryGroup {
         if chain.pool.iter().any(|t| t.transaction.hash() == hash) {
             return Err(SubmitError::AlreadyKnown);
         }
-        chain.pool.push(Recovered {
+        chain.pool.push(RecoveredTransaction {
             transaction,
             sender: RICH,
         });

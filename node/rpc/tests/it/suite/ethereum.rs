@@ -11,7 +11,7 @@ async fn server() -> TestServer {
     start(Limits::default()).await
 }
 
-fn raw(recovered: &althing_types::Recovered) -> Value {
+fn raw(recovered: &althing_types::RecoveredTransaction) -> Value {
     json!([recovered.transaction.raw()])
 }
 

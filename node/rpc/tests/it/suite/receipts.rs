@@ -219,7 +219,9 @@ async fn the_receipts_of_a_batch_share_one_wait() {
     })
     .await;
     let pending: Vec<_> = (10..110).map(legacy).collect();
-    let ask = |(id, sent): (u64, &althing_types::Recovered)| request(id, RECEIPT, json!([server.group.pend(sent)]));
+    let ask = |(id, sent): (u64, &althing_types::RecoveredTransaction)| {
+        request(id, RECEIPT, json!([server.group.pend(sent)]))
+    };
     let batch: Vec<Value> = (0..).zip(&pending).map(ask).collect();
     let body = Value::Array(batch).to_string();
     let began = Instant::now();

@@ -8,7 +8,7 @@ use alloy_primitives::{Address, B256, Bytes, Log, LogData, Signature, TxKind, U2
 use alloy_sol_types::{Revert, SolError};
 use althing_crypto::{AccountSignature, Signer, SmSuite, StandardSuite, Suite};
 use althing_types::genesis::Cryptography;
-use althing_types::{FiscoRequest, FiscoSignature, Receipt, Recovered, Transaction};
+use althing_types::{FiscoRequest, FiscoSignature, Receipt, RecoveredTransaction, Transaction};
 
 use super::EDITION;
 use super::chain::{CHAIN_ID, REVERTS, RICH, TOKEN, TRANSFER};
@@ -37,7 +37,7 @@ fn recover(envelope: &TxEnvelope) -> Address {
 }
 
 /// A transaction in Ethereum's format. Accounts of the SM edition sign none: there it is the same request in FISCO's.
-pub(crate) fn recovered(envelope: TxEnvelope) -> Recovered {
+pub(crate) fn recovered(envelope: TxEnvelope) -> RecoveredTransaction {
     if EDITION == Cryptography::Sm {
         return fisco(FiscoRequest {
             random_id: U256::from(envelope.nonce() + 1_000),
@@ -49,13 +49,13 @@ pub(crate) fn recovered(envelope: TxEnvelope) -> Recovered {
     }
     let sender = recover(&envelope);
     let transaction = Transaction::decode(envelope.encoded_2718().into(), suite().hash_fn()).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender,
     }
 }
 
-pub(crate) fn legacy(nonce: u64) -> Recovered {
+pub(crate) fn legacy(nonce: u64) -> RecoveredTransaction {
     let tx = TxLegacy {
         chain_id: Some(CHAIN_ID),
         nonce,
@@ -68,7 +68,7 @@ pub(crate) fn legacy(nonce: u64) -> Recovered {
     recovered(TxEnvelope::Legacy(tx.into_signed(signature(nonce))))
 }
 
-pub(crate) fn access_list(nonce: u64) -> Recovered {
+pub(crate) fn access_list(nonce: u64) -> RecoveredTransaction {
     let item = alloy_eips::eip2930::AccessListItem {
         address: TOKEN,
         storage_keys: vec![B256::repeat_byte(1)],
@@ -86,7 +86,7 @@ pub(crate) fn access_list(nonce: u64) -> Recovered {
     recovered(TxEnvelope::Eip2930(tx.into_signed(signature(nonce))))
 }
 
-pub(crate) fn dynamic_fee(nonce: u64, to: Option<Address>) -> Recovered {
+pub(crate) fn dynamic_fee(nonce: u64, to: Option<Address>) -> RecoveredTransaction {
     let tx = TxEip1559 {
         chain_id: CHAIN_ID,
         nonce,
@@ -118,7 +118,7 @@ pub(crate) fn fisco_request(random_id: u64) -> FiscoRequest {
 }
 
 /// Signed in the edition's form.
-pub(crate) fn fisco(request: FiscoRequest) -> Recovered {
+pub(crate) fn fisco(request: FiscoRequest) -> RecoveredTransaction {
     let (r, s) = (U256::from(1_000_003), U256::from(7));
     let signature = match EDITION {
         Cryptography::Standard => FiscoSignature::recoverable(r, s, true),
@@ -127,10 +127,10 @@ pub(crate) fn fisco(request: FiscoRequest) -> Recovered {
     fisco_signed(request, signature)
 }
 
-pub(crate) fn fisco_signed(request: FiscoRequest, signature: FiscoSignature) -> Recovered {
+pub(crate) fn fisco_signed(request: FiscoRequest, signature: FiscoSignature) -> RecoveredTransaction {
     let raw = request.signed(signature).encode();
     let transaction = Transaction::decode(raw, suite().hash_fn()).unwrap();
-    Recovered {
+    RecoveredTransaction {
         transaction: Arc::new(transaction),
         sender: RICH,
     }
@@ -145,7 +145,7 @@ fn transfer_log(amount: u64) -> Log {
 }
 
 /// A fake EVM: calls to the token emit one event, and calls to `REVERTS` revert.
-pub(crate) fn execute(recovered: &Recovered, cumulative: &mut u64) -> Receipt {
+pub(crate) fn execute(recovered: &RecoveredTransaction, cumulative: &mut u64) -> Receipt {
     let transaction = &recovered.transaction;
     let to = transaction.to();
     let reverts = to == Some(REVERTS);

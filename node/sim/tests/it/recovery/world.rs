@@ -173,7 +173,7 @@ impl World {
     pub(super) fn recovers(&self, node: usize) -> Option<RecoveredHeight> {
         let recovery = self.recovery.as_ref().filter(|_| self.peers[node].taken)?;
         let digest = self.digest()?;
-        let height = recovery.decides();
+        let height = recovery.recovered_height();
         (self.head(node).height == recovery.height).then_some(RecoveredHeight { height, digest })
     }
 

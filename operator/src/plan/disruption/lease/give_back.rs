@@ -1,6 +1,6 @@
 //! Leases that nothing needs any more.
 
-use althing_governance::{Lease, LeaseWish};
+use althing_governance::{Lease, LeaseRequest};
 
 use super::{ChainLeases, Ground, GroupChain, HeldLease, Standing, Taken};
 use crate::governance::{Act, Call, GIVEN_BACK, Voice};
@@ -87,7 +87,7 @@ fn give_back(ground: &Ground<'_>, group: &GroupName, chain: GroupChain<'_>, foun
     let asked_in = asked.height;
     let call = match found.is_marked {
         true => Call::ReturnLease { node, asked_in },
-        false => Call::AskLease(LeaseWish {
+        false => Call::AskLease(LeaseRequest {
             node,
             reason: GIVEN_BACK.to_owned(),
             until_ms,

@@ -18,7 +18,7 @@ mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_governance::{FRESH_MS, Lease, LeaseWish, Outcome};
+use althing_governance::{GovernanceOutcome, Lease, LeaseRequest, PROOF_AGE_MS_MAX};
 use althing_types::NodeId;
 use jiff::Timestamp;
 
@@ -129,7 +129,7 @@ struct Shared<'a> {
 impl Shared<'_> {
     /// Whether every sealer had the time to prove that it lives since the lease was asked for.
     const fn had_time(&self, lease: &Lease) -> bool {
-        self.chain.view.now.unix_ms.saturating_sub(lease.asked.unix_ms) >= FRESH_MS
+        self.chain.view.now.unix_ms.saturating_sub(lease.asked.unix_ms) >= PROOF_AGE_MS_MAX
     }
 }
 
@@ -209,7 +209,7 @@ impl<'a> ChainLeases<'a> {
             return Err(Lack::blocked(words::asked_for_another(shared.name, node, &act.subject)));
         }
         let asker = asker.unwrap_or(shared.voice);
-        let wish = LeaseWish {
+        let wish = LeaseRequest {
             node: own.id,
             reason: why.id().to_owned(),
             until_ms: terms.until_ms,
@@ -220,7 +220,7 @@ impl<'a> ChainLeases<'a> {
         let mut played = view.governance.clone();
         match played.ask_lease(view.now, asker.account, &wish) {
             Err(refusal) => return Err(Lack::blocked(words::refused(shared.name, &refusal.to_string()))),
-            Ok(Outcome::Recorded | Outcome::Passed) => {}
+            Ok(GovernanceOutcome::Recorded | GovernanceOutcome::Passed) => {}
         }
         let act = self
             .ground

@@ -56,7 +56,7 @@ impl Terms {
 
 #[cfg(test)]
 mod tests {
-    use althing_governance::{Governance, Moment};
+    use althing_governance::{BlockTime, Governance};
     use althing_types::{B256, Genesis, GroupId, NodeId, SealerSet};
 
     use super::*;
@@ -65,7 +65,7 @@ mod tests {
         let sealers = SealerSet::new((0..sealers).map(|i| NodeId::new([i; 64])).collect());
         let genesis = Genesis::with_defaults(20_260, GroupId::try_from(1).unwrap(), sealers).unwrap();
         ChainView {
-            now: Moment { height: 1, unix_ms },
+            now: BlockTime { height: 1, unix_ms },
             governance: Governance::new(&genesis, B256::ZERO),
         }
     }

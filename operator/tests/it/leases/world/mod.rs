@@ -5,7 +5,7 @@ mod sight;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_governance::{Governance, Moment, Proof};
+use althing_governance::{BlockTime, Governance, Proof};
 use althing_operator::governance::{Act, Call, ChainView};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::plan::disruption::Taken;
@@ -123,7 +123,7 @@ impl Group {
     fn new(g: usize, sealers: Vec<usize>, seats: &[usize]) -> Self {
         let genesis = genesis(g, &sealers, seats);
         let view = ChainView {
-            now: Moment {
+            now: BlockTime {
                 height: 1_000,
                 unix_ms: FIRST_MS,
             },
@@ -223,7 +223,7 @@ impl World {
                     group.pool.push(sent);
                 }
             }
-            let waits = chain.wants_proofs();
+            let waits = chain.needs_proofs();
             for i in live
                 .into_iter()
                 .filter(|i| waits && (*i as u64 + now.height).is_multiple_of(2))
