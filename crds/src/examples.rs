@@ -70,8 +70,8 @@ pub fn node() -> Node {
     let spec = NodeSpec {
         storage: Some(NodeStorage {
             size: Some("20Gi".into()),
-            storage_class_name: None,
             engine: Some(StorageEngine::RocksDB),
+            ..NodeStorage::default()
         }),
         p2p: Some(NodeP2p {
             advertise: Some("node-0.agency-a.example:30300".into()),
@@ -79,7 +79,7 @@ pub fn node() -> Node {
         }),
         log: Some(NodeLog {
             level: Some(crate::v1alpha1::LogLevel::Info),
-            max_file_size_mb: None,
+            ..NodeLog::default()
         }),
         ..NodeSpec::of("agency-a")
     };

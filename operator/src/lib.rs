@@ -28,5 +28,5 @@ pub mod status;
 pub mod suite;
 pub mod transaction;
 
-pub use pipeline::membership::id_of as group_id;
+pub use controller::group::inventory::id_of as group_id;
 pub use pipeline::{InForce, in_force, plan, plan_namespace};

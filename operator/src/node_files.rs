@@ -7,12 +7,11 @@ use std::slice;
 
 use alloy_primitives::keccak256;
 use althing_types::config::{
-    Blacklist, ChainConfig, ClientAuth, GroupConfig, GroupPaths, IdentityFiles, LogFormat, MetricsConfig,
-    NetworkSecurity, NodeConfig, P2pConfig, PeerAddress, RpcConfig, RpcTls, parse_group_config, parse_node_config,
-    parse_nodes_json, render_group_config, render_node_config, render_nodes_json,
+    Blacklist, ClientAuth, GroupConfig, IdentityFiles, LogFormat, NetworkSecurity, NodeConfig, PeerAddress, RpcTls,
+    parse_group_config, parse_node_config, parse_nodes_json, render_group_config, render_node_config,
+    render_nodes_json,
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
-use althing_types::ini_file::IniWriter;
 use althing_types::recovery::{parse_recovery, render_recovery};
 use althing_types::{B256, GroupId, Recovery};
 
@@ -24,13 +23,6 @@ use crate::controller::node::{NodeFacts, OwnNode};
 use crate::controller::{Hold, Outcome};
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
 use crate::status::Reason;
-
-/// The sections of `group.N.ini` that a Group's `spec.local.settings` may name.
-const SECTIONS: [&str; 5] = ["consensus", "tx_pool", "sync", "storage", "tx_execute"];
-/// Sections of FISCO's whose keys the node's reader refuses, with the reason.
-const UNSUPPORTED_SECTIONS: [&str; 2] = ["flow_control", "sdk_allowlist"];
-/// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
-const KEY_CHARACTERS_MAX: usize = 64;
 
 /// The files of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -51,7 +43,7 @@ pub fn node_files(
     groups: &[&GroupFacts],
     peers: &[Peer],
 ) -> Outcome<NodeFiles> {
-    let config = node_config(own, chain, cut_off)?;
+    let config = complete_config(own, chain, cut_off)?;
     // Lists are read again by a running node, so that they do not ask for a restart.
     let resting = NodeConfig {
         blacklist: Blacklist::default(),
@@ -73,7 +65,11 @@ pub fn node_files(
     let mut settings_digests = BTreeMap::new();
     for group in groups {
         let id = group.group.id;
-        let settings = group_text(&group.group.settings)?;
+        // A Group's settings apply to all own nodes, so the engine of one Node takes precedence.
+        let settings = group_text(&GroupConfig {
+            storage: own.spec.engine.unwrap_or(group.group.config.storage),
+            ..group.group.config.clone()
+        })?;
         settings_digests.insert(id, keccak256(&settings));
         texts.push((folders.configured(&format!("group.{id}.genesis")), genesis_text(group)?));
         texts.push((folders.configured(&format!("group.{id}.ini")), settings));
@@ -157,63 +153,42 @@ fn read_back<T: PartialEq>(file: &str, written: &T, read: Result<T, impl std::fm
     }
 }
 
-fn node_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) -> Outcome<NodeConfig> {
+/// Completes the manifest's configuration with the node's placement, its consortium and the revocations.
+fn complete_config(own: &OwnNode, chain: &ChainFacts, cut_off: &RevocationList) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
             .map_err(|_| Hold::field(what, format!("{text:?}"), "an IP address to listen on"))
     };
     let client = address("the client address", &own.endpoint.client_listen)?;
     let ports = own.endpoint.ports;
-    let defaults = NodeConfig::default();
-    let mut log = defaults.log;
-    log.level = own.settings.log_level.unwrap_or(log.level);
-    log.max_file_mb = own.settings.log_file_mb.unwrap_or(log.max_file_mb);
-    if own.endpoint.log == LogTarget::Console {
-        log.console = true;
-        log.format = LogFormat::Json;
-    }
     let folders = &own.endpoint.folders;
-    Ok(NodeConfig {
-        rpc: RpcConfig {
-            listen_ip: client,
-            listen_port: ports.rpc,
-            channel_listen_ip: client,
-            channel_listen_port: ports.channel,
-            tls: rpc_tls(
-                &own.endpoint,
-                ListenerFiles::in_consortium(chain.consortium.cryptography),
-            ),
-            ..RpcConfig::default()
-        },
-        p2p: P2pConfig {
-            listen_ip: address("the p2p address", &own.endpoint.p2p_listen)?,
-            listen_port: ports.p2p,
-            ..P2pConfig::default()
-        },
-        metrics: MetricsConfig {
-            listen_ip: client,
-            listen_port: ports.metrics,
-        },
-        blacklist: Blacklist {
-            node_ids: cut_off.node_ids.union(&own.settings.deny).copied().collect(),
-            agencies: cut_off.agencies.clone(),
-            serials: cut_off.serials.clone(),
-        },
-        whitelist: own.settings.allow.clone(),
-        groups: GroupPaths {
-            data_path: folders.data.clone(),
-            config_path: folders.configuration.clone(),
-        },
-        security: NetworkSecurity {
-            data_path: folders.configuration.clone(),
-            ..NetworkSecurity::of(chain.consortium.cryptography)
-        },
-        chain: ChainConfig {
-            id: chain.consortium.chain_id,
-            cryptography: chain.consortium.cryptography,
-        },
-        log,
-    })
+    let cryptography = chain.consortium.cryptography;
+    let mut config = own.spec.config.clone();
+    config.rpc.listen_ip = client;
+    config.rpc.listen_port = ports.rpc;
+    config.rpc.channel_listen_ip = client;
+    config.rpc.channel_listen_port = ports.channel;
+    config.rpc.tls = rpc_tls(&own.endpoint, ListenerFiles::in_consortium(cryptography));
+    config.p2p.listen_ip = address("the p2p address", &own.endpoint.p2p_listen)?;
+    config.p2p.listen_port = ports.p2p;
+    config.metrics.listen_ip = client;
+    config.metrics.listen_port = ports.metrics;
+    config.blacklist.node_ids.extend(&cut_off.node_ids);
+    config.blacklist.agencies.extend(cut_off.agencies.iter().cloned());
+    config.blacklist.serials.extend(cut_off.serials.iter().cloned());
+    config.groups.data_path.clone_from(&folders.data);
+    config.groups.config_path.clone_from(&folders.configuration);
+    config.security = NetworkSecurity {
+        data_path: folders.configuration.clone(),
+        ..NetworkSecurity::of(cryptography)
+    };
+    config.chain.id = chain.consortium.chain_id;
+    config.chain.cryptography = cryptography;
+    if own.endpoint.log == LogTarget::Console {
+        config.log.console = true;
+        config.log.format = LogFormat::Json;
+    }
+    Ok(config)
 }
 
 /// Which certificate serves RPC clients, and whose theirs are.
@@ -273,84 +248,15 @@ fn recovery_text(file: &str, recovery: &Recovery) -> Outcome<String> {
     Ok(text)
 }
 
-fn group_text(settings: &BTreeMap<String, String>) -> Outcome<String> {
-    let config = group_config(settings)?;
-    let text = render_group_config(&config);
-    read_back("group.N.ini", &config, parse_group_config("group.N.ini", &text))?;
+fn group_text(config: &GroupConfig) -> Outcome<String> {
+    let text = render_group_config(config);
+    read_back("group.N.ini", config, parse_group_config("group.N.ini", &text))?;
     Ok(text)
-}
-
-/// Checks `spec.local.settings` of a Group.
-pub fn check_settings(settings: &BTreeMap<String, String>) -> Outcome<()> {
-    group_config(settings).map(drop)
-}
-
-/// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
-fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
-    let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
-    for (name, value) in settings {
-        let field = format!("spec.local.settings[{name:?}]");
-        let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
-        let wrong = || Hold::field(&field, "no key of group.N.ini", &accepted);
-        let (section, key) = name.split_once('.').ok_or_else(wrong)?;
-        let mut known = SECTIONS.into_iter().chain(UNSUPPORTED_SECTIONS);
-        let section = known.find(|known| *known == section).ok_or_else(wrong)?;
-        let is_key = key.len() <= KEY_CHARACTERS_MAX
-            && key.starts_with(|c: char| c.is_ascii_alphabetic())
-            && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
-        if !is_key {
-            return Err(wrong());
-        }
-        sections.entry(section).or_default().push((key, value));
-    }
-    let mut ini = IniWriter::default();
-    for (section, entries) in sections {
-        ini.section(section);
-        for (key, value) in entries {
-            ini.text(key, value)
-                .map_err(|error| Hold::wrong(Reason::InvalidSpec, format!("spec.local.settings: {error}")))?;
-        }
-    }
-    parse_group_config("spec.local.settings", &ini.finish())
-        .map_err(|error| Hold::wrong(Reason::InvalidSpec, error.to_string()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn settings(entries: &[(&str, &str)]) -> BTreeMap<String, String> {
-        entries
-            .iter()
-            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
-            .collect()
-    }
-
-    #[test]
-    fn ranges_of_manifests_equal_those_of_the_node() {
-        let definition = althing_crds::definitions()
-            .into_iter()
-            .find(|it| it.spec.names.kind == "Node");
-        let definition = serde_json::json!(definition);
-        let spec = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"];
-        let settings = althing_types::config::node_settings();
-        for (object, field, key) in [
-            ("log", "maxFileSizeMb", ("log", "max_log_file_size")),
-            ("p2p", "port", ("p2p", "listen_port")),
-            ("rpc", "port", ("rpc", "jsonrpc_listen_port")),
-            ("channel", "port", ("rpc", "channel_listen_port")),
-            ("metrics", "port", ("metrics", "listen_port")),
-        ] {
-            let [low, high] =
-                ["minimum", "maximum"].map(|end| spec[object]["properties"][field][end].as_f64().unwrap());
-            let setting = settings.iter().find(|it| (it.section, it.key.as_str()) == key).unwrap();
-            assert_eq!(
-                setting.accepted,
-                format!("a whole number from {low} to {high}"),
-                "spec.{object}.{field}"
-            );
-        }
-    }
 
     #[test]
     fn new_key_needs_no_restart_when_it_has_its_default() {
@@ -363,40 +269,5 @@ mod tests {
         assert_eq!(older, newer);
         let decided = decisions("[rpc]\nnew=8\nport=1\n", "[rpc]\nnew=7\nport=9\n");
         assert_ne!(older, decided, "what it decides otherwise does");
-    }
-
-    #[test]
-    fn settings_reach_the_node_as_they_were_meant() {
-        let config = group_config(&settings(&[
-            ("tx_pool.limit", "20000"),
-            ("sync.allow_free_node", "true"),
-        ]))
-        .unwrap();
-        assert_eq!((config.tx_pool.limit, config.sync.allow_free_node), (20_000, true));
-        assert_eq!(group_config(&settings(&[])).unwrap(), GroupConfig::default());
-    }
-
-    #[test]
-    fn rule_8_manifest_text_injects_no_section_or_key() {
-        for (key, value) in [
-            ("tx_pool.limit", "1\n[consensus]\nttl=3"),
-            ("tx_pool.limit\nx", "1"),
-            ("tx_pool]\n[sync.x", "1"),
-            ("tx_pool.limit", "1;2"),
-            ("tx_pool.no_such_key", "1"),
-            ("no_such_section.key", "1"),
-            ("limit", "1"),
-            ("tx_pool.limit", "many"),
-            ("tx_pool.", "1"),
-        ] {
-            let error = check_settings(&settings(&[(key, value)])).unwrap_err();
-            assert!(matches!(error, Hold::Wrong(_)), "{key:?} = {value:?}");
-        }
-    }
-
-    #[test]
-    fn refusal_says_so_when_a_limit_is_not_implemented() {
-        let refused = check_settings(&[("flow_control.limit_req".to_owned(), "10".to_owned())].into());
-        assert!(format!("{refused:?}").contains("not implemented"), "{refused:?}");
     }
 }

@@ -7,18 +7,12 @@ use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_types::{GroupId, NodeId};
 
 use crate::controller::Context;
+use crate::controller::group::inventory::{ended, groups_written, id_of};
 use crate::governance::ChainView;
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::findings::Findings;
-use crate::pipeline::processes;
 use crate::plan::report::GroupRole;
 use crate::status::ObjectRef;
-
-/// The number of a declared group.
-pub fn id_of(group: &Group) -> Option<GroupId> {
-    let id = u32::try_from(group.spec.group_id).ok()?;
-    GroupId::try_from(id).ok()
-}
 
 impl Findings {
     /// The groups a node takes part in, by name: it has their files.
@@ -44,7 +38,7 @@ impl Findings {
             return is_known || is_newer_member(ctx, node, group, chain);
         }
         // Without a report, keep the current state: a node with the files keeps them, and one that has left does not get them back.
-        let has_files = id_of(group).is_some_and(|id| processes::groups_written(ctx, node).contains(&id));
+        let has_files = id_of(group).is_some_and(|id| groups_written(ctx, node).contains(&id));
         has_files || is_founder() && !has_left(ctx, name, id)
     }
 
@@ -74,4 +68,31 @@ fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
     facts.is_some_and(|facts| {
         !facts.sealers.is_empty() && !facts.sealers.contains(node) && !facts.observers.contains(node)
     })
+}
+
+/// Whether the number of a Group that is not in force belongs to another one: live, ended or generated. Nodes report by number, so that their
+/// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
+pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &GroupName, id: GroupId) -> bool {
+    let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
+    let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
+    if !ctx.observed.genesis.contains_key(name) {
+        // Files are written after the record, so these are not of this Group.
+        let has_files = ctx.observed.keeps_group_files
+            && own_nodes(ctx)
+                .iter()
+                .any(|node| groups_written(ctx, node).contains(&id));
+        return has_files || same_number.next().is_some() || ended(ctx).contains_key(&id);
+    }
+    let consortium = ctx.manifests.groups.get(name).map(|it| it.spec.consortium.as_str());
+    same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)
+}
+
+/// The nodes this namespace runs by its manifests.
+pub(super) fn own_nodes(ctx: &Context<'_>) -> BTreeSet<NodeName> {
+    let own = ctx
+        .manifests
+        .nodes
+        .iter()
+        .filter(|(_, node)| node.spec.external.is_none());
+    own.map(|(name, _)| name.clone()).collect()
 }

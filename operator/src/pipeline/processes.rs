@@ -3,18 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::Group;
-use althing_types::GroupId;
-use althing_types::genesis::parse_canonical;
 
+use crate::controller::group::inventory;
 use crate::controller::{Context, Hold};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::findings::Findings;
-use crate::pipeline::membership;
+use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::runs::Runs;
 use crate::plan::disruption::{Candidate, DeclaredGroup, Rule, Scene, WantedScene, survey};
 use crate::plan::{
-    Disruption, DisruptionReason, FileRef, GroupReport, ObservedProcess, Process, ProcessGroup, ProcessState, Step,
-    Verdict,
+    Disruption, DisruptionReason, GroupReport, ObservedProcess, Process, ProcessGroup, ProcessState, Step, Verdict,
 };
 use crate::status::Reason;
 
@@ -175,109 +173,13 @@ fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Proc
     }
 }
 
-/// The groups a node runs or would run when started: those it was started with, those it says, and those whose files it has.
-pub(crate) fn groups_run(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId> {
-    let process = ctx.observed.processes.get(node).map(|found| &found.process);
-    let recorded = process
-        .into_iter()
-        .flat_map(|process| &process.groups)
-        .map(|group| group.id);
-    let told = ctx
-        .observed
-        .reports
-        .get(node)
-        .into_iter()
-        .flat_map(|report| report.groups.keys().copied());
-    recorded.chain(told).chain(groups_written(ctx, node)).collect()
-}
-
-/// The groups whose files a node has.
-pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId> {
-    let prefix = ctx
-        .placement
-        .get(node)
-        .map(|endpoint| endpoint.folders.configured("group."));
-    let first = FileRef {
-        node: node.clone(),
-        path: String::new(),
-    };
-    let files = ctx
-        .observed
-        .files
-        .range(first..)
-        .map(|(at, _)| at)
-        .take_while(|at| at.node == *node);
-    let written = files.filter_map(|at| {
-        let number = at.path.strip_prefix(prefix.as_deref()?)?.strip_suffix(".genesis")?;
-        GroupId::try_from(number.parse::<u32>().ok()?).ok()
-    });
-    written.collect()
-}
-
-/// A group that the node runs, that is not among the declared ones (spec/safety.md 11) and that nobody has ended here, in words. A record that is
-/// missing ends nothing: a store that was put back may have lost it.
-pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet<GroupId>) -> Option<String> {
-    let run = groups_run(ctx, node);
-    let mut undeclared = run.into_iter().filter(|id| !declared.contains(id)).peekable();
-    undeclared.peek()?;
-    let ended = ended(ctx);
-    let lost = undeclared.find(|id| !ended.contains_key(id))?;
-    let process = ctx.observed.processes.get(node).map(|found| &found.process);
-    let mut recorded = process.into_iter().flat_map(|process| &process.groups);
-    Some(match recorded.find(|group| group.id == lost) {
-        Some(group) => format!("Group {}", group.name),
-        None => format!("group {lost}"),
-    })
-}
-
-/// The groups that have ended here, by number. A manifest that is there again takes the end back.
-pub(crate) fn ended<'a>(ctx: &Context<'a>) -> BTreeMap<GroupId, &'a GroupName> {
-    let ended = ctx
-        .observed
-        .ended
-        .iter()
-        .filter(|name| !ctx.manifests.groups.contains_key(*name));
-    let numbered = ended.filter_map(|name| {
-        let document = ctx.observed.genesis.get(name)?;
-        Some((parse_canonical(document.as_bytes()).ok()?.group_id, name))
-    });
-    numbered.collect()
-}
-
-/// Whether the number of a Group that is not in force belongs to another one: live, ended or generated. Nodes report by number, so that their
-/// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
-pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &GroupName, id: GroupId) -> bool {
-    let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
-    let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
-    if !ctx.observed.genesis.contains_key(name) {
-        // Files are written after the record, so these are not of this Group.
-        let has_files = ctx.observed.keeps_group_files
-            && own_nodes(ctx)
-                .iter()
-                .any(|node| groups_written(ctx, node).contains(&id));
-        return has_files || same_number.next().is_some() || ended(ctx).contains_key(&id);
-    }
-    let consortium = ctx.manifests.groups.get(name).map(|it| it.spec.consortium.as_str());
-    same_number.any(|it| it.unconfirmed.is_none() && Some(it.group.consortium.as_str()) == consortium)
-}
-
-/// The nodes this namespace runs by its manifests.
-fn own_nodes(ctx: &Context<'_>) -> BTreeSet<NodeName> {
-    let own = ctx
-        .manifests
-        .nodes
-        .iter()
-        .filter(|(_, node)| node.spec.external.is_none());
-    own.map(|(name, _)| name.clone()).collect()
-}
-
 /// Read from the manifests as they are: a group whose manifest is wrong at present protects its sealers all the same.
 fn declared_groups(ctx: &Context<'_>, findings: &Findings, own: &BTreeSet<NodeName>) -> Vec<DeclaredGroup> {
     let declared = |(name, object): (&GroupName, &Group)| {
         let spec = &object.spec;
         let node = |text: &String| NodeName::new(text.as_str()).ok();
         let sealers: Vec<_> = spec.genesis.sealers.iter().filter_map(node).collect();
-        let id = membership::id_of(object)?;
+        let id = inventory::id_of(object)?;
         let facts = findings.groups.get(name).and_then(|facts| facts.as_ref().ok());
         if facts.is_none() && has_taken_number(ctx, findings, name, id) {
             return None;
@@ -287,7 +189,7 @@ fn declared_groups(ctx: &Context<'_>, findings: &Findings, own: &BTreeSet<NodeNa
         let members = own
             .iter()
             .filter(|node| findings.node_takes_part(ctx, node, name, object))
-            .filter(|node| is_given_out || groups_run(ctx, node).contains(&id));
+            .filter(|node| is_given_out || inventory::groups_run(ctx, node).contains(&id));
         let pause = spec.local.as_ref().and_then(|local| local.pause_until.as_ref());
         Some(DeclaredGroup {
             name: name.clone(),

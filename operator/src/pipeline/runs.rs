@@ -7,15 +7,15 @@ use althing_crds::v1alpha1::Group;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::agency::AgencyFacts;
+use crate::controller::group::inventory;
 use crate::controller::group::{GroupFacts, has_another_genesis};
-use crate::controller::node::{self, NodeFacts, NodeForm, OwnSettings, ValidatedNode};
+use crate::controller::node::{self, NodeFacts, NodeForm, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::findings::Findings;
 use crate::pipeline::membership;
-use crate::pipeline::processes;
 use crate::pipeline::signing::inside_address;
 use crate::plan::{NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
@@ -38,16 +38,16 @@ pub(crate) struct Run {
 
 /// Notes on the ended groups that a node leaves at its next restart. Holds the node when it would leave one that has not ended.
 fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
-    let declared = ctx.manifests.groups.values().filter_map(membership::id_of).collect();
-    if let Some(lost) = processes::undeclared(ctx, node, &declared) {
+    let declared = ctx.manifests.groups.values().filter_map(inventory::id_of).collect();
+    if let Some(lost) = inventory::undeclared(ctx, node, &declared) {
         let text = format!(
             "it runs {lost}, which no manifest gives it any more; its files stay as they are. A node leaves a group on the chain: put the \
              manifest back"
         );
         return Err(Hold::pending(Reason::GroupUndeclared, text));
     }
-    let run = processes::groups_run(ctx, node);
-    let ended = processes::ended(ctx).into_iter().filter(|(id, _)| run.contains(id));
+    let run = inventory::groups_run(ctx, node);
+    let ended = inventory::ended(ctx).into_iter().filter(|(id, _)| run.contains(id));
     let note = |(_, group)| format!("it runs Group {group}, which has ended here, until its next restart");
     Ok(ended.map(note).collect())
 }
@@ -105,7 +105,7 @@ impl Findings {
                 .endpoint
                 .container
                 .as_ref()
-                .map(|usual| own.settings.container.clone().over(usual)),
+                .map(|usual| own.spec.container.clone().over(usual)),
             restart_digest: files.restart_digest,
         };
         let network = NodeNetwork {
@@ -125,7 +125,7 @@ impl Findings {
     /// a node neither its others nor its repair.
     fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&GroupFacts>, Vec<String>)> {
         let (mut groups, mut left_out) = (vec![], vec![]);
-        let run = processes::groups_run(ctx, node);
+        let run = inventory::groups_run(ctx, node);
         for name in self.groups_of(ctx, node) {
             let obstacle = match self.groups.get(&name) {
                 Some(Ok(known)) if joins_over_another_genesis(ctx, node, known) => continue,
@@ -141,8 +141,8 @@ impl Findings {
             };
             let object = ctx.manifests.groups.get(&name);
             let text = format!("Group {name}: {}", obstacle.message);
-            let id = object.and_then(membership::id_of);
-            if id.is_some_and(|id| run.contains(&id) && !processes::has_taken_number(ctx, self, &name, id)) {
+            let id = object.and_then(inventory::id_of);
+            if id.is_some_and(|id| run.contains(&id) && !membership::has_taken_number(ctx, self, &name, id)) {
                 // It runs: its files stay as they are, and nothing is known to replace them with.
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }
@@ -186,17 +186,18 @@ impl Findings {
         groups: &[&GroupFacts],
         notes: &mut Vec<String>,
     ) -> Cow<'a, node::OwnNode> {
-        let OwnSettings { deny, allow, .. } = &own.settings;
-        if deny.is_empty() && allow.is_empty() {
+        let config = &own.spec.config;
+        if config.blacklist.node_ids.is_empty() && config.whitelist.is_empty() {
             return Cow::Borrowed(own);
         }
         let mut own = own.clone();
+        let config = &mut own.spec.config;
         for group in groups {
             let name = &group.group.name;
             let before = notes.len();
             for sealer in cut_off::sealers_of(ctx, self, name) {
-                let is_denied = own.settings.deny.remove(&sealer);
-                let is_missing = !own.settings.allow.is_empty() && own.settings.allow.insert(sealer);
+                let is_denied = config.blacklist.node_ids.remove(&sealer);
+                let is_missing = !config.whitelist.is_empty() && config.whitelist.insert(sealer);
                 let field = match (is_denied, is_missing) {
                     (true, _) => "spec.p2p.deny names",
                     (false, true) => "spec.p2p.allow does not name",

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::SignedGenesis;
 
 use super::ValidatedGroup;
+use super::inventory;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::{Context, Hold, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{AgencyName, NodeName};
-use crate::pipeline::processes;
 use crate::status::{Obstacle, Reason};
 
 type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
@@ -112,5 +112,5 @@ fn signed<'a>(agencies: &'a Agencies, group: &ValidatedGroup, agency: &AgencyNam
 /// Whether an own node runs the group already.
 fn runs(ctx: &Context<'_>, group: &ValidatedGroup) -> bool {
     let mut nodes = ctx.manifests.nodes.keys();
-    nodes.any(|node| processes::groups_run(ctx, node).contains(&group.id))
+    nodes.any(|node| inventory::groups_run(ctx, node).contains(&group.id))
 }

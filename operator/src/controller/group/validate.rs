@@ -1,17 +1,18 @@
 //! Spec → [`ValidatedGroup`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{ConsensusType, Group, GroupGenesis, MemberRole};
+use althing_types::config::GroupConfig;
 use althing_types::genesis::default_evm_chain_id;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, GroupId, Recovery};
 use jiff::Timestamp;
 
+use super::inventory;
+use super::settings::group_config;
 use crate::controller::{Context, Hold, Outcome, consortium_named};
 use crate::name::{ConsortiumName, GroupName, NodeName};
-use crate::node_files;
-use crate::pipeline::{membership, processes};
 use crate::status::Reason;
 
 /// A Group that is known to be right in itself.
@@ -33,7 +34,7 @@ pub struct ValidatedGroup {
     /// By what the group goes on after its quorum was lost.
     pub recovery: Option<Recovery>,
     /// Settings of `group.N.ini`.
-    pub settings: BTreeMap<String, String>,
+    pub config: GroupConfig,
     /// Until when the group may stand still.
     pub pause_until: Option<Timestamp>,
 }
@@ -85,7 +86,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
             .map_err(|_| Hold::field("spec.genesis.hash", format!("{text:?}"), "0x and 64 hex digits"))
     });
     let local = spec.local.clone().unwrap_or_default();
-    node_files::check_settings(&local.settings)?;
+    let config = group_config(&local.settings)?;
     Ok(ValidatedGroup {
         name: name.clone(),
         id,
@@ -95,7 +96,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         genesis: spec.genesis.clone(),
         pin: pin.transpose()?,
         recovery: recovery(spec.recovery.as_deref(), id)?,
-        settings: local.settings,
+        config,
         pause_until: local.pause_until.map(|time| time.0),
     })
 }
@@ -168,8 +169,8 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
             "a number that no other Group of this namespace has",
         ));
     }
-    let ended = processes::ended(ctx);
-    if let Some(other) = membership::id_of(object).and_then(|id| ended.get(&id)) {
+    let ended = inventory::ended(ctx);
+    if let Some(other) = inventory::id_of(object).and_then(|id| ended.get(&id)) {
         return Err(Hold::field(
             "spec.groupId",
             format!("{}, which Group {other} had until it ended", object.spec.group_id),
@@ -194,5 +195,5 @@ fn evm_chain_id(ctx: &Context<'_>, group: &Group) -> Option<u64> {
     }
     let consortium = ctx.manifests.consortiums.get(group.spec.consortium.as_str())?;
     let chain = u64::try_from(consortium.spec.chain_id).ok()?;
-    default_evm_chain_id(chain, membership::id_of(group)?)
+    default_evm_chain_id(chain, inventory::id_of(group)?)
 }

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::ExternalNode;
-use althing_types::NodeId;
-
 use super::plan::agency_of;
 use super::{NodeForm, ValidatedNode};
 use crate::controller::agency::AgencyFacts;
@@ -23,12 +20,6 @@ pub enum Accepted {
     AsKnown(ValidatedNode, Hold),
     /// Not at all: nothing of it was ever accepted.
     No(Hold),
-}
-
-/// The nodeID that a manifest of somebody else's node states, else its certificate's.
-pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
-    let stated = external.node_id.as_ref().and_then(|id| id.parse().ok());
-    stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)
 }
 
 /// Local nodes are accepted as they are. An external node keeps its last accepted facts while its manifest is refused or cannot be

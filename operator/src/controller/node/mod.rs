@@ -1,9 +1,10 @@
 //! Node: its identity and its certificate. Its files are [`crate::node_files`]' business.
 
+mod config;
 pub mod external;
 pub mod plan;
 pub mod validate;
 
-pub use external::{Accepted, accept, external_id};
+pub use external::{Accepted, accept};
 pub use plan::{Listener, NodeFacts, OwnNode, identity, plan};
-pub use validate::{NodeForm, OwnSettings, ValidatedNode, validate};
+pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

@@ -5,7 +5,7 @@ use std::iter;
 
 use althing_types::NodeId;
 
-use super::{NodeForm, OwnSettings, ValidatedNode};
+use super::{NodeForm, OwnNodeSpec, ValidatedNode};
 use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::certificate::{self, Certificate, Issuer, Wish};
 use crate::controller::key::{self, Evidence};
@@ -36,7 +36,7 @@ pub struct OwnNode {
     pub listener: Option<Listener>,
     /// Where it stands.
     pub endpoint: Endpoint,
-    pub settings: OwnSettings,
+    pub spec: OwnNodeSpec,
 }
 
 /// The listener of a node whose clients know it by other certificates than its peers do.
@@ -115,10 +115,10 @@ pub fn plan(
         node_id,
         own,
     };
-    let settings = match &node.form {
+    let spec = match &node.form {
         NodeForm::External { .. } => return Ok(facts(None)),
         NodeForm::Unreadable(hold) => return Err(hold.clone()),
-        NodeForm::Own(settings) => settings,
+        NodeForm::Own(spec) => spec.as_ref(),
     };
     if !agency.is_own {
         let text = format!(
@@ -140,21 +140,21 @@ pub fn plan(
     let certificate = leaf(ctx, agency, &endpoint, (subject, node_id), &by_agency, orders);
     let listener = listener(ctx, node, agency, &endpoint, orders);
     // After the orders, so that a node that runs an image which is no longer allowed still gets its renewals.
-    check_image(settings, &endpoint)?;
+    check_image(spec, &endpoint)?;
     let (certificate, listener) = (certificate?, listener.transpose()?);
     Ok(facts(Some(OwnNode {
         certificate,
         agency_certificate: agency.certificate.clone(),
         listener,
         endpoint,
-        settings: settings.clone(),
+        spec: spec.clone(),
     })))
 }
 
 /// An image reads the node's key, which the writer of a Node may have no right to.
-fn check_image(settings: &OwnSettings, endpoint: &Endpoint) -> Outcome<()> {
+fn check_image(spec: &OwnNodeSpec, endpoint: &Endpoint) -> Outcome<()> {
     let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
-    let Some(image) = settings.container.image.as_ref().or(usual) else {
+    let Some(image) = spec.container.image.as_ref().or(usual) else {
         return Ok(());
     };
     let allowed = &endpoint.allowed_images;

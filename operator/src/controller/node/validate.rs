@@ -1,16 +1,17 @@
 //! Spec → [`ValidatedNode`].
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use althing_crds::v1alpha1::{ExternalNode, LogLevel as SpecLogLevel, Node, NodeP2p, NodeSpec};
+use althing_crds::v1alpha1::{ExternalNode, Node, NodeSpec};
 use althing_types::NodeId;
-use althing_types::config::{LogLevel, PeerAddress};
+use althing_types::config::{NodeConfig, PeerAddress, StorageEngine};
 
+use super::config::{engine, partial_config};
 use crate::controller::certificate::Certificate;
 use crate::controller::{Hold, Outcome, template};
 use crate::name::{AgencyName, NodeName};
+use crate::pki::inspect;
 use crate::plan::Container;
 use crate::quantity;
 
@@ -26,7 +27,7 @@ pub struct ValidatedNode {
 #[derive(Clone, Debug, PartialEq)]
 pub enum NodeForm {
     /// This namespace's.
-    Own(OwnSettings),
+    Own(Box<OwnNodeSpec>),
     /// Somebody else's: public facts.
     External {
         /// Its identity, from `nodeId` or from its certificate.
@@ -41,17 +42,13 @@ pub enum NodeForm {
 
 /// A local node's manifest settings, except the ports, which are part of the edge's placement.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct OwnSettings {
+pub struct OwnNodeSpec {
     /// Where others dial it, instead of where it stands.
     pub advertise: Option<PeerAddress>,
-    /// Never let in.
-    pub deny: BTreeSet<NodeId>,
-    /// When not empty, the only ones let in.
-    pub allow: BTreeSet<NodeId>,
-    /// The least important level written.
-    pub log_level: Option<LogLevel>,
-    /// Megabytes of a log file.
-    pub log_file_mb: Option<u32>,
+    /// The part of `config.ini` that the manifest determines; [`crate::node_files`] completes it.
+    pub config: NodeConfig,
+    /// Overrides `[storage] type` in every group of the node.
+    pub engine: Option<StorageEngine>,
     /// Its container, where nodes run in containers.
     pub container: Container,
 }
@@ -73,15 +70,12 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                     "an IP address without a port, such as 0.0.0.0",
                 ));
             }
-            let log = spec.log.clone().unwrap_or_default();
-            NodeForm::Own(OwnSettings {
+            NodeForm::Own(Box::new(OwnNodeSpec {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
-                deny: node_ids("spec.p2p.deny", &p2p, |p2p| &p2p.deny)?,
-                allow: node_ids("spec.p2p.allow", &p2p, |p2p| &p2p.allow)?,
-                log_level: log.level.map(log_level),
-                log_file_mb: log.max_file_size_mb.and_then(|mb| u32::try_from(mb).ok()),
+                config: partial_config(spec)?,
+                engine: engine(spec),
                 container: container(spec)?,
-            })
+            }))
         }
     };
     Ok(ValidatedNode {
@@ -112,30 +106,12 @@ fn container(spec: &NodeSpec) -> Outcome<Container> {
     })
 }
 
-const fn log_level(level: SpecLogLevel) -> LogLevel {
-    match level {
-        SpecLogLevel::Trace => LogLevel::Trace,
-        SpecLogLevel::Debug => LogLevel::Debug,
-        SpecLogLevel::Info => LogLevel::Info,
-        SpecLogLevel::Warning => LogLevel::Warning,
-        SpecLogLevel::Error => LogLevel::Error,
-    }
-}
-
 fn address(field: &str, text: Option<&str>) -> Outcome<Option<PeerAddress>> {
     let read = |text: &str| {
         text.parse::<PeerAddress>()
             .map_err(|error| Hold::field(field, error, "host:port"))
     };
     text.map(read).transpose()
-}
-
-fn node_ids(field: &str, p2p: &NodeP2p, list: impl Fn(&NodeP2p) -> &Vec<String>) -> Outcome<BTreeSet<NodeId>> {
-    let read = |text: &String| {
-        text.parse::<NodeId>()
-            .map_err(|error| Hold::field(field, error, "128 hex digits each"))
-    };
-    list(p2p).iter().map(read).collect()
 }
 
 fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
@@ -168,4 +144,10 @@ fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
         address: address("spec.external.address", external.address.as_deref())?,
         certificate: certificate.map(Box::new),
     })
+}
+
+/// The nodeID that a manifest of somebody else's node states, else its certificate's.
+pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
+    let stated = external.node_id.as_ref().and_then(|id| id.parse().ok());
+    stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)
 }

@@ -5,10 +5,10 @@ use std::iter;
 use althing_types::GroupId;
 
 use super::Report;
+use crate::controller::group::inventory;
 use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
-use crate::pipeline::processes;
 use crate::plan::disruption::NodeScene;
 use crate::plan::report::GroupRole;
 use crate::plan::{Disruption, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict};
@@ -61,7 +61,7 @@ impl Report<'_> {
             word.and_then(|word| word.role)
                 .is_none_or(|role| role == GroupRole::Sealer)
         };
-        let ended = processes::ended(self.ctx);
+        let ended = inventory::ended(self.ctx);
         let groups = process.into_iter().flat_map(|found| &found.process.groups);
         let groups = groups.filter(|group| !self.ctx.manifests.groups.contains_key(&group.name));
         let groups = groups.filter(move |group| !ended.contains_key(&group.id) && seals(&group.id));
@@ -158,7 +158,7 @@ impl Report<'_> {
         let state = self.scene.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
         let report = self.ctx.observed.reports.get(name).filter(|_| runs);
-        let ended = processes::ended(self.ctx);
+        let ended = inventory::ended(self.ctx);
         let groups = report.into_iter().flat_map(|report| &report.groups);
         groups.filter(move |(id, _)| !ended.contains_key(id))
     }

@@ -16,7 +16,7 @@ use crate::controller::agency::{AgencyFacts, Orders};
 use crate::controller::attestation::{Signing, Statement};
 use crate::controller::consortium::{ChainFacts, revocations_message};
 use crate::controller::group::GroupFacts;
-use crate::controller::node::{NodeFacts, OwnNode, OwnSettings};
+use crate::controller::node::{NodeFacts, OwnNode, OwnNodeSpec};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::findings::Findings;
 use crate::plan::{Identity, ProcessState};
@@ -48,14 +48,14 @@ pub(crate) fn inside_address(ctx: &Context<'_>, node: &NodeName) -> Option<Strin
 }
 
 /// Where others dial an own node. Behind a node port or a load balancer only its manifest knows.
-fn given_address(ctx: &Context<'_>, node: &NodeName, settings: &OwnSettings) -> Option<String> {
+fn given_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) -> Option<String> {
     let p2p = ctx
         .manifests
         .nodes
         .get(node)
         .and_then(|object| object.spec.p2p.as_ref());
     let is_inside = matches!(p2p.and_then(|p2p| p2p.service), None | Some(ServiceType::ClusterIP));
-    match &settings.advertise {
+    match &spec.advertise {
         Some(address) => Some(address.to_string()),
         None => inside_address(ctx, node).filter(|_| is_inside),
     }
@@ -161,7 +161,7 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Signing, s
 fn sign_node(ctx: &Context<'_>, node: &NodeFacts, own: &OwnNode, signing: &mut Signing, signed: &mut Signed) {
     let external = ExternalNode {
         node_id: Some(node.node_id.to_string()),
-        address: given_address(ctx, &node.name, &own.settings),
+        address: given_address(ctx, &node.name, &own.spec),
         certificate: Some(own.certificate.pem.clone()),
         attestation: None,
     };

@@ -1,0 +1,93 @@
+//! `spec.local.settings` → the configuration of `group.N.ini`.
+
+use std::collections::BTreeMap;
+
+use althing_types::config::{GroupConfig, parse_group_config};
+use althing_types::ini_file::IniWriter;
+
+use crate::controller::{Hold, Outcome};
+use crate::status::Reason;
+
+/// The sections of `group.N.ini` that a Group's `spec.local.settings` may name.
+const SECTIONS: [&str; 5] = ["consensus", "tx_pool", "sync", "storage", "tx_execute"];
+/// Sections of FISCO's whose keys the node's reader refuses, with the reason.
+const UNSUPPORTED_SECTIONS: [&str; 2] = ["flow_control", "sdk_allowlist"];
+/// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
+const KEY_CHARACTERS_MAX: usize = 64;
+
+/// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
+pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
+    let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
+    for (name, value) in settings {
+        let field = format!("spec.local.settings[{name:?}]");
+        let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
+        let wrong = || Hold::field(&field, "no key of group.N.ini", &accepted);
+        let (section, key) = name.split_once('.').ok_or_else(wrong)?;
+        let mut known = SECTIONS.into_iter().chain(UNSUPPORTED_SECTIONS);
+        let section = known.find(|known| *known == section).ok_or_else(wrong)?;
+        let is_key = key.len() <= KEY_CHARACTERS_MAX
+            && key.starts_with(|c: char| c.is_ascii_alphabetic())
+            && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
+        if !is_key {
+            return Err(wrong());
+        }
+        sections.entry(section).or_default().push((key, value));
+    }
+    let mut ini = IniWriter::default();
+    for (section, entries) in sections {
+        ini.section(section);
+        for (key, value) in entries {
+            ini.text(key, value)
+                .map_err(|error| Hold::wrong(Reason::InvalidSpec, format!("spec.local.settings: {error}")))?;
+        }
+    }
+    parse_group_config("spec.local.settings", &ini.finish())
+        .map_err(|error| Hold::wrong(Reason::InvalidSpec, error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn settings(entries: &[(&str, &str)]) -> BTreeMap<String, String> {
+        entries
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()))
+            .collect()
+    }
+
+    #[test]
+    fn settings_reach_the_node_as_they_were_meant() {
+        let config = group_config(&settings(&[
+            ("tx_pool.limit", "20000"),
+            ("sync.allow_free_node", "true"),
+        ]))
+        .unwrap();
+        assert_eq!((config.tx_pool.limit, config.sync.allow_free_node), (20_000, true));
+        assert_eq!(group_config(&settings(&[])).unwrap(), GroupConfig::default());
+    }
+
+    #[test]
+    fn rule_8_manifest_text_injects_no_section_or_key() {
+        for (key, value) in [
+            ("tx_pool.limit", "1\n[consensus]\nttl=3"),
+            ("tx_pool.limit\nx", "1"),
+            ("tx_pool]\n[sync.x", "1"),
+            ("tx_pool.limit", "1;2"),
+            ("tx_pool.no_such_key", "1"),
+            ("no_such_section.key", "1"),
+            ("limit", "1"),
+            ("tx_pool.limit", "many"),
+            ("tx_pool.", "1"),
+        ] {
+            let error = group_config(&settings(&[(key, value)])).unwrap_err();
+            assert!(matches!(error, Hold::Wrong(_)), "{key:?} = {value:?}");
+        }
+    }
+
+    #[test]
+    fn refusal_says_so_when_a_limit_is_not_implemented() {
+        let refused = group_config(&[("flow_control.limit_req".to_owned(), "10".to_owned())].into());
+        assert!(format!("{refused:?}").contains("not implemented"), "{refused:?}");
+    }
+}

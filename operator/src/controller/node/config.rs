@@ -1,0 +1,107 @@
+//! `Node.spec` → the node's own configuration types. A field of the manifest that ends in `config.ini` is assigned here and nowhere else,
+//! except addresses and ports, which an edge chooses.
+
+use std::collections::BTreeSet;
+
+use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeSpec, StorageEngine as SpecEngine};
+use althing_types::NodeId;
+use althing_types::config::{LogLevel, NodeConfig, StorageEngine};
+
+use crate::controller::{Hold, Outcome};
+
+/// The node's defaults, overridden by the manifest.
+pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
+    let mut config = NodeConfig::default();
+    if let Some(p2p) = &spec.p2p {
+        config.blacklist.node_ids = node_ids("spec.p2p.deny", &p2p.deny)?;
+        config.whitelist = node_ids("spec.p2p.allow", &p2p.allow)?;
+    }
+    if let Some(log) = &spec.log {
+        set(&mut config.log.level, log.level.map(log_level));
+        set(&mut config.log.max_file_mb, log.max_file_size_mb);
+    }
+    Ok(config)
+}
+
+/// Keeps the default for an absent field. The schema has already refused numbers that do not convert.
+fn set<T>(setting: &mut T, field: Option<impl TryInto<T>>) {
+    if let Some(Ok(value)) = field.map(TryInto::try_into) {
+        *setting = value;
+    }
+}
+
+pub(super) fn engine(spec: &NodeSpec) -> Option<StorageEngine> {
+    Some(match spec.storage.as_ref()?.engine? {
+        SpecEngine::RocksDB => StorageEngine::RocksDb,
+    })
+}
+
+const fn log_level(level: SpecLogLevel) -> LogLevel {
+    match level {
+        SpecLogLevel::Trace => LogLevel::Trace,
+        SpecLogLevel::Debug => LogLevel::Debug,
+        SpecLogLevel::Info => LogLevel::Info,
+        SpecLogLevel::Warning => LogLevel::Warning,
+        SpecLogLevel::Error => LogLevel::Error,
+    }
+}
+
+fn node_ids(field: &str, list: &[String]) -> Outcome<BTreeSet<NodeId>> {
+    let parse = |text: &String| {
+        text.parse::<NodeId>()
+            .map_err(|error| Hold::field(field, error, "128 hex digits each"))
+    };
+    list.iter().map(parse).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn manifest_can_select_every_engine_of_the_node() {
+        let mut spec = NodeSpec::of("agency-a");
+        assert_eq!(engine(&spec), None);
+        for (_, expected) in StorageEngine::NAMES {
+            spec.storage.get_or_insert_default().engine = Some(match expected {
+                StorageEngine::RocksDb => SpecEngine::RocksDB,
+            });
+            assert_eq!(engine(&spec), Some(*expected));
+        }
+    }
+
+    #[test]
+    fn manifest_overrides_only_the_fields_that_it_has() {
+        let mut spec = NodeSpec::of("agency-a");
+        spec.log.get_or_insert_default().max_file_size_mb = Some(7);
+        let mut expected = NodeConfig::default();
+        expected.log.max_file_mb = 7;
+        assert_eq!(partial_config(&spec), Ok(expected));
+    }
+
+    #[test]
+    fn ranges_of_manifests_equal_those_of_the_node() {
+        let definition = althing_crds::definitions()
+            .into_iter()
+            .find(|it| it.spec.names.kind == "Node");
+        let definition = serde_json::json!(definition);
+        let spec = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"];
+        let settings = althing_types::config::node_settings();
+        for (object, field, key) in [
+            ("log", "maxFileSizeMb", ("log", "max_log_file_size")),
+            ("p2p", "port", ("p2p", "listen_port")),
+            ("rpc", "port", ("rpc", "jsonrpc_listen_port")),
+            ("channel", "port", ("rpc", "channel_listen_port")),
+            ("metrics", "port", ("metrics", "listen_port")),
+        ] {
+            let [low, high] =
+                ["minimum", "maximum"].map(|end| spec[object]["properties"][field][end].as_f64().unwrap());
+            let setting = settings.iter().find(|it| (it.section, it.key.as_str()) == key).unwrap();
+            assert_eq!(
+                setting.accepted,
+                format!("a whole number from {low} to {high}"),
+                "spec.{object}.{field}"
+            );
+        }
+    }
+}
