@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use althing_operator::edge::local::{LocalNode, LocalView};
-use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc, signed};
+use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
 use althing_operator::name::{GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::NodeReport;
-use althing_operator::plan::report::Shown;
+use althing_operator::plan::report::TlsReport;
 use althing_types::{B256, GroupId};
 use anyhow::Context;
 use serde_json::{Value, json};
@@ -20,10 +20,10 @@ pub(crate) async fn hear(view: &LocalView, namespace: &Namespace) -> anyhow::Res
     for node in running(view, namespace)? {
         for group in &node.process.groups {
             // A node that is just starting answers nothing, or that it has no such group yet.
-            let Ok(answer) = post(&node, group.id, &rpc::ask_state()).await else {
+            let Ok(answer) = post(&node, group.id, &rpc::state_request()).await else {
                 continue;
             };
-            let Ok(told) = rpc::told_state(&answer) else {
+            let Ok(told) = rpc::parse_state(&answer) else {
                 continue;
             };
             keep_newest(&mut heard, group.name.clone(), told);
@@ -33,7 +33,7 @@ pub(crate) async fn hear(view: &LocalView, namespace: &Namespace) -> anyhow::Res
 }
 
 /// The certificates that each running node presents and trusts. Omits nodes that do not respond.
-pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<NodeName, Shown>> {
+pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<NodeName, TlsReport>> {
     let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
@@ -43,7 +43,7 @@ pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Re
             continue;
         };
         if let Ok(report) = serde_json::from_value::<NodeReport>(answer["result"].take()) {
-            all.insert(node.process.node, report.shown);
+            all.insert(node.process.node, report.tls);
         }
     }
     Ok(all)
@@ -60,10 +60,10 @@ pub(crate) async fn newest(
         let Some(member) = node.process.groups.iter().find(|member| member.name == *group) else {
             continue;
         };
-        let Ok(answer) = post(&node, member.id, &rpc::ask_state()).await else {
+        let Ok(answer) = post(&node, member.id, &rpc::state_request()).await else {
             continue;
         };
-        let (Ok(told), Ok(hash)) = (rpc::told_state(&answer), rpc::told_hash(&answer)) else {
+        let (Ok(told), Ok(hash)) = (rpc::parse_state(&answer), rpc::parse_hash(&answer)) else {
             continue;
         };
         let height = newest.as_ref().map(|(_, told, _)| told.now.height);
@@ -101,9 +101,9 @@ async fn bring_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<an
     let group = acts.first()?.chain.group;
     let runs = node.process.groups.iter().any(|member| member.id == group);
     let sent = async {
-        let signed = signed(acts, key)?;
+        let signed = sign_acts(acts, key)?;
         let answer = post(node, group, &rpc::send(&signed)).await?;
-        rpc::told_sent(&answer, signed.len()).context("send a transaction")
+        rpc::parse_submission(&answer, signed.len()).context("send a transaction")
     };
     match runs {
         true => Some(sent.await),

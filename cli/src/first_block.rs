@@ -10,7 +10,7 @@ use althing_operator::edge::entropy;
 use althing_operator::governance::rpc;
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{KeyKind, KeyPurpose};
-use althing_operator::transaction::{Chain, Message, Signed, sign};
+use althing_operator::transaction::{ChainTarget, SignedTransaction, UnsignedTransaction, sign};
 use althing_types::Genesis;
 use anyhow::Context;
 
@@ -24,15 +24,15 @@ pub(crate) async fn send(client: &NodeClient, genesis: &Genesis, height: u64) ->
     let transfer = signed_transfer(genesis, height)?;
     let path = format!("/group/{}", genesis.group_id);
     let answer = client.post(&path, &rpc::send(std::slice::from_ref(&transfer))).await?;
-    rpc::told_sent(&answer, 1).context("send a transaction")
+    rpc::parse_submission(&answer, 1).context("send a transaction")
 }
 
 /// A transfer of nothing to the zero address.
-fn signed_transfer(genesis: &Genesis, height: u64) -> anyhow::Result<Signed> {
+fn signed_transfer(genesis: &Genesis, height: u64) -> anyhow::Result<SignedTransaction> {
     let kind = KeyKind::new(KeyPurpose::Account, genesis.cryptography);
     let key = entropy::with_entropy(|entropy| PrivateKey::generate(kind, entropy))?;
-    let message = Message {
-        chain: Chain {
+    let message = UnsignedTransaction {
+        chain: ChainTarget {
             chain_id: genesis.chain_id,
             group: genesis.group_id,
             height,

@@ -97,7 +97,7 @@ impl NamespaceManifests {
     }
 
     /// The identity that a node's listener shows where it speaks TLS: the node's own, unless it has another.
-    pub fn shown_to_clients(&self, node: &NodeName) -> Identity {
+    pub fn rpc_identity(&self, node: &NodeName) -> Identity {
         self.listener(node).unwrap_or_else(|| Identity::Node(node.clone()))
     }
 

@@ -44,7 +44,8 @@ impl GenesisDocument {
     pub fn of(genesis: Genesis) -> Outcome<Self> {
         let bytes = canonical_document(&genesis);
         // Held to the same rules that the node reads it with, before anybody signs or records it.
-        parse_canonical(&bytes).map_err(|error| Hold::wrong(Reason::InvalidSpec, format!("spec.genesis: {error}")))?;
+        parse_canonical(&bytes)
+            .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.genesis: {error}")))?;
         let document = String::from_utf8(bytes).map_err(|error| Hold::field("spec.genesis", error, "text"))?;
         Ok(Self {
             hash: hash_of(genesis.cryptography, &document),
@@ -56,7 +57,7 @@ impl GenesisDocument {
     /// A recorded document.
     pub fn recorded(document: &str) -> Outcome<Self> {
         let genesis = parse_canonical(document.as_bytes()).map_err(|error| {
-            Hold::wrong(
+            Hold::stalled(
                 Reason::GenesisRecordDiffers,
                 format!("the recorded genesis is damaged: {error}; put it back from a backup"),
             )
@@ -69,12 +70,12 @@ impl GenesisDocument {
     }
 
     /// In which fields somebody else's genesis differs, in words, each side by its name; none when it does not.
-    pub fn compared(&self, here: &str, other: &Genesis, there: impl std::fmt::Display) -> Option<String> {
+    pub fn describe_differences(&self, here: &str, other: &Genesis, there: impl std::fmt::Display) -> Option<String> {
         let found = differences(&self.genesis, other);
-        let words = found
+        let descriptions = found
             .iter()
             .map(|d| format!("{}: {here} {}, {there} {}", d.field, d.left, d.right));
-        (!found.is_empty()).then(|| words.collect::<Vec<_>>().join("; "))
+        (!found.is_empty()).then(|| descriptions.collect::<Vec<_>>().join("; "))
     }
 
     /// In which fields another genesis differs, in words; none when it does not. The protocol version is not compared:
@@ -85,16 +86,16 @@ impl GenesisDocument {
             ..other.clone()
         };
         let found = differences(&self.genesis, &other);
-        let words = found
+        let descriptions = found
             .iter()
             .map(|d| format!("{}: recorded {}, manifest {}", d.field, d.left, d.right));
-        (!found.is_empty()).then(|| words.collect::<Vec<_>>().join("; "))
+        (!found.is_empty()).then(|| descriptions.collect::<Vec<_>>().join("; "))
     }
 }
 
 /// The inputs of a genesis other than its spec.
 #[derive(Clone, Copy, Debug)]
-pub struct Ingredients<'a> {
+pub struct GenesisInputs<'a> {
     /// The consortium's chain id.
     pub chain_id: u64,
     /// Its edition.
@@ -108,17 +109,17 @@ pub struct Ingredients<'a> {
 }
 
 /// Makes the genesis value, every default explicit.
-pub fn make(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<Genesis> {
+pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis> {
     let number = |field: &str, value: i64| {
         u64::try_from(value).map_err(|_| Hold::field(field, value, "a positive whole number"))
     };
-    let default_id = default_evm_chain_id(ingredients.chain_id, ingredients.group_id);
+    let default_id = default_evm_chain_id(inputs.chain_id, inputs.group_id);
     let evm_chain_id = match spec.evm_chain_id {
         Some(id) => number("spec.genesis.evmChainId", id)?,
-        None => default_id.ok_or_else(|| Hold::field("spec.chainId", ingredients.chain_id, "1 to 274877906942"))?,
+        None => default_id.ok_or_else(|| Hold::field("spec.chainId", inputs.chain_id, "1 to 274877906942"))?,
     };
     let timestamp_ms = spec.timestamp.0.as_millisecond();
-    let evm_hash = match (spec.evm_hash, ingredients.cryptography) {
+    let evm_hash = match (spec.evm_hash, inputs.cryptography) {
         (SpecEvmHash::Keccak256, _) => EvmHash::Keccak256,
         (SpecEvmHash::SM3, Cryptography::Sm) => EvmHash::Sm3,
         (SpecEvmHash::SM3, Cryptography::Standard) => {
@@ -128,12 +129,12 @@ pub fn make(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<Genes
     };
     Ok(Genesis {
         protocol_version: PROTOCOL_VERSION,
-        chain_id: ingredients.chain_id,
-        group_id: ingredients.group_id,
-        cryptography: ingredients.cryptography,
+        chain_id: inputs.chain_id,
+        group_id: inputs.group_id,
+        cryptography: inputs.cryptography,
         timestamp_ms: number("spec.genesis.timestamp", timestamp_ms)?,
         consensus: consensus(spec)?,
-        sealers: sealers(spec, ingredients)?,
+        sealers: sealers(spec, inputs)?,
         state: match spec.state {
             StateType::Storage => StateKind::Storage,
             StateType::MPT => StateKind::Mpt,
@@ -142,7 +143,7 @@ pub fn make(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<Genes
         evm_hash,
         gas_limit: number("spec.genesis.gasLimit", spec.gas_limit)?,
         block_bytes: number("spec.genesis.blockBytes", spec.block_bytes)?,
-        committee: committee(spec, ingredients)?,
+        committee: committee(spec, inputs)?,
         predeploys: spec.predeploys.iter().map(predeploy).collect(),
     })
 }
@@ -169,9 +170,9 @@ fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
     })
 }
 
-fn sealers(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<SealerSet> {
+fn sealers(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<SealerSet> {
     let ids = spec.sealers.iter().map(|name| {
-        let id = ingredients.sealers.get(name.as_str());
+        let id = inputs.sealers.get(name.as_str());
         id.copied().ok_or_else(|| {
             Hold::pending(
                 Reason::DependencyNotReady,
@@ -191,12 +192,12 @@ fn sealers(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<Sealer
     }
 }
 
-fn committee(spec: &GroupGenesis, ingredients: &Ingredients<'_>) -> Outcome<Committee> {
+fn committee(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Committee> {
     let Some(committee) = &spec.committee else {
         return Ok(Committee::default());
     };
     let seats = committee.seats.iter().map(|seat| {
-        let account = ingredients.accounts.get(seat.agency.as_str()).ok_or_else(|| {
+        let account = inputs.accounts.get(seat.agency.as_str()).ok_or_else(|| {
             let text = format!(
                 "spec.genesis.committee: the governance account of Agency {} is not known yet",
                 seat.agency

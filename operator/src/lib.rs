@@ -29,4 +29,4 @@ pub mod suite;
 pub mod transaction;
 
 pub use controller::group::inventory::id_of as group_id;
-pub use pipeline::{InForce, in_force, plan, plan_namespace};
+pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};

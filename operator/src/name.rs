@@ -25,19 +25,19 @@ pub struct NameError {
     /// The longest accepted name, in bytes.
     pub accepted: usize,
     /// The characters allowed at the start of a name.
-    pub first: First,
+    pub first: FirstCharacter,
 }
 
 /// The characters allowed at the start of a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum First {
+pub enum FirstCharacter {
     /// A letter: a DNS-1035 label.
     Letter,
     /// A letter or a digit: an RFC 1123 label.
     LetterOrDigit,
 }
 
-impl First {
+impl FirstCharacter {
     const fn as_str(self) -> &'static str {
         match self {
             Self::Letter => "letter",
@@ -51,7 +51,7 @@ impl First {
 }
 
 /// Whether the text is a label of at most `bytes_max` bytes.
-fn is_label(text: &str, bytes_max: usize, first: First) -> bool {
+fn is_label(text: &str, bytes_max: usize, first: FirstCharacter) -> bool {
     let bytes = text.as_bytes();
     bytes.len() <= bytes_max
         && bytes.first().is_some_and(|byte| first.accepts(*byte))
@@ -72,13 +72,13 @@ macro_rules! names {
             /// Checks a text.
             pub fn new(text: impl Into<String>) -> Result<Self, NameError> {
                 let text = text.into();
-                match is_label(&text, $bytes_max, First::$first) {
+                match is_label(&text, $bytes_max, FirstCharacter::$first) {
                     true => Ok(Self(text)),
                     false => Err(NameError {
                         kind: $kind,
                         found: text,
                         accepted: $bytes_max,
-                        first: First::$first,
+                        first: FirstCharacter::$first,
                     }),
                 }
             }
@@ -215,7 +215,7 @@ impl TryFrom<String> for ChainKeyName {
             kind: "chain key",
             found: text,
             accepted: NAME_BYTES_MAX,
-            first: First::Letter,
+            first: FirstCharacter::Letter,
         })
     }
 }

@@ -45,7 +45,7 @@ pub fn node_files(
 ) -> Outcome<NodeFiles> {
     let config = complete_config(own, chain, cut_off)?;
     // Lists are read again by a running node, so that they do not ask for a restart.
-    let resting = NodeConfig {
+    let without_lists = NodeConfig {
         blacklist: Blacklist::default(),
         whitelist: Default::default(),
         ..config.clone()
@@ -115,8 +115,8 @@ pub fn node_files(
     files.sort_by(|one, other| one.at.cmp(&other.at));
     Ok(NodeFiles {
         files,
-        restart_digest: keccak256(decisions(
-            &config_text(&resting)?,
+        restart_digest: keccak256(non_default_lines(
+            &config_text(&without_lists)?,
             &config_text(&NodeConfig::default())?,
         )),
         settings_digests,
@@ -125,7 +125,7 @@ pub fn node_files(
 
 /// The lines of an INI text that are not those of the defaults, each behind its section. A version of this program that writes one
 /// key more, at its default, decides nothing new, and no node is restarted for it.
-fn decisions(text: &str, defaults: &str) -> String {
+fn non_default_lines(text: &str, defaults: &str) -> String {
     fn lines(text: &str) -> impl Iterator<Item = (&str, &str)> {
         let mut section = "";
         text.lines()
@@ -144,8 +144,8 @@ fn decisions(text: &str, defaults: &str) -> String {
 }
 
 /// A text that its reader reads as something else is a fault of ours or a trick of the manifest's: it goes nowhere.
-fn read_back<T: PartialEq>(file: &str, written: &T, read: Result<T, impl std::fmt::Display>) -> Outcome<()> {
-    let fault = |why: String| Hold::wrong(Reason::InvalidSpec, format!("{file} cannot be written: {why}"));
+fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl std::fmt::Display>) -> Outcome<()> {
+    let fault = |why: String| Hold::stalled(Reason::InvalidSpec, format!("{file} cannot be written: {why}"));
     match read {
         Ok(read) if read == *written => Ok(()),
         Ok(_) => Err(fault("it would be read as something else".to_owned())),
@@ -208,8 +208,8 @@ fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
 
 fn config_text(config: &NodeConfig) -> Outcome<String> {
     let text = render_node_config(config)
-        .map_err(|error| Hold::wrong(Reason::InvalidSpec, format!("config.ini cannot be written: {error}")))?;
-    read_back("config.ini", config, parse_node_config("config.ini", &text))?;
+        .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("config.ini cannot be written: {error}")))?;
+    verify_round_trip("config.ini", config, parse_node_config("config.ini", &text))?;
     Ok(text)
 }
 
@@ -217,7 +217,7 @@ fn peers_text(peers: &[Peer]) -> Outcome<String> {
     let addresses = peers.iter().map(|peer| {
         let read = peer.address.parse::<PeerAddress>();
         read.map_err(|error| {
-            Hold::wrong(
+            Hold::stalled(
                 Reason::InvalidSpec,
                 format!("the address of Node {}: {error}", peer.node),
             )
@@ -225,7 +225,7 @@ fn peers_text(peers: &[Peer]) -> Outcome<String> {
     });
     let addresses = addresses.collect::<Outcome<Vec<_>>>()?;
     let text = render_nodes_json(&addresses);
-    read_back("nodes.json", &addresses, parse_nodes_json("nodes.json", &text))?;
+    verify_round_trip("nodes.json", &addresses, parse_nodes_json("nodes.json", &text))?;
     Ok(text)
 }
 
@@ -237,20 +237,20 @@ fn bundle(certificates: &[Certificate]) -> String {
 fn genesis_text(group: &GroupFacts) -> Outcome<String> {
     let file = format!("group.{}.genesis", group.group.id);
     let text = render_genesis(&group.genesis.genesis);
-    read_back(&file, &group.genesis.genesis, parse_genesis(&file, &text))?;
+    verify_round_trip(&file, &group.genesis.genesis, parse_genesis(&file, &text))?;
     Ok(text)
 }
 
 /// A running node takes it over without a restart.
 fn recovery_text(file: &str, recovery: &Recovery) -> Outcome<String> {
     let text = render_recovery(recovery);
-    read_back(file, recovery, parse_recovery(file, &text))?;
+    verify_round_trip(file, recovery, parse_recovery(file, &text))?;
     Ok(text)
 }
 
 fn group_text(config: &GroupConfig) -> Outcome<String> {
     let text = render_group_config(config);
-    read_back("group.N.ini", config, parse_group_config("group.N.ini", &text))?;
+    verify_round_trip("group.N.ini", config, parse_group_config("group.N.ini", &text))?;
     Ok(text)
 }
 
@@ -260,14 +260,14 @@ mod tests {
 
     #[test]
     fn new_key_needs_no_restart_when_it_has_its_default() {
-        let older = decisions("[rpc]\nport=1\n[p2p]\nport=2\n", "[rpc]\nport=9\n[p2p]\nport=2\n");
-        let newer = decisions(
+        let older = non_default_lines("[rpc]\nport=1\n[p2p]\nport=2\n", "[rpc]\nport=9\n[p2p]\nport=2\n");
+        let newer = non_default_lines(
             "[rpc]\nnew=7\nport=1\n[p2p]\nport=2\n",
             "[rpc]\nnew=7\nport=9\n[p2p]\nport=2\n",
         );
         assert_eq!(older, "[rpc] port=1\n");
         assert_eq!(older, newer);
-        let decided = decisions("[rpc]\nnew=8\nport=1\n", "[rpc]\nnew=7\nport=9\n");
+        let decided = non_default_lines("[rpc]\nnew=8\nport=1\n", "[rpc]\nnew=7\nport=9\n");
         assert_ne!(older, decided, "what it decides otherwise does");
     }
 }

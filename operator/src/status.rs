@@ -38,7 +38,7 @@ pub enum ConditionType {
 
 /// Whether a condition holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum Truth {
+pub enum ConditionStatus {
     /// It does.
     True,
     /// It does not.
@@ -199,7 +199,7 @@ pub struct Condition {
     #[serde(rename = "type")]
     pub kind: ConditionType,
     /// Whether it holds.
-    pub status: Truth,
+    pub status: ConditionStatus,
     /// Why, for machines.
     pub reason: Reason,
     /// Why, for people; with what would change it.
@@ -242,19 +242,19 @@ impl Obstacle {
 
 /// A condition before its transition time is known.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct ConditionUpdate {
     /// Which condition.
     pub kind: ConditionType,
     /// Whether it holds.
-    pub status: Truth,
+    pub status: ConditionStatus,
     pub reason: Reason,
     /// Why, in words.
     pub message: String,
 }
 
-impl Finding {
+impl ConditionUpdate {
     /// A finding.
-    pub fn new(kind: ConditionType, status: Truth, reason: Reason, message: impl Into<String>) -> Self {
+    pub fn new(kind: ConditionType, status: ConditionStatus, reason: Reason, message: impl Into<String>) -> Self {
         Self {
             kind,
             status,
@@ -265,9 +265,9 @@ impl Finding {
 }
 
 /// The three conditions every object has.
-pub fn progress_findings(progress: &Progress) -> [Finding; 3] {
+pub fn progress_conditions(progress: &Progress) -> [ConditionUpdate; 3] {
+    use ConditionStatus::{False, True};
     use ConditionType::{Ready, Reconciling, Stalled};
-    use Truth::{False, True};
     let (ready, reconciling, stalled, obstacle) = match progress {
         Progress::Ready => (
             True,
@@ -279,11 +279,11 @@ pub fn progress_findings(progress: &Progress) -> [Finding; 3] {
         Progress::Stalled(obstacle) => (False, False, True, obstacle.clone()),
     };
     let side = |kind, status, idle: Reason| match status {
-        True => Finding::new(kind, True, obstacle.reason, obstacle.message.clone()),
-        _ => Finding::new(kind, False, idle, ""),
+        True => ConditionUpdate::new(kind, True, obstacle.reason, obstacle.message.clone()),
+        _ => ConditionUpdate::new(kind, False, idle, ""),
     };
     [
-        Finding::new(Ready, ready, obstacle.reason, obstacle.message.clone()),
+        ConditionUpdate::new(Ready, ready, obstacle.reason, obstacle.message.clone()),
         side(Reconciling, reconciling, Reason::Done),
         side(Stalled, stalled, Reason::NotStalled),
     ]
@@ -291,22 +291,22 @@ pub fn progress_findings(progress: &Progress) -> [Finding; 3] {
 
 /// Turns findings into conditions: `lastTransitionTime` moves only when the status does.
 pub fn conditions(
-    findings: &[Finding],
+    updates: &[ConditionUpdate],
     before: &[Condition],
     generation: Option<i64>,
     now: Timestamp,
 ) -> Vec<Condition> {
-    let mut conditions: Vec<Condition> = findings
+    let mut conditions: Vec<Condition> = updates
         .iter()
-        .map(|finding| {
+        .map(|update| {
             let old = before
                 .iter()
-                .find(|old| old.kind == finding.kind && old.status == finding.status);
+                .find(|old| old.kind == update.kind && old.status == update.status);
             Condition {
-                kind: finding.kind,
-                status: finding.status,
-                reason: finding.reason,
-                message: finding.message.clone(),
+                kind: update.kind,
+                status: update.status,
+                reason: update.reason,
+                message: update.message.clone(),
                 observed_generation: generation,
                 last_transition_time: old.map_or(now, |old| old.last_transition_time),
             }
@@ -324,7 +324,7 @@ pub struct ObjectStatus {
     /// Its conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
     /// The status fields other than conditions.
-    pub facts: Facts,
+    pub facts: StatusFacts,
 }
 
 impl ObjectStatus {
@@ -347,7 +347,7 @@ impl ObjectStatus {
     /// Whether the condition of this type holds.
     pub fn is(&self, kind: ConditionType) -> bool {
         self.condition(kind)
-            .is_some_and(|condition| condition.status == Truth::True)
+            .is_some_and(|condition| condition.status == ConditionStatus::True)
     }
 }
 
@@ -403,7 +403,7 @@ impl std::fmt::Display for ObjectRef {
 /// Public facts of an object. No private key is ever among them (spec/safety.md 3).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Facts {
+pub struct StatusFacts {
     /// Node: its identity. Kept once known: another key under the same name is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<NodeId>,
@@ -503,8 +503,9 @@ mod tests {
 
     #[test]
     fn the_transition_time_moves_only_when_the_status_moves() {
-        let waiting =
-            |message: &str| progress_findings(&Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, message)));
+        let waiting = |message: &str| {
+            progress_conditions(&Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, message)))
+        };
         let first = conditions(&waiting("one"), &[], Some(1), at(10));
         let second = conditions(&waiting("two"), &first, Some(2), at(20));
         assert!(
@@ -513,7 +514,7 @@ mod tests {
                 .all(|c| c.last_transition_time == at(10) && c.observed_generation == Some(2))
         );
         assert_eq!(second[0].message, "two");
-        let third = conditions(&progress_findings(&Progress::Ready), &second, Some(2), at(30));
+        let third = conditions(&progress_conditions(&Progress::Ready), &second, Some(2), at(30));
         let moved: Vec<_> = third.iter().map(|c| c.last_transition_time == at(30)).collect();
         assert_eq!(
             moved,
@@ -530,9 +531,9 @@ mod tests {
             Progress::Reconciling(obstacle()),
             Progress::Stalled(obstacle()),
         ] {
-            let holding = progress_findings(&progress)
+            let holding = progress_conditions(&progress)
                 .iter()
-                .filter(|f| f.status == Truth::True)
+                .filter(|f| f.status == ConditionStatus::True)
                 .count();
             assert_eq!(holding, 1, "{progress:?}");
         }

@@ -10,13 +10,13 @@ use crate::suite;
 
 /// The number of blocks for which a transaction stays valid: the most that a group produces in ten seconds. After that it must be signed
 /// again.
-pub const WAITS_BLOCKS: u64 = 100;
+pub const VALID_BLOCKS: u64 = 100;
 /// A nominal gas value. The group's limit per transaction applies instead.
 const GAS: u64 = 30_000_000;
 
 /// Which chain a transaction is for, and how far it was when that was decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Chain {
+pub struct ChainTarget {
     /// The consortium's chain id.
     pub chain_id: u64,
     pub group: GroupId,
@@ -26,8 +26,8 @@ pub struct Chain {
 
 /// An unsigned contract call.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Message {
-    pub chain: Chain,
+pub struct UnsignedTransaction {
+    pub chain: ChainTarget,
     /// Which account or contract.
     pub to: Address,
     /// The call data; empty for a zero-value transfer.
@@ -42,9 +42,8 @@ pub enum SignError {
     WrongKey(crate::plan::KeyKind),
 }
 
-/// A transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Signed {
+pub struct SignedTransaction {
     /// For `sendRawTransaction`, in hex.
     pub raw: String,
     pub hash: B256,
@@ -55,9 +54,9 @@ pub struct Signed {
 ///
 /// # Errors
 /// A key that is no account's.
-pub fn sign(key: &PrivateKey, message: &Message) -> Result<Signed, SignError> {
+pub fn sign(key: &PrivateKey, message: &UnsignedTransaction) -> Result<SignedTransaction, SignError> {
     let hash = suite::of(key.kind().cryptography()).hash_fn();
-    let Chain {
+    let ChainTarget {
         chain_id,
         group,
         height,
@@ -66,7 +65,7 @@ pub fn sign(key: &PrivateKey, message: &Message) -> Result<Signed, SignError> {
     let request = FiscoRequest {
         random_id: U256::from_be_bytes(hash(&id).0),
         gas: U256::from(GAS),
-        block_limit: height.saturating_add(WAITS_BLOCKS),
+        block_limit: height.saturating_add(VALID_BLOCKS),
         to: TxKind::Call(message.to),
         input: message.input.clone(),
         chain_id,
@@ -80,7 +79,7 @@ pub fn sign(key: &PrivateKey, message: &Message) -> Result<Signed, SignError> {
         Signer::PublicKey(public_key) => FiscoSignature::with_key(r, s, &public_key),
     };
     let raw = request.signed(signature).encode();
-    Ok(Signed {
+    Ok(SignedTransaction {
         hash: hash(&raw),
         raw: hex::encode_prefixed(raw),
     })
@@ -94,9 +93,9 @@ mod tests {
     use crate::pki::testing::entropy;
     use crate::plan::KeyKind;
 
-    fn message(height: u64) -> Message {
-        Message {
-            chain: Chain {
+    fn message(height: u64) -> UnsignedTransaction {
+        UnsignedTransaction {
+            chain: ChainTarget {
                 chain_id: 20_260,
                 group: GroupId::try_from(7).unwrap(),
                 height,
@@ -136,7 +135,7 @@ mod tests {
             assert_eq!(Some(account(&key, &transaction)), key.public().account());
             let request = transaction.request;
             assert_eq!((request.chain_id, request.group_id), (20_260, 7));
-            assert_eq!(request.block_limit, 3 + WAITS_BLOCKS);
+            assert_eq!(request.block_limit, 3 + VALID_BLOCKS);
         }
     }
 

@@ -29,8 +29,8 @@ impl Place for There {
             if !status.is_some_and(|status| status.groups.iter().any(|name| name == group.as_str())) {
                 continue;
             }
-            let answer = self.post_group(node, id, &rpc::ask_state()).await;
-            match answer.and_then(|it| Ok((node.clone(), rpc::told_state(&it)?, rpc::told_hash(&it)?))) {
+            let answer = self.post_group(node, id, &rpc::state_request()).await;
+            match answer.and_then(|it| Ok((node.clone(), rpc::parse_state(&it)?, rpc::parse_hash(&it)?))) {
                 Ok(survivor) => survivors.push(survivor),
                 Err(_) if is_forced => {}
                 Err(error) => {

@@ -115,7 +115,7 @@ impl There {
             if !self.seen.pods.get(&node).is_some_and(|pod| pod.is_running) {
                 continue;
             }
-            let identity = self.seen.manifests.shown_to_clients(&node);
+            let identity = self.seen.manifests.rpc_identity(&node);
             let trust = self.certificate_file(&identity, names::TRUST_FILE).await?;
             let port = endpoint.ports.rpc;
             doors.insert(node, Door { port, trust });

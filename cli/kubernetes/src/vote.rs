@@ -6,7 +6,7 @@ use althing_cli::output::Format;
 use althing_cli::vote::{Decision, Place, cast, show};
 use althing_kubernetes::names;
 use althing_operator::governance::keep_newest;
-use althing_operator::governance::{Act, ChainView, rpc, signed};
+use althing_operator::governance::{Act, ChainView, rpc, sign_acts};
 use althing_operator::group_id;
 use althing_operator::name::{GroupName, NodeName};
 use althing_types::genesis::parse_canonical;
@@ -37,8 +37,8 @@ pub(crate) async fn vote(target: &Target, decision: &Decision) -> anyhow::Result
 
 impl There {
     async fn ask(&self, node: &NodeName, group: &GroupName, id: GroupId) -> anyhow::Result<(GroupName, ChainView)> {
-        let answer = self.post_group(node, id, &rpc::ask_state()).await?;
-        let told = rpc::told_state(&answer).with_context(|| format!("ask Node {node}"))?;
+        let answer = self.post_group(node, id, &rpc::state_request()).await?;
+        let told = rpc::parse_state(&answer).with_context(|| format!("ask Node {node}"))?;
         Ok((group.clone(), told))
     }
 
@@ -50,9 +50,9 @@ impl There {
         key: &althing_operator::pki::PrivateKey,
     ) -> anyhow::Result<()> {
         let group = act.chain.group;
-        let signed = signed(std::slice::from_ref(act), key).with_context(|| format!("sign as {}", act.agency))?;
+        let signed = sign_acts(std::slice::from_ref(act), key).with_context(|| format!("sign as {}", act.agency))?;
         let answer = self.post_group(node, group, &rpc::send(&signed)).await?;
-        rpc::told_sent(&answer, signed.len()).with_context(|| format!("Node {node}: send a transaction"))
+        rpc::parse_submission(&answer, signed.len()).with_context(|| format!("Node {node}: send a transaction"))
     }
 }
 

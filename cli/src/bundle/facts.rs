@@ -2,7 +2,7 @@
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{self, Before, Statement};
+use althing_operator::controller::attestation::{self, Baseline, Statement};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::pki::inspect;
@@ -14,9 +14,9 @@ fn stood_behind(
     statement: &Statement<'_>,
 ) -> Result<(), String> {
     let key = certificate.and_then(|pem| inspect::first(pem).ok()?.key());
-    let before = Before { key, newest: None };
+    let before = Baseline { key, newest: None };
     let checked = attestation::check("status.attestation", attestation, statement, before);
-    checked.map_err(|(Hold::Pending(obstacle) | Hold::Wrong(obstacle))| obstacle.message)
+    checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| obstacle.message)
 }
 
 /// An agency as its own key stands behind it; before it has a certificate, its request.

@@ -3,7 +3,7 @@
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedWishes};
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Before, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::name::Namespace;
 use althing_operator::pki::inspect::{first, verify_issued_by};
@@ -230,7 +230,7 @@ impl Fact {
             Ok(found) => {
                 self.say("certificate", &found.fingerprint);
                 self.say("until", &found.not_after.to_string());
-                if !found.holds_at(now) {
+                if !found.is_valid_at(now) {
                     self.wrong(&format!(
                         "its certificate holds from {} to {}",
                         found.not_before, found.not_after
@@ -242,7 +242,7 @@ impl Fact {
     }
 
     fn attestation(&mut self, found: Option<&Attestation>, statement: &Statement<'_>, key: Option<PublicKey>) {
-        let before = Before { key, newest: None };
+        let before = Baseline { key, newest: None };
         match check(FIELD, found, statement, before) {
             Ok(()) => {
                 let sequence = found.map(|attestation| attestation.sequence).unwrap_or_default();
@@ -262,7 +262,7 @@ impl Fact {
     }
 
     fn held(&mut self, hold: Hold) {
-        let (Hold::Pending(obstacle) | Hold::Wrong(obstacle)) = hold;
+        let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
         self.problems.push(obstacle.message);
     }
 }

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use althing_operator::edge;
-use althing_operator::edge::local::{Heard, LocalEdge, LocalView};
+use althing_operator::edge::local::{LocalEdge, LocalReports, LocalView};
 use althing_operator::governance::Stage;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::NodeName;
 use althing_operator::plan::{NamespacePlan, Step, Verdict};
-use althing_operator::status::{ConditionType, ObjectRef, Reason, Truth};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use anyhow::bail;
 use jiff::Timestamp;
 
@@ -55,11 +55,11 @@ pub(super) async fn converge(
     loop {
         let mut plans = Vec::new();
         for namespace in manifests.namespaces.values() {
-            let heard = Heard {
+            let heard = LocalReports {
                 chains: chain::hear(&view, &namespace.namespace).await?,
-                shown: chain::shown(&view, &namespace.namespace).await?,
+                tls: chain::shown(&view, &namespace.namespace).await?,
             };
-            edge.hear(&namespace.namespace, heard);
+            edge.set_reports(&namespace.namespace, heard);
             let mut restless = None;
             let mut small = BTreeMap::new();
             let round = edge::round(edge, manifests, namespace, Timestamp::now(), |step| {
@@ -96,9 +96,9 @@ pub(super) async fn converge(
         let waits: Vec<String> = blocked.into_iter().chain(unsent).chain(under_way).collect();
         if waits.is_empty() {
             return Ok(Rest {
-                stalled: objects(&plans, ConditionType::Stalled, Truth::True),
-                waiting: objects(&plans, ConditionType::Reconciling, Truth::True),
-                undecided: objects(&plans, ConditionType::InSync, Truth::False),
+                stalled: objects(&plans, ConditionType::Stalled, ConditionStatus::True),
+                waiting: objects(&plans, ConditionType::Reconciling, ConditionStatus::True),
+                undecided: objects(&plans, ConditionType::InSync, ConditionStatus::False),
                 leases: held(&plans),
                 rollovers: rollovers(&plans),
             });
@@ -164,9 +164,9 @@ fn under_way(plans: &[NamespacePlan]) -> Vec<String> {
                 let why = change.blocked_by.as_deref().unwrap_or("it takes its steps");
                 format!("{} becomes {} in {}: {why}", change.subject, change.to, status.object)
             });
-            let silent = status
-                .condition(ConditionType::InSync)
-                .filter(|found| found.status == Truth::Unknown && matches!(status.object, ObjectRef::Group(_)));
+            let silent = status.condition(ConditionType::InSync).filter(|found| {
+                found.status == ConditionStatus::Unknown && matches!(status.object, ObjectRef::Group(_))
+            });
             approved
                 .chain(silent.map(|found| format!("{}: {}", status.object, found.message)))
                 .collect::<Vec<_>>()
@@ -237,7 +237,7 @@ fn blocked(plans: &[NamespacePlan]) -> Vec<String> {
 }
 
 /// Objects of which this holds, and why.
-fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: Truth) -> Vec<String> {
+fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: ConditionStatus) -> Vec<String> {
     let statuses = plans
         .iter()
         .flat_map(|plan| plan.statuses.iter().map(move |status| (&plan.namespace, status)));

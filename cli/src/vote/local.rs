@@ -73,7 +73,7 @@ pub(crate) fn known(local: &LocalView, namespace: &Namespace) -> anyhow::Result<
     let mut known = Known {
         nodes: nodes.map(|process| (process.node, process.node_id)).collect(),
         accounts: BTreeMap::new(),
-        own: local.voices(namespace)?.into_iter().collect(),
+        own: local.voters(namespace)?.into_iter().collect(),
         agreed: BTreeMap::new(),
         asks: BTreeMap::new(),
         namespace: namespace.clone(),

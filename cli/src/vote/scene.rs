@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use althing_operator::governance::{ChainView, Names, Open, entries, open, value_text};
+use althing_operator::governance::{ChainView, Names, OpenChange, entries, open, value_text};
 use althing_operator::name::{AgencyName, GroupName};
-use althing_operator::transaction::Chain;
+use althing_operator::transaction::ChainTarget;
 use althing_types::Address;
 use anyhow::{Context, bail, ensure};
 
@@ -22,9 +22,9 @@ const ID_LETTERS_MIN: usize = 6;
 /// Everything that can be voted on in one group.
 pub(super) struct Ballots {
     pub group: GroupName,
-    pub chain: Chain,
+    pub chain: ChainTarget,
     pub view: ChainView,
-    open: Vec<Open>,
+    open: Vec<OpenChange>,
 }
 
 /// A namespace with its ballots.
@@ -45,7 +45,7 @@ impl Scene {
                 output::line_to_stderr(&format!("althing: group {group}: {why}"));
             }
             scene.groups.push(Ballots {
-                chain: Chain::of(&place.genesis(&group).await?, &view),
+                chain: ChainTarget::of(&place.genesis(&group).await?, &view),
                 open: open(&view, &declared),
                 group,
                 view,
@@ -59,7 +59,7 @@ impl Scene {
         groups.flat_map(|ballots| ballots.open.iter().map(|open| self.row(ballots, open)))
     }
 
-    fn row(&self, ballots: &Ballots, open: &Open) -> Row {
+    fn row(&self, ballots: &Ballots, open: &OpenChange) -> Row {
         let holds = &ballots.view.governance;
         let (subject, to) = (open.ballot.request.subject(), open.ballot.request.to());
         let seats = holds.seats().keys();
@@ -82,7 +82,7 @@ impl Scene {
         }
     }
 
-    fn asked_by(&self, ballots: &Ballots, open: &Open) -> Vec<String> {
+    fn asked_by(&self, ballots: &Ballots, open: &OpenChange) -> Vec<String> {
         let holds = &ballots.view.governance;
         let asks = self.known.asks.get(&ballots.group).into_iter().flatten();
         let asks = asks
@@ -98,7 +98,7 @@ impl Scene {
     }
 
     /// The change whose identity begins so.
-    pub(super) fn find(&self, text: &str) -> anyhow::Result<(&Ballots, &Open)> {
+    pub(super) fn find(&self, text: &str) -> anyhow::Result<(&Ballots, &OpenChange)> {
         let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
         ensure!(
             wanted.len() >= ID_LETTERS_MIN,
@@ -121,7 +121,12 @@ impl Scene {
     }
 
     /// The agency that is asked for, or the only one that can.
-    pub(super) fn voice(&self, ballots: &Ballots, open: &Open, decision: &Decision) -> anyhow::Result<AgencyName> {
+    pub(super) fn voice(
+        &self,
+        ballots: &Ballots,
+        open: &OpenChange,
+        decision: &Decision,
+    ) -> anyhow::Result<AgencyName> {
         let holds = &ballots.view.governance;
         let can = |account: &Address| {
             let is_seated = holds.seats().is_empty() || holds.seats().contains_key(account);
@@ -170,7 +175,7 @@ impl Scene {
         &self,
         place: &impl Place,
         ballots: &Ballots,
-        open: &Open,
+        open: &OpenChange,
         account: Address,
         is_withdrawn: bool,
     ) -> anyhow::Result<String> {

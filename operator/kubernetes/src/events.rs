@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason, Truth};
+use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
@@ -117,7 +117,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
             // Of a new object only what is wrong with it is news, and that it is ready.
             None => {
                 (is_bad(condition) && condition.reason != Reason::Progressing)
-                    || (condition.kind == ConditionType::Ready && condition.status == Truth::True)
+                    || (condition.kind == ConditionType::Ready && condition.status == ConditionStatus::True)
             }
         }
     };
@@ -131,7 +131,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
     // A node that becomes ready and in sync at once gets one event.
     let became_ready = after.is(ConditionType::Ready) && !before.is_some_and(|it| it.is(ConditionType::Ready));
     let told = told.filter(|condition| match condition.kind {
-        ConditionType::InSync => !(became_ready && condition.status == Truth::True),
+        ConditionType::InSync => !(became_ready && condition.status == ConditionStatus::True),
         ConditionType::Ready => !is_stalled,
         ConditionType::Stalled => is_stalled,
         _ => true,
@@ -145,8 +145,8 @@ fn is_bad(condition: &Condition) -> bool {
         | ConditionType::QuorumAtRisk
         | ConditionType::RestartPending
         | ConditionType::RenewalNeeded
-        | ConditionType::VotedOut => condition.status == Truth::True,
-        ConditionType::Ready | ConditionType::CertificatesValid => condition.status == Truth::False,
+        | ConditionType::VotedOut => condition.status == ConditionStatus::True,
+        ConditionType::Ready | ConditionType::CertificatesValid => condition.status == ConditionStatus::False,
         ConditionType::InSync | ConditionType::Reconciling => false,
     }
 }
@@ -181,7 +181,7 @@ pub(crate) fn shortened(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use althing_operator::name::NodeName;
-    use althing_operator::status::{Facts, Obstacle, Progress, conditions, progress_findings};
+    use althing_operator::status::{Obstacle, Progress, StatusFacts, conditions, progress_conditions};
     use jiff::Timestamp;
 
     use super::*;
@@ -189,8 +189,8 @@ mod tests {
     fn status(progress: &Progress) -> ObjectStatus {
         ObjectStatus {
             object: ObjectRef::Node(NodeName::new("n").unwrap()),
-            conditions: conditions(&progress_findings(progress), &[], Some(1), Timestamp::UNIX_EPOCH),
-            facts: Facts::default(),
+            conditions: conditions(&progress_conditions(progress), &[], Some(1), Timestamp::UNIX_EPOCH),
+            facts: StatusFacts::default(),
         }
     }
 
@@ -213,7 +213,10 @@ mod tests {
         };
         let starting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
         for (before, wanted) in [(starting, "Ready=True"), (Progress::Ready, "InSync=True")] {
-            let events = transitions(Some(&node(&before, Truth::False)), &node(&Progress::Ready, Truth::True));
+            let events = transitions(
+                Some(&node(&before, ConditionStatus::False)),
+                &node(&Progress::Ready, ConditionStatus::True),
+            );
             assert_eq!(events.len(), 1);
             assert!(events[0].note.as_ref().unwrap().starts_with(wanted));
         }

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::PoisonError;
 
 use althing_operator::plan::{Disruption, NamespacePlan, Observed, Process, ProcessState, Verdict};
-use althing_operator::status::{ConditionType, ObjectRef, Truth};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -251,7 +251,7 @@ impl Metrics {
                 };
                 self.conditions
                     .get_or_create(&labels)
-                    .set(i64::from(condition.status == Truth::True));
+                    .set(i64::from(condition.status == ConditionStatus::True));
                 now.conditions.push(labels);
             }
             if let ObjectRef::Group(group) = &status.object {

@@ -14,7 +14,7 @@ use althing_types::B256;
 use super::{Hold, Outcome};
 use crate::genesis::hash_of;
 use crate::pki::signature;
-use crate::plan::{AttestationOrder, Attestations, Attested, Identity, PublicKey, Unsigned};
+use crate::plan::{AttestationOrder, AttestationRecord, Attestations, Identity, PublicKey, UnsignedStatement};
 use crate::status::Reason;
 
 /// Separates attestations from everything else an agency's key signs.
@@ -100,8 +100,8 @@ impl<'a> Statement<'a> {
     }
 
     /// Prepares the statement for signing under `sequence`.
-    pub fn unsigned(&self, sequence: i64) -> Unsigned {
-        Unsigned {
+    pub fn unsigned(&self, sequence: i64) -> UnsignedStatement {
+        UnsignedStatement {
             object: self.object(),
             sequence,
             facts: self.fingerprint(),
@@ -142,7 +142,7 @@ pub fn wishes_text(members: &[AgreedMember], seat: Option<WishedSeat>) -> String
 
 /// The newest attestation of an object that is known, and the agency key that has to have made it.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Before<'a> {
+pub struct Baseline<'a> {
     /// The key, when there is a certificate of it.
     pub key: Option<PublicKey>,
     /// The newest attestation that was accepted.
@@ -151,17 +151,17 @@ pub struct Before<'a> {
 
 /// Checks the attestation that an object carries: it must be there, be the agency's, and neither be older than the newest one
 /// nor have its number for other facts.
-pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>, before: Before<'_>) -> Outcome<()> {
+pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>, before: Baseline<'_>) -> Outcome<()> {
     let object = statement.object();
     let Some(attestation) = found else {
         let text = format!(
             "{object}: {field}: found none; accepted: the agency key's signature over these facts. Take a new bundle from the agency"
         );
-        return Err(Hold::wrong(Reason::AttestationMissing, text));
+        return Err(Hold::stalled(Reason::AttestationMissing, text));
     };
     let wrong = |part: &str, found: &str, accepted: &str| {
         let text = format!("{object}: {field}{part}: found {found}; accepted: {accepted}");
-        Hold::wrong(Reason::AttestationInvalid, text)
+        Hold::stalled(Reason::AttestationInvalid, text)
     };
     let part = ".signature";
     let over = "the agency key's signature over these facts";
@@ -198,7 +198,7 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
     for (position, one) in signed.iter().enumerate() {
         let field = format!("spec.external.genesis[{position}]");
         let statement = Statement::genesis(&one.group, &one.hash);
-        let before = Before { key, newest: None };
+        let before = Baseline { key, newest: None };
         check(
             &format!("{field}.attestation"),
             Some(&one.attestation),
@@ -214,7 +214,7 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
                 statement.object(),
                 one.hash
             );
-            return Err(Hold::wrong(Reason::AttestationInvalid, text));
+            return Err(Hold::stalled(Reason::AttestationInvalid, text));
         }
     }
     Ok(())
@@ -231,7 +231,7 @@ pub fn check_wishes<'o>(
         let field = format!("spec.external.wishes[{position}]");
         let text = wishes_text(&one.members, one.seat);
         let statement = Statement::wishes(&one.group, &text);
-        let before = Before { key, newest: None };
+        let before = Baseline { key, newest: None };
         check(
             &format!("{field}.attestation"),
             Some(&one.attestation),
@@ -245,7 +245,7 @@ pub fn check_wishes<'o>(
                     statement.object(),
                     member.node
                 );
-                return Err(Hold::wrong(Reason::AttestationInvalid, text));
+                return Err(Hold::stalled(Reason::AttestationInvalid, text));
             }
         }
     }
@@ -254,13 +254,13 @@ pub fn check_wishes<'o>(
 
 /// Compares the existing attestations of a local key with the required ones.
 #[derive(Clone, Debug)]
-pub struct Signing {
+pub struct AttestationPlanner {
     signer: Identity,
     before: Attestations,
-    unsigned: Vec<Unsigned>,
+    unsigned: Vec<UnsignedStatement>,
 }
 
-impl Signing {
+impl AttestationPlanner {
     /// With the record that was found.
     pub fn new(signer: Identity, record: Option<&str>) -> Self {
         Self {
@@ -271,7 +271,7 @@ impl Signing {
     }
 
     /// The latest attestation of an object.
-    pub fn last(&self, object: &str) -> Option<&Attested> {
+    pub fn last(&self, object: &str) -> Option<&AttestationRecord> {
         self.before.0.get(object)
     }
 
@@ -297,7 +297,7 @@ impl Signing {
         if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts) {
             return Some(signed.signature.clone());
         }
-        self.unsigned.push(Unsigned {
+        self.unsigned.push(UnsignedStatement {
             object,
             sequence,
             facts,
@@ -333,8 +333,8 @@ mod tests {
         (key, public)
     }
 
-    fn signing(record: Option<&str>) -> Signing {
-        Signing::new(Identity::AgencyCa(AgencyName::new("agency-d").unwrap()), record)
+    fn signing(record: Option<&str>) -> AttestationPlanner {
+        AttestationPlanner::new(Identity::AgencyCa(AgencyName::new("agency-d").unwrap()), record)
     }
 
     fn statement<'a>(account: Option<&'a str>, certificate: Option<&'a str>) -> Statement<'a> {
@@ -349,7 +349,7 @@ mod tests {
     fn signed(statement: &Statement<'_>, record: Option<&str>) -> (Attestation, String) {
         let mut first = signing(record);
         assert_eq!(first.attest(statement, None), None, "not signed yet");
-        let record = first.order().unwrap().carried_out(&key().0).unwrap().to_text();
+        let record = first.order().unwrap().sign(&key().0).unwrap().to_text();
         let mut second = signing(Some(&record));
         let found = second.attest(statement, None).unwrap();
         assert_eq!(second.order(), None, "what is signed is not signed again");
@@ -358,7 +358,7 @@ mod tests {
 
     fn reason(outcome: Outcome<()>) -> Option<Reason> {
         match outcome.err()? {
-            Hold::Wrong(obstacle) | Hold::Pending(obstacle) => Some(obstacle.reason),
+            Hold::Stalled(obstacle) | Hold::Pending(obstacle) => Some(obstacle.reason),
         }
     }
 
@@ -368,7 +368,7 @@ mod tests {
         let (_, id) = key();
         let right = statement(Some("0x01"), None);
         let (attestation, _) = signed(&right, None);
-        let before = |key| Before { key, newest: None };
+        let before = |key| Baseline { key, newest: None };
         let check = |found: Option<&Attestation>, statement: &Statement<'_>, key| {
             reason(check(FIELD, found, statement, before(key)))
         };
@@ -404,7 +404,7 @@ mod tests {
         let (second, record) = signed(&new, Some(&record));
         let (third, _) = signed(&old, Some(&record));
         assert_eq!([first.sequence, second.sequence, third.sequence], [1, 2, 3]);
-        let before = Before {
+        let before = Baseline {
             key: Some(id),
             newest: Some(&second),
         };
@@ -423,11 +423,11 @@ mod tests {
         // A record that was lost with its statuses, or two operators that signed at once: both are number 1.
         let ((first, _), (second, _)) = (signed(&one, None), signed(&other, None));
         assert_eq!((first.sequence, second.sequence), (1, 1));
-        let before = |newest| Before {
+        let before = |newest| Baseline {
             key: Some(id),
             newest: Some(newest),
         };
-        let Err(Hold::Wrong(obstacle)) = check(FIELD, Some(&second), &other, before(&first)) else {
+        let Err(Hold::Stalled(obstacle)) = check(FIELD, Some(&second), &other, before(&first)) else {
             panic!("it was accepted");
         };
         assert_eq!(obstacle.reason, Reason::AttestationInvalid);

@@ -13,7 +13,7 @@ const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
 
 /// A certificate that should exist.
 #[derive(Clone, Debug)]
-pub struct Wish<'a> {
+pub struct DesiredCertificate<'a> {
     pub subject: Identity,
     /// The subject's public key.
     pub public_key: NodeId,
@@ -57,69 +57,73 @@ impl Certificate {
 }
 
 /// The certificate as it is, when it is right; an order when there is none, it is due, or it says something else.
-pub fn ensure(ctx: &Context<'_>, wish: &Wish<'_>, orders: &mut Vec<CertificateOrder>) -> Outcome<Certificate> {
+pub fn ensure(
+    ctx: &Context<'_>,
+    desired: &DesiredCertificate<'_>,
+    orders: &mut Vec<CertificateOrder>,
+) -> Outcome<Certificate> {
     let found = ctx
-        .identity(&wish.subject)
+        .identity(&desired.subject)
         .and_then(|observed| observed.certificate.as_deref());
     let found = found.and_then(|pem| Certificate::read(pem).ok());
-    let is_over_it = |certificate: &Certificate| certificate.facts.public_key == Some(wish.public_key);
+    let certifies_key = |certificate: &Certificate| certificate.facts.public_key == Some(desired.public_key);
     // A certificate over a key that was made anew is as none.
-    let found = found.filter(|certificate| is_over_it(certificate) || !wish.subject.kind().is_replaceable());
+    let found = found.filter(|certificate| certifies_key(certificate) || !desired.subject.kind().is_replaceable());
     if let Some(certificate) = &found
-        && !is_over_it(certificate)
+        && !certifies_key(certificate)
     {
         let text = format!(
             "the certificate of {} is over another key than the one that is there",
-            wish.subject
+            desired.subject
         );
-        return Err(Hold::wrong(Reason::KeyMismatch, text));
+        return Err(Hold::stalled(Reason::KeyMismatch, text));
     }
-    let (not_before, not_after) = dates(ctx.now, wish)?;
+    let (not_before, not_after) = dates(ctx.now, desired)?;
     let reason = match &found {
         None => Some(IssueReason::First),
-        Some(certificate) => reason_to_issue(ctx.now, wish, certificate, not_after),
+        Some(certificate) => reason_to_issue(ctx.now, desired, certificate, not_after),
     };
     if let Some(reason) = reason {
         orders.push(CertificateOrder {
-            subject: wish.subject.clone(),
-            issuer: wish.issuer.clone(),
-            profile: wish.profile.clone(),
-            common_name: wish.common_name.clone(),
+            subject: desired.subject.clone(),
+            issuer: desired.issuer.clone(),
+            profile: desired.profile.clone(),
+            common_name: desired.common_name.clone(),
             not_before,
             not_after,
-            dns_names: wish.dns_names.clone(),
-            request: wish.request.clone(),
+            dns_names: desired.dns_names.clone(),
+            request: desired.request.clone(),
             reason,
         });
     }
     match (found, reason) {
-        (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.holds_at(ctx.now) => {
+        (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.is_valid_at(ctx.now) => {
             Ok(certificate)
         }
         (Some(_), None) => {
-            let text = format!("the certificate of {} is not within its dates", wish.subject);
+            let text = format!("the certificate of {} is not within its dates", desired.subject);
             Err(Hold::pending(Reason::CertificateExpired, text))
         }
         _ => {
-            let text = format!("the certificate of {} is being issued", wish.subject);
+            let text = format!("the certificate of {} is being issued", desired.subject);
             Err(Hold::pending(Reason::Progressing, text))
         }
     }
 }
 
 /// From a little before now for its life, but no longer than its issuer's certificate.
-fn dates(now: Timestamp, wish: &Wish<'_>) -> Outcome<(Timestamp, Timestamp)> {
+fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp, Timestamp)> {
     let whole = |at: Timestamp| Timestamp::from_second(at.as_second()).unwrap_or(at);
     let now = whole(now);
     let not_before = now.checked_sub(CLOCK_LAG).unwrap_or(now);
-    let not_after = now.checked_add(wish.validity).unwrap_or(Timestamp::MAX);
-    let Some(issuer) = wish.issuer_certificate else {
+    let not_after = now.checked_add(desired.validity).unwrap_or(Timestamp::MAX);
+    let Some(issuer) = desired.issuer_certificate else {
         return Ok((not_before, not_after));
     };
-    if !issuer.facts.holds_at(now) {
+    if !issuer.facts.is_valid_at(now) {
         let text = format!(
             "the certificate of {}, which issues that of {}, is not within its dates",
-            wish.issuer, wish.subject
+            desired.issuer, desired.subject
         );
         return Err(Hold::pending(Reason::CertificateExpired, text));
     }
@@ -129,20 +133,25 @@ fn dates(now: Timestamp, wish: &Wish<'_>) -> Outcome<(Timestamp, Timestamp)> {
     ))
 }
 
-fn reason_to_issue(now: Timestamp, wish: &Wish<'_>, found: &Certificate, not_after: Timestamp) -> Option<IssueReason> {
-    let issuer = wish
+fn reason_to_issue(
+    now: Timestamp,
+    desired: &DesiredCertificate<'_>,
+    found: &Certificate,
+    not_after: Timestamp,
+) -> Option<IssueReason> {
+    let issuer = desired
         .issuer_certificate
         .map_or(found.pem.as_str(), |issuer| issuer.pem.as_str());
     if inspect::verify_issued_by(&found.pem, issuer).is_err() {
         return Some(IssueReason::IssuerChanged);
     }
     let facts = &found.facts;
-    let says = facts.role == Some(wish.profile.role)
-        && facts.common_name == wish.common_name
-        && facts.organization == wish.profile.organization
-        && facts.governance_account == wish.profile.governance_account
-        && facts.dns_names == wish.dns_names;
-    if !says {
+    let has_profile = facts.role == Some(desired.profile.role)
+        && facts.common_name == desired.common_name
+        && facts.organization == desired.profile.organization
+        && facts.governance_account == desired.profile.governance_account
+        && facts.dns_names == desired.dns_names;
+    if !has_profile {
         return Some(IssueReason::ProfileChanged);
     }
     if now < facts.not_before {

@@ -73,7 +73,7 @@ mod tests {
             SignedDuration::from_secs(60),
         )
         .unwrap_err();
-        let Hold::Wrong(obstacle) = error else {
+        let Hold::Stalled(obstacle) = error else {
             panic!("a wrong spec is wrong")
         };
         assert!(

@@ -54,7 +54,7 @@ pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptogr
             Reason::CertificateInvalid,
             &format!(
                 "{what}: found a certificate over {}; accepted: one over",
-                facts.key_in_words()
+                facts.describe_key()
             ),
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,
@@ -100,5 +100,5 @@ fn refused(reason: Reason, found: &str, accepted: KeyKind, edition: Cryptography
         true => format!("the consortium's cryptography is {edition}"),
         false => format!("clients' TLS is standard, also where the consortium's cryptography is {edition}"),
     };
-    Hold::wrong(reason, format!("{found} {accepted}, because {why}; {advice}"))
+    Hold::stalled(reason, format!("{found} {accepted}, because {why}; {advice}"))
 }

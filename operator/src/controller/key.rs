@@ -10,14 +10,14 @@ use crate::status::Reason;
 
 /// Evidence that a key has existed. Such a key is never generated again.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Evidence<R> {
+pub struct KeyEvidence<R> {
     /// A description of the evidence; `None` if there is none.
     pub found: Option<String>,
     /// The public half that was recorded, if it was.
     pub recorded: Option<R>,
 }
 
-impl<R> Default for Evidence<R> {
+impl<R> Default for KeyEvidence<R> {
     fn default() -> Self {
         Self {
             found: None,
@@ -32,7 +32,7 @@ pub fn identity(
     ctx: &Context<'_>,
     identity: &Identity,
     edition: Outcome<Cryptography>,
-    evidence: &Evidence<NodeId>,
+    evidence: &KeyEvidence<NodeId>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<NodeId> {
     ensure(ctx, identity, edition, evidence, PublicKey::node_id, orders)
@@ -43,7 +43,7 @@ pub fn account(
     ctx: &Context<'_>,
     identity: &Identity,
     edition: Outcome<Cryptography>,
-    evidence: &Evidence<Address>,
+    evidence: &KeyEvidence<Address>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<Address> {
     ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
@@ -73,7 +73,7 @@ fn ensure<R: PartialEq>(
     ctx: &Context<'_>,
     identity: &Identity,
     edition: Outcome<Cryptography>,
-    evidence: &Evidence<R>,
+    evidence: &KeyEvidence<R>,
     half: fn(&PublicKey) -> Option<R>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<R> {
@@ -85,13 +85,13 @@ fn ensure<R: PartialEq>(
             edition::check_key(&what, key.kind(), identity.kind(), edition)?;
             match (half(key), &evidence.recorded) {
                 (Some(key), recorded) if recorded.as_ref().is_none_or(|recorded| *recorded == key) => Ok(key),
-                _ => Err(Hold::wrong(
+                _ => Err(Hold::stalled(
                     Reason::KeyMismatch,
                     format!("the key of {identity} is another one than was recorded; put the first key back"),
                 )),
             }
         }
-        Some(KeyState::Unreadable(why)) => Err(Hold::wrong(
+        Some(KeyState::Unreadable(why)) => Err(Hold::stalled(
             Reason::KeyUnreadable,
             format!("the key of {identity} cannot be read: {why}"),
         )),
@@ -107,7 +107,7 @@ fn ensure<R: PartialEq>(
                 let text = format!(
                     "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup"
                 );
-                return Err(Hold::wrong(Reason::KeyMissing, text));
+                return Err(Hold::stalled(Reason::KeyMissing, text));
             }
             orders.push(KeyOrder {
                 identity: identity.clone(),

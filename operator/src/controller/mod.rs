@@ -2,7 +2,7 @@
 //! processes and facts.
 //!
 //! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing dependency makes an
-//! object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Wrong`]).
+//! object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Stalled`]).
 
 pub mod agency;
 pub mod attestation;
@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
 use crate::plan::{Identity, Observed, ObservedIdentity, Placement};
-use crate::status::{Facts, ObjectRef, Obstacle, Progress, Reason};
+use crate::status::{ObjectRef, Obstacle, Progress, Reason, StatusFacts};
 
 /// The input of every controller.
 #[derive(Clone, Copy, Debug)]
@@ -40,7 +40,7 @@ impl<'a> Context<'a> {
     }
 
     /// The facts written last about an object.
-    pub fn facts(&self, object: &ObjectRef) -> Option<&'a Facts> {
+    pub fn facts(&self, object: &ObjectRef) -> Option<&'a StatusFacts> {
         self.observed
             .statuses
             .iter()
@@ -55,7 +55,7 @@ pub enum Hold {
     /// It goes on by itself when something is there.
     Pending(Obstacle),
     /// A person must change something.
-    Wrong(Obstacle),
+    Stalled(Obstacle),
 }
 
 impl Hold {
@@ -64,8 +64,8 @@ impl Hold {
         Self::Pending(Obstacle::new(reason, message))
     }
 
-    pub fn wrong(reason: Reason, message: impl Into<String>) -> Self {
-        Self::Wrong(Obstacle::new(reason, message))
+    pub fn stalled(reason: Reason, message: impl Into<String>) -> Self {
+        Self::Stalled(Obstacle::new(reason, message))
     }
 
     /// The object that `field` refers to does not exist yet.
@@ -82,7 +82,7 @@ impl Hold {
 
     /// A field of the spec is wrong.
     pub fn field(field: &str, found: impl std::fmt::Display, accepted: &str) -> Self {
-        Self::wrong(
+        Self::stalled(
             Reason::InvalidSpec,
             format!("{field}: found {found}; accepted: {accepted}"),
         )
@@ -92,7 +92,7 @@ impl Hold {
     pub fn progress(self) -> Progress {
         match self {
             Self::Pending(obstacle) => Progress::Reconciling(obstacle),
-            Self::Wrong(obstacle) => Progress::Stalled(obstacle),
+            Self::Stalled(obstacle) => Progress::Stalled(obstacle),
         }
     }
 }

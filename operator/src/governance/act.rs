@@ -14,11 +14,11 @@ use super::ChainView;
 use super::change::value_text;
 use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
-use crate::transaction::{Chain, Message, SignError, Signed, sign};
+use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
 
 /// The reason of a lease that nothing is disturbed under any more. It is returned once the chain shows this mark: a return that is
 /// on its way while the wish comes back would take the lease from a node that is just being disturbed (ADR 0015).
-pub const GIVEN_BACK: &str = "Returning";
+pub const RETURNING: &str = "Returning";
 
 /// One transaction of one agency's governance account.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,14 +26,14 @@ pub struct Act {
     /// In which group.
     pub group: GroupName,
     /// Its chain, as it was when this was planned.
-    pub chain: Chain,
+    pub chain: ChainTarget,
     pub agency: AgencyName,
     pub call: Call,
     /// The subject under its name in this namespace.
     pub subject: String,
 }
 
-impl Chain {
+impl ChainTarget {
     /// A group's chain as it was seen.
     pub const fn of(genesis: &Genesis, view: &ChainView) -> Self {
         Self {
@@ -55,8 +55,8 @@ pub fn by_account(acts: &[Act]) -> BTreeMap<(GroupName, AgencyName), Vec<Act>> {
 }
 
 /// The transactions of one account's acts in one group. The same act, planned on the same block, is the same transaction.
-pub fn signed(acts: &[Act], key: &PrivateKey) -> Result<Vec<Signed>, SignError> {
-    let messages = acts.iter().map(|act| Message {
+pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction>, SignError> {
+    let messages = acts.iter().map(|act| UnsignedTransaction {
         chain: act.chain,
         to: abi::ADDRESS,
         input: act.call.input(),
@@ -111,7 +111,7 @@ impl Call {
     ///
     /// # Errors
     /// The refusal that the chain would return.
-    pub fn play(
+    pub fn simulate(
         &self,
         chain: &mut Governance,
         now: BlockTime,
@@ -147,7 +147,7 @@ impl fmt::Display for Act {
             }
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} has the change of {subject} in {group} looked at again"),
-            Call::AskLease(wish) if wish.reason == GIVEN_BACK => {
+            Call::AskLease(wish) if wish.reason == RETURNING => {
                 write!(
                     f,
                     "{agency} marks the lease of {group} for {subject} as one it gives back"

@@ -7,7 +7,7 @@ use super::{ChainView, Entry};
 
 /// A change that can be voted on now.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Open {
+pub struct OpenChange {
     /// Its identity.
     pub id: ChangeId,
     /// The vote for it.
@@ -17,9 +17,9 @@ pub struct Open {
 }
 
 /// The changes that have votes on the chain, and those that manifests declare and that come next; ascending by identity.
-pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
-    let holds = &chain.governance;
-    let voted = holds.votes().iter().flat_map(|(subject, votes)| {
+pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<OpenChange> {
+    let state = &chain.governance;
+    let voted = state.votes().iter().flat_map(|(subject, votes)| {
         let wishes = votes
             .values()
             .map(|vote| (ChangeRequest::of(subject, &vote.to), vote.force));
@@ -27,17 +27,17 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
     });
     let is_next = |entry: &&Entry| {
         let subject = entry.wish.subject();
-        entry.number_on(holds) == holds.next_number(&subject) && holds.target_value(&subject) != entry.wish.to()
+        entry.number_on(state) == state.next_number(&subject) && state.target_value(&subject) != entry.wish.to()
     };
     let declared = entries.iter().filter(is_next);
     let declared = declared.map(|entry| (entry.wish.clone(), entry.force));
-    let mut open: Vec<Open> = voted
+    let mut open: Vec<OpenChange> = voted
         .chain(declared)
         .map(|(wish, force)| {
-            let change = holds.change(&wish, force);
-            Open {
-                id: holds.id_of(&change),
-                effect: effect(holds, &wish),
+            let change = state.change(&wish, force);
+            OpenChange {
+                id: state.id_of(&change),
+                effect: effect(state, &wish),
                 ballot: Ballot {
                     request: wish,
                     number: change.number,
@@ -52,11 +52,11 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<Open> {
 }
 
 /// Describes the side effects of a change.
-fn effect(holds: &Governance, wish: &ChangeRequest) -> String {
+fn effect(state: &Governance, wish: &ChangeRequest) -> String {
     match wish {
         ChangeRequest::Role(node, to) => {
-            let now = holds.sealers().len();
-            let then = match (holds.role(node), to) {
+            let now = state.sealers().len();
+            let then = match (state.role(node), to) {
                 (Role::Sealer, Role::Observer | Role::Free) => now.saturating_sub(1),
                 (Role::Observer | Role::Free, Role::Sealer) => now + 1,
                 _ => now,
@@ -69,14 +69,14 @@ fn effect(holds: &Governance, wish: &ChangeRequest) -> String {
         }
         ChangeRequest::Weight(account, weight) => {
             let sum = |seats: &mut dyn Iterator<Item = u32>| seats.map(u64::from).sum::<u64>();
-            let all = sum(&mut holds.seats().values().copied());
-            let others = sum(&mut holds
+            let all = sum(&mut state.seats().values().copied());
+            let others = sum(&mut state
                 .seats()
                 .iter()
                 .filter(|(seat, _)| *seat != account)
                 .map(|(_, weight)| *weight));
             let then = others + u64::from(*weight);
-            let needed = |all: u64| all * u64::from(holds.threshold()) / 100 + 1;
+            let needed = |all: u64| all * u64::from(state.threshold()) / 100 + 1;
             format!(
                 "a change needs {} of {then} votes instead of {} of {all}; every open vote is void",
                 needed(then),
@@ -86,7 +86,7 @@ fn effect(holds: &Governance, wish: &ChangeRequest) -> String {
         ChangeRequest::Threshold(percent) => {
             format!(
                 "a change needs more than {percent}% of the votes instead of more than {}%; every open vote is void",
-                holds.threshold()
+                state.threshold()
             )
         }
         ChangeRequest::Operator(account, true) => {
@@ -95,7 +95,7 @@ fn effect(holds: &Governance, wish: &ChangeRequest) -> String {
         ChangeRequest::Operator(account, false) => format!("{account} may not deploy contracts, unless everybody may"),
         ChangeRequest::Frozen(account, true) => format!("transactions of {account} do nothing until a vote undoes it"),
         ChangeRequest::Frozen(account, false) => format!("transactions of {account} do something again"),
-        ChangeRequest::Config(key, _) => match holds.config(key) {
+        ChangeRequest::Config(key, _) => match state.config(key) {
             Some(value) => format!("{key} was set to {value}"),
             None => format!("{key} has the value of the genesis"),
         },

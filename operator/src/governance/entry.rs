@@ -32,20 +32,20 @@ impl Entry {
 
     /// The number under which it is voted for: its own; the next one where its change lapsed, so that what is still declared is not
     /// lost (ADR 0021).
-    pub fn number_on(&self, holds: &Governance) -> u64 {
+    pub fn number_on(&self, state: &Governance) -> u64 {
         let ballot = Ballot {
             request: self.wish.clone(),
             number: self.number,
             force: self.force,
         };
-        match holds.has_lapsed(&ballot) {
-            true => holds.next_number(&self.wish.subject()),
+        match state.has_lapsed(&ballot) {
+            true => state.next_number(&self.wish.subject()),
             false => self.number,
         }
     }
 
     /// Whether only a person may vote for it (spec/governance.md 1): what is forced, and who decides.
-    pub const fn is_for_people(&self) -> bool {
+    pub const fn needs_manual_approval(&self) -> bool {
         self.force || matches!(self.wish, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
     }
 }
@@ -87,19 +87,19 @@ pub fn entries(
         let wish = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
         entry(field, wish, setting.change, false)
     });
-    let mut understood = vec![];
-    let mut lacking = vec![];
+    let mut resolved = vec![];
+    let mut unresolved = vec![];
     for entry in members.chain(seats).chain(settings) {
         match entry {
-            Ok(entry) => understood.push(entry),
-            Err(why) => lacking.push(why),
+            Ok(entry) => resolved.push(entry),
+            Err(why) => unresolved.push(why),
         }
     }
-    (understood, lacking)
+    (resolved, unresolved)
 }
 
 /// Converts an agency's requests to entries, skipping those that name an unknown Node.
-pub fn asked(
+pub fn requested_entries(
     agency: &AgencyName,
     wishes: &SignedWishes,
     nodes: &BTreeMap<NodeName, NodeId>,

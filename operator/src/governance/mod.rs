@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
-//! an own node's answer ─▶ ChainView ────────────────────────────┼─▶ agree ─▶ Agreement { acts, changes, differences }
-//! own agencies with a seat ─▶ Voice ────────────────────────────┘
-//! Act ─▶ crate::transaction, signed with the agency's governance key
+//! an own node's answer ─▶ ChainView ────────────────────────────┼─▶ plan_votes ─▶ VotePlan { acts, changes, differences }
+//! own agencies with a seat ─▶ Voter ────────────────────────────┘
+//! Act ─▶ crate::transaction, sign_acts with the agency's governance key
 //! ```
 //!
 //! Invariants: an entry causes a vote only if it has the next number or that of a lapsed change; missing and older entries have no effect
@@ -12,18 +12,18 @@
 //! same block they are the same transaction, and on a later one the chain refuses the duplicate.
 
 mod act;
-mod agree;
 mod approval;
 mod change;
 mod entry;
 mod names;
 pub mod rpc;
 mod view;
+mod votes;
 
-pub use act::{Act, Call, GIVEN_BACK, by_account, signed};
-pub use agree::{Agreement, Ask, Opinion, Voice, agree};
-pub use approval::{Open, open};
+pub use act::{Act, Call, RETURNING, by_account, sign_acts};
+pub use approval::{OpenChange, open};
 pub use change::{Change, Stage, value_text};
-pub use entry::{Entry, asked, entries};
+pub use entry::{Entry, entries, requested_entries};
 pub use names::{Names, short};
-pub use view::{Answer, ChainView, keep_newest, teller};
+pub use view::{ChainView, ResponseError, best_source, keep_newest};
+pub use votes::{ChangeRequest, VotePlan, Voter, VotingContext, plan_votes};

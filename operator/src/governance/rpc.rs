@@ -8,17 +8,17 @@ use althing_types::{B256, HashFn};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::{Answer, ChainView};
-use crate::transaction::Signed;
+use super::{ChainView, ResponseError};
+use crate::transaction::SignedTransaction;
 
 /// How a node refuses a transaction that it has, or that is in a block.
-const HAS_IT: [&str; 2] = ["already known", "randomid already used"];
+const DUPLICATE_ERRORS: [&str; 2] = ["already known", "randomid already used"];
 
 /// The range that a node allows for one `eth_getLogs` by default.
 const LOG_BLOCKS: u64 = 10_000;
 
 /// Asks what holds after the newest block.
-pub fn ask_state() -> Value {
+pub fn state_request() -> Value {
     batch(&[
         ("eth_getBlockByNumber", json!(["latest", false])),
         (
@@ -28,34 +28,36 @@ pub fn ask_state() -> Value {
     ])
 }
 
-/// Parses a node's response to [`ask_state`].
-pub fn told_state(answer: &Value) -> Result<ChainView, Answer> {
-    let block: Value = told(answer, 0)?;
+/// Parses a node's response to [`state_request`].
+pub fn parse_state(response: &Value) -> Result<ChainView, ResponseError> {
+    let block: Value = parse_result(response, 0)?;
     let number = |field: &str| {
         let found = block.get(field).cloned().unwrap_or_default();
         let number = serde_json::from_value::<U64>(found.clone());
-        number.map(|number| number.to::<u64>()).map_err(|_| Answer::Other {
-            found: format!("a block whose {field} is {found}"),
-        })
+        number
+            .map(|number| number.to::<u64>())
+            .map_err(|_| ResponseError::Other {
+                found: format!("a block whose {field} is {found}"),
+            })
     };
     let now = BlockTime {
         height: number("number")?,
         unix_ms: number("timestamp")?.saturating_mul(1_000),
     };
-    ChainView::read(now, &told::<Bytes>(answer, 1)?)
+    ChainView::read(now, &parse_result::<Bytes>(response, 1)?)
 }
 
-/// The hash of the newest block in an answer to [`ask_state`].
-pub fn told_hash(answer: &Value) -> Result<B256, Answer> {
-    let block: Value = told(answer, 0)?;
+/// The hash of the newest block in an answer to [`state_request`].
+pub fn parse_hash(response: &Value) -> Result<B256, ResponseError> {
+    let block: Value = parse_result(response, 0)?;
     let found = block.get("hash").cloned().unwrap_or_default();
-    serde_json::from_value(found.clone()).map_err(|_| Answer::Other {
+    serde_json::from_value(found.clone()).map_err(|_| ResponseError::Other {
         found: format!("a block whose hash is {found}"),
     })
 }
 
 /// Asks for the votes and removals of the blocks up to a height.
-pub fn ask_removals(height: u64) -> Value {
+pub fn removals_request(height: u64) -> Value {
     let filter = json!({
         "address": abi::ADDRESS,
         "topics": [hashes().map(removal_topics).concat()],
@@ -65,9 +67,9 @@ pub fn ask_removals(height: u64) -> Value {
     batch(&[("eth_getLogs", json!([filter]))])
 }
 
-/// Reads the answer to [`ask_removals`].
-pub fn told_removals(answer: &Value) -> Result<Removals, Answer> {
-    let logs: Vec<LogData> = told(answer, 0)?;
+/// Reads the answer to [`removals_request`].
+pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
+    let logs: Vec<LogData> = parse_result(response, 0)?;
     Ok(hashes().into_iter().flat_map(|hash| removals(&logs, hash)).collect())
 }
 
@@ -77,7 +79,7 @@ fn hashes() -> [HashFn; 2] {
 }
 
 /// Brings transactions.
-pub fn send(transactions: &[Signed]) -> Value {
+pub fn send(transactions: &[SignedTransaction]) -> Value {
     let calls: Vec<_> = transactions
         .iter()
         .map(|signed| ("eth_sendRawTransaction", json!([signed.raw])))
@@ -87,10 +89,11 @@ pub fn send(transactions: &[Signed]) -> Value {
 
 /// Whether a node took the transactions of [`send`]; one that it has, or that is in a block, is taken too: no other one of its account
 /// has its randomid.
-pub fn told_sent(answer: &Value, count: usize) -> Result<(), Answer> {
+pub fn parse_submission(response: &Value, count: usize) -> Result<(), ResponseError> {
     for id in 0..count {
-        match told::<Value>(answer, id) {
-            Err(Answer::Refused { message }) if HAS_IT.iter().any(|words| message.contains(words)) => {}
+        match parse_result::<Value>(response, id) {
+            Err(ResponseError::Refused { message }) if DUPLICATE_ERRORS.iter().any(|error| message.contains(error)) => {
+            }
             other => drop(other?),
         }
     }
@@ -105,15 +108,15 @@ fn batch(calls: &[(&str, Value)]) -> Value {
 }
 
 /// The result of one call of a batch, whose answers may come in any order.
-fn told<T: DeserializeOwned>(answer: &Value, id: usize) -> Result<T, Answer> {
-    let other = |found: &Value| Answer::Other {
+fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, ResponseError> {
+    let other = |found: &Value| ResponseError::Other {
         found: found.to_string().chars().take(200).collect(),
     };
     let of_it = |one: &&Value| one.get("id").and_then(Value::as_u64) == u64::try_from(id).ok();
-    let one = answer.as_array().and_then(|all| all.iter().find(of_it));
-    let one = one.ok_or_else(|| other(answer))?;
+    let one = response.as_array().and_then(|all| all.iter().find(of_it));
+    let one = one.ok_or_else(|| other(response))?;
     match (one.get("result"), one.get("error")) {
-        (_, Some(error)) if !error.is_null() => Err(Answer::Refused {
+        (_, Some(error)) if !error.is_null() => Err(ResponseError::Refused {
             message: error
                 .get("message")
                 .and_then(Value::as_str)
@@ -131,7 +134,7 @@ mod tests {
 
     #[test]
     fn what_is_no_answer_is_an_error_that_says_what_was_found() {
-        for (answer, says) in [
+        for (response, says) in [
             (json!({}), "{}"),
             (json!([]), "[]"),
             (
@@ -144,7 +147,7 @@ mod tests {
                 "no state",
             ),
         ] {
-            let error = told_state(&answer).unwrap_err().to_string();
+            let error = parse_state(&response).unwrap_err().to_string();
             assert!(error.contains(says), "{error}");
         }
     }
@@ -154,12 +157,12 @@ mod tests {
         let used = "randomid already used: the account has another transaction with randomid 7";
         for message in ["already known", used] {
             let known = json!([{"id": 0, "error": {"code": -32000, "message": message}}]);
-            told_sent(&known, 1).unwrap();
-            assert!(told_sent(&known, 2).is_err());
+            parse_submission(&known, 1).unwrap();
+            assert!(parse_submission(&known, 2).is_err());
         }
         let refused = json!([{"id": 0, "error": {"code": -32000, "message": "txpool is full"}}]);
         assert_eq!(
-            told_sent(&refused, 1).unwrap_err().to_string(),
+            parse_submission(&refused, 1).unwrap_err().to_string(),
             "the node refused: txpool is full"
         );
     }

@@ -20,7 +20,7 @@ pub struct ChainView {
 
 /// Why an answer of a node is no [`ChainView`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Answer {
+pub enum ResponseError {
     /// The contract does not answer as it should.
     #[error("the contract at {} answered {found} bytes that are no state", abi::ADDRESS)]
     NoState {
@@ -45,8 +45,8 @@ pub enum Answer {
 
 impl ChainView {
     /// From the answer to [`abi::state`] after the block of this height and time (milliseconds since 1970).
-    pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, Answer> {
-        let state = abi::decode_state(answer).ok_or(Answer::NoState { found: answer.len() })?;
+    pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, ResponseError> {
+        let state = abi::decode_state(answer).ok_or(ResponseError::NoState { found: answer.len() })?;
         let governance = Governance::decode(&state)?.as_of(now);
         Ok(Self { now, governance })
     }
@@ -54,19 +54,23 @@ impl ChainView {
 
 /// The own node that is asked about a group and is given its votes: the one in sync with the most blocks, a sealer before others. At block 0
 /// a node that has yet to join is as high as the members, and they take no transactions from it.
-pub fn teller(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> Option<&NodeName> {
-    let told = reports.iter().filter_map(|(node, report)| {
-        let word = report.groups.get(&group)?;
-        (word.in_sync && word.halted.is_none()).then_some((word.height, word.role == Some(GroupRole::Sealer), node))
+pub fn best_source(reports: &BTreeMap<NodeName, NodeReport>, group: GroupId) -> Option<&NodeName> {
+    let reported = reports.iter().filter_map(|(node, report)| {
+        let group_report = report.groups.get(&group)?;
+        (group_report.in_sync && group_report.halted.is_none()).then_some((
+            group_report.height,
+            group_report.role == Some(GroupRole::Sealer),
+            node,
+        ))
     });
-    told.max().map(|(_, _, node)| node)
+    reported.max().map(|(_, _, node)| node)
 }
 
 /// Of what several nodes say about a group, that of the one with the most blocks.
-pub fn keep_newest(heard: &mut BTreeMap<GroupName, ChainView>, group: GroupName, told: ChainView) {
-    let known = heard.get(&group).map(|known| known.now.height);
-    if known.is_none_or(|height| height < told.now.height) {
-        heard.insert(group, told);
+pub fn keep_newest(views: &mut BTreeMap<GroupName, ChainView>, group: GroupName, reported: ChainView) {
+    let known = views.get(&group).map(|known| known.now.height);
+    if known.is_none_or(|height| height < reported.now.height) {
+        views.insert(group, reported);
     }
 }
 
@@ -93,7 +97,7 @@ mod tests {
                 },
             )
         });
-        assert_eq!(teller(&reports.into(), group).unwrap().as_str(), "founder");
+        assert_eq!(best_source(&reports.into(), group).unwrap().as_str(), "founder");
     }
 
     #[test]
@@ -116,10 +120,10 @@ mod tests {
             (name("behind"), report(9, false, None)),
             (name("halted"), report(9, true, Some("the disk is full"))),
         ]);
-        assert_eq!(teller(&reports, group), None);
+        assert_eq!(best_source(&reports, group), None);
         reports.insert(name("a"), report(7, true, None));
         reports.insert(name("b"), report(8, true, None));
-        assert_eq!(teller(&reports, group), Some(&name("b")));
-        assert_eq!(teller(&reports, GroupId::try_from(2).unwrap()), None);
+        assert_eq!(best_source(&reports, group), Some(&name("b")));
+        assert_eq!(best_source(&reports, GroupId::try_from(2).unwrap()), None);
     }
 }

@@ -35,7 +35,7 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
     };
     let mut documents = 0;
     for file in files {
-        let values = match cut(file) {
+        let values = match split_documents(file) {
             Ok(values) => values,
             Err(error) => {
                 reader.errors.push(error);
@@ -59,7 +59,7 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
         }
         for (index, value) in values.into_iter().enumerate().filter(|(_, value)| !value.is_null()) {
             reader.document(
-                Place {
+                DocumentLocation {
                     file: &file.name,
                     document: index + 1,
                 },
@@ -73,7 +73,7 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
     }
 }
 
-fn cut(file: &SourceFile) -> Result<Vec<Value>, ManifestError> {
+fn split_documents(file: &SourceFile) -> Result<Vec<Value>, ManifestError> {
     let error = |what| ManifestError {
         file: file.name.clone(),
         document: 0,
@@ -92,7 +92,7 @@ fn cut(file: &SourceFile) -> Result<Vec<Value>, ManifestError> {
 }
 
 #[derive(Clone, Copy)]
-struct Place<'a> {
+struct DocumentLocation<'a> {
     file: &'a str,
     document: usize,
 }
@@ -128,17 +128,17 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn document(&mut self, place: Place<'_>, value: Value) {
+    fn document(&mut self, location: DocumentLocation<'_>, value: Value) {
         let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
         let object = match (text("/kind"), text("/metadata/name")) {
             (Some(kind), Some(name)) => Some(format!("{kind}/{name}")),
             (Some(kind), None) => Some(kind),
             _ => None,
         };
-        if let Err(faults) = self.object(place, object.as_deref(), value) {
+        if let Err(faults) = self.object(location, object.as_deref(), value) {
             let error = |what| ManifestError {
-                file: place.file.to_owned(),
-                document: place.document,
+                file: location.file.to_owned(),
+                document: location.document,
                 object: object.clone(),
                 what,
             };
@@ -146,7 +146,12 @@ impl Reader<'_> {
         }
     }
 
-    fn object(&mut self, place: Place<'_>, object: Option<&str>, mut value: Value) -> Result<(), Vec<ManifestFault>> {
+    fn object(
+        &mut self,
+        location: DocumentLocation<'_>,
+        object: Option<&str>,
+        mut value: Value,
+    ) -> Result<(), Vec<ManifestFault>> {
         let kind_name = kind_of(&value).map_err(|e| vec![e.into()])?;
         let namespace = self.namespace_of(&value, &kind_name).map_err(|e| vec![e.into()])?;
         if kind_name == "Namespace" {
@@ -177,7 +182,7 @@ impl Reader<'_> {
                 first_document,
             }]);
         }
-        self.seen.insert(key, (place.file.to_owned(), place.document));
+        self.seen.insert(key, (location.file.to_owned(), location.document));
         insert(self.namespace(namespace), &kind_name, value).map_err(|fault| vec![fault])
     }
 

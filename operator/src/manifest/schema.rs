@@ -21,16 +21,16 @@ const SHOWN_CHARACTERS_MAX: usize = 60;
 
 /// Every field of `value` that the schema refuses.
 pub(super) fn check(value: &Value, schema: &Value) -> Vec<FieldError> {
-    let mut walk = Walk { errors: Vec::new() };
-    walk.value("", value, schema);
-    walk.errors
+    let mut validator = SchemaValidator { errors: Vec::new() };
+    validator.value("", value, schema);
+    validator.errors
 }
 
-struct Walk {
+struct SchemaValidator {
     errors: Vec<FieldError>,
 }
 
-impl Walk {
+impl SchemaValidator {
     fn refuse(&mut self, field: &str, found: impl Into<String>, accepted: impl Into<String>) {
         self.errors.push(FieldError {
             field: field.to_owned(),
@@ -45,7 +45,7 @@ impl Walk {
         }
         if value.is_null() {
             if schema.get("nullable") != Some(&Value::Bool(true)) {
-                self.refuse(field, "nothing", type_words(schema));
+                self.refuse(field, "nothing", describe_type(schema));
             }
             return;
         }
@@ -68,10 +68,10 @@ impl Walk {
                 self.refuse(
                     field,
                     show(value),
-                    format!("{}, in quotation marks", type_words(schema)),
+                    format!("{}, in quotation marks", describe_type(schema)),
                 );
             }
-            _ => self.refuse(field, show(value), type_words(schema)),
+            _ => self.refuse(field, show(value), describe_type(schema)),
         }
     }
 
@@ -91,7 +91,9 @@ impl Walk {
             .filter_map(Value::as_str)
             .filter(|name| !map.contains_key(*name))
         {
-            let inner = properties.and_then(|properties| properties.get(name)).map(type_words);
+            let inner = properties
+                .and_then(|properties| properties.get(name))
+                .map(describe_type);
             self.refuse(
                 &join(field, name),
                 "nothing",
@@ -165,9 +167,9 @@ impl Walk {
     }
 
     fn text(&mut self, field: &str, text: &str, schema: &Value) {
-        if let Some(words) = schema.get("enum").and_then(Value::as_array) {
-            if !words.iter().any(|word| word == text) {
-                self.refuse(field, format!("{:?}", short(text)), enum_words(words));
+        if let Some(variants) = schema.get("enum").and_then(Value::as_array) {
+            if !variants.iter().any(|variant| variant == text) {
+                self.refuse(field, format!("{:?}", short(text)), describe_enum(variants));
             }
             return;
         }
@@ -255,14 +257,14 @@ fn show(value: &Value) -> String {
     }
 }
 
-fn enum_words(words: &[Value]) -> String {
-    let words: Vec<_> = words.iter().filter_map(Value::as_str).collect();
-    words.join(", ")
+fn describe_enum(variants: &[Value]) -> String {
+    let variants: Vec<_> = variants.iter().filter_map(Value::as_str).collect();
+    variants.join(", ")
 }
 
-fn type_words(schema: &Value) -> String {
-    if let Some(words) = schema.get("enum").and_then(Value::as_array) {
-        return enum_words(words);
+fn describe_type(schema: &Value) -> String {
+    if let Some(variants) = schema.get("enum").and_then(Value::as_array) {
+        return describe_enum(variants);
     }
     match schema.get("type").and_then(Value::as_str) {
         Some("object") => "a mapping",

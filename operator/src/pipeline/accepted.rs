@@ -14,19 +14,19 @@ use serde::de::DeserializeOwned;
 use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
-use crate::pipeline::findings::Findings;
+use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
 /// Objects whose changed spec does not work, each with what is wrong with it.
-pub(crate) type Refused = BTreeMap<ObjectRef, Hold>;
+pub(crate) type Refusals = BTreeMap<ObjectRef, Hold>;
 
 /// The manifests that hold.
 #[derive(Clone, Debug)]
-pub struct InForce<'a> {
+pub struct EffectiveManifests<'a> {
     /// As written, or with the accepted spec of everything that is refused: what an edge derives from manifests is derived from these.
     pub manifests: Cow<'a, NamespaceManifests>,
-    pub(crate) refused: Refused,
+    pub(crate) refused: Refusals,
 }
 
 /// Says which manifests hold: those that are written, and the accepted spec of each object whose new one does not work.
@@ -37,10 +37,10 @@ pub fn in_force<'a>(
     observed: &Observed,
     placement: &Placement,
     now: Timestamp,
-) -> InForce<'a> {
-    let mut found = InForce {
+) -> EffectiveManifests<'a> {
+    let mut found = EffectiveManifests {
         manifests: Cow::Borrowed(manifests),
-        refused: Refused::new(),
+        refused: Refusals::new(),
     };
     loop {
         let ctx = Context {
@@ -54,9 +54,9 @@ pub fn in_force<'a>(
         if changed.is_empty() {
             return found;
         }
-        let findings = Findings::gather(&ctx, &mut Orders::default());
-        let more: Refused = holds(&findings)
-            .filter_map(|(object, hold)| Some((object, hold.filter(is_of_the_spec)?)))
+        let outcomes = Outcomes::evaluate(&ctx, &mut Orders::default());
+        let more: Refusals = holds(&outcomes)
+            .filter_map(|(object, hold)| Some((object, hold.filter(is_spec_error)?)))
             .filter(|(object, _)| changed.contains(object))
             .collect();
         if more.is_empty() {
@@ -82,14 +82,14 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
 }
 
 /// True for an invalid spec or a missing reference. Other holds resolve by themselves.
-fn is_of_the_spec(hold: &Hold) -> bool {
+fn is_spec_error(hold: &Hold) -> bool {
     match hold {
-        Hold::Wrong(_) => true,
+        Hold::Stalled(_) => true,
         Hold::Pending(Obstacle { reason, .. }) => *reason == Reason::ReferenceMissing,
     }
 }
 
-fn holds(findings: &Findings) -> impl Iterator<Item = (ObjectRef, Option<Hold>)> {
+fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)> {
     fn of<N: Clone, T>(
         found: &BTreeMap<N, Outcome<T>>,
         object: fn(N) -> ObjectRef,
@@ -97,17 +97,17 @@ fn holds(findings: &Findings) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
         let held = found.iter();
         held.map(move |(name, outcome)| (object(name.clone()), outcome.as_ref().err().cloned()))
     }
-    let chains = of(&findings.chains, ObjectRef::Consortium);
-    let agencies = of(&findings.agencies, ObjectRef::Agency);
-    let groups = of(&findings.groups, ObjectRef::Group);
+    let chains = of(&outcomes.chains, ObjectRef::Consortium);
+    let agencies = of(&outcomes.agencies, ObjectRef::Agency);
+    let groups = of(&outcomes.groups, ObjectRef::Group);
     chains
         .chain(agencies)
         .chain(groups)
-        .chain(of(&findings.nodes, ObjectRef::Node))
+        .chain(of(&outcomes.nodes, ObjectRef::Node))
 }
 
 /// The manifests with the accepted spec of everything that is refused.
-fn restored(ctx: &Context<'_>, refused: &Refused) -> NamespaceManifests {
+fn restored(ctx: &Context<'_>, refused: &Refusals) -> NamespaceManifests {
     fn put<T: DeserializeOwned>(spec: &mut T, text: &str) {
         // A record that another version wrote and this one cannot read changes nothing.
         if let Ok(accepted) = serde_json::from_str(text) {
@@ -137,8 +137,8 @@ fn restored(ctx: &Context<'_>, refused: &Refused) -> NamespaceManifests {
 }
 
 /// The specs to go back to: those that work, and of everything else the one before. `ctx` has the manifests that hold.
-pub(crate) fn accepted(ctx: &Context<'_>, findings: &Findings) -> BTreeMap<ObjectRef, String> {
-    let texts = holds(findings).filter_map(|(object, hold)| {
+pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<ObjectRef, String> {
+    let texts = holds(outcomes).filter_map(|(object, hold)| {
         let text = match hold {
             None => spec_of(ctx.manifests, &object),
             Some(_) => ctx.observed.accepted.get(&object).cloned(),

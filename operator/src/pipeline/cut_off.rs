@@ -10,7 +10,7 @@ use crate::controller::node::NodeForm;
 use crate::controller::{Context, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{ConsortiumName, GroupName};
-use crate::pipeline::findings::Findings;
+use crate::pipeline::outcomes::Outcomes;
 use crate::status::ObjectRef;
 
 /// The cut-off of each consortium.
@@ -39,13 +39,13 @@ struct Sealer {
 }
 
 /// Computes the enforced revocations of each consortium in a namespace.
-pub(crate) fn cut_offs(ctx: &Context<'_>, findings: &Findings) -> CutOffs {
-    let chains = findings
+pub(crate) fn cut_offs(ctx: &Context<'_>, outcomes: &Outcomes) -> CutOffs {
+    let chains = outcomes
         .chains
         .iter()
         .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
     chains
-        .map(|(name, chain)| (name.clone(), cut_off(chain, &sealers(ctx, findings, name))))
+        .map(|(name, chain)| (name.clone(), cut_off(chain, &sealers(ctx, outcomes, name))))
         .collect()
 }
 
@@ -112,15 +112,15 @@ fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
 }
 
 /// The sealers of a consortium's groups, also of one whose manifest is wrong at the moment or gone: a mistake in Git costs no quorum.
-fn sealers(ctx: &Context<'_>, findings: &Findings, consortium: &ConsortiumName) -> BTreeMap<NodeId, Sealer> {
+fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) -> BTreeMap<NodeId, Sealer> {
     let declared = ctx.manifests.groups.iter();
     let declared = declared.filter(|(_, group)| group.spec.consortium == consortium.as_str());
     let recorded = ctx.observed.genesis.keys();
     let undeclared = recorded.filter(|name| !ctx.manifests.groups.contains_key(*name));
     let mut found: BTreeMap<NodeId, Sealer> = BTreeMap::new();
     for name in declared.map(|(name, _)| name).chain(undeclared) {
-        for id in sealers_of(ctx, findings, name) {
-            let sealer = found.entry(id).or_insert_with(|| sealer(findings, id));
+        for id in sealers_of(ctx, outcomes, name) {
+            let sealer = found.entry(id).or_insert_with(|| sealer(outcomes, id));
             sealer.groups.push(name.clone());
         }
     }
@@ -128,16 +128,16 @@ fn sealers(ctx: &Context<'_>, findings: &Findings, consortium: &ConsortiumName) 
 }
 
 /// The sealers of a group: as its chain has them, else as they were known last.
-pub(crate) fn sealers_of(ctx: &Context<'_>, findings: &Findings, group: &GroupName) -> Vec<NodeId> {
-    match findings.told(ctx, group) {
+pub(crate) fn sealers_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupName) -> Vec<NodeId> {
+    match outcomes.chain_view(ctx, group) {
         Some(view) => view.governance.sealers().as_slice().to_vec(),
-        None => known(ctx, group),
+        None => last_sealers(ctx, group),
     }
 }
 
 /// A group's last reported sealers, else those of its genesis. A sealer that was voted out must not be readmitted just because no node is
 /// reporting.
-fn known(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
+fn last_sealers(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
     let last = ctx.facts(&ObjectRef::Group(group.clone())).map(|facts| &facts.sealers);
     let recorded = || GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok();
     match last.filter(|sealers| !sealers.is_empty()) {
@@ -146,12 +146,12 @@ fn known(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
     }
 }
 
-fn sealer(findings: &Findings, id: NodeId) -> Sealer {
-    let known = findings.node_ids.iter().find(|(_, known)| **known == id);
-    let node = known.and_then(|(name, _)| findings.validated_nodes.get(name));
-    let agency = node.and_then(|node| findings.agencies.get(&node.agency)?.as_ref().ok());
+fn sealer(outcomes: &Outcomes, id: NodeId) -> Sealer {
+    let known = outcomes.node_ids.iter().find(|(_, known)| **known == id);
+    let node = known.and_then(|(name, _)| outcomes.validated_nodes.get(name));
+    let agency = node.and_then(|node| outcomes.agencies.get(&node.agency)?.as_ref().ok());
     let own = || {
-        let facts: Option<&Outcome<_>> = known.and_then(|(name, _)| findings.nodes.get(name));
+        let facts: Option<&Outcome<_>> = known.and_then(|(name, _)| outcomes.nodes.get(name));
         let own = facts.and_then(|facts| facts.as_ref().ok()?.own.as_ref());
         own.map(|own| own.certificate.facts.serial.clone())
     };

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use super::accepted;
-use super::findings::Findings;
-use super::runs::Runs;
+use super::outcomes::Outcomes;
+use super::runtimes::NodeRuntimes;
 use crate::controller::agency::Orders;
 use crate::controller::certificate::Certificate;
 use crate::controller::group::GroupFacts;
@@ -14,8 +14,8 @@ use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, File, GenesisRecord, Identity, RpcSecurity, Step};
 
 /// The steps that come before any process is started or restarted.
-pub(super) fn writes(ctx: &Context<'_>, findings: &Findings, desired: &Desired, orders: Orders) -> Vec<Step> {
-    let new = findings.groups.values().flatten().filter(|group| group.is_new);
+pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, orders: Orders) -> Vec<Step> {
+    let new = outcomes.groups.values().flatten().filter(|group| group.is_new);
     let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.files.get(&file.at));
     let mut steps = order_steps(orders);
     steps.extend(new.map(record).map(Step::RecordGenesis));
@@ -42,15 +42,15 @@ fn record(group: &GroupFacts) -> GenesisRecord {
     }
 }
 
-impl Findings {
-    pub(super) fn desired(&self, ctx: &Context<'_>, runs: &Runs) -> Desired {
-        let runs = || runs.values().flatten();
+impl Outcomes {
+    pub(super) fn desired(&self, ctx: &Context<'_>, runtimes: &NodeRuntimes) -> Desired {
+        let runtimes = || runtimes.values().flatten();
         Desired {
             identities: self.identities(ctx),
             genesis: self.groups.values().flatten().map(record).collect(),
-            files: runs().flat_map(|run| run.files.files.clone()).collect(),
-            processes: runs().map(|run| run.process.clone()).collect(),
-            network: runs().map(|run| run.network.clone()).collect(),
+            files: runtimes().flat_map(|run| run.files.files.clone()).collect(),
+            processes: runtimes().map(|run| run.process.clone()).collect(),
+            network: runtimes().map(|run| run.network.clone()).collect(),
             trust: self.trust(),
             accepted: accepted::accepted(ctx, self),
         }
@@ -82,12 +82,12 @@ impl Findings {
             .nodes
             .iter()
             .filter(|(_, object)| object.spec.external.is_none());
-        let speaks_tls = |node: &NodeName| {
+        let uses_tls = |node: &NodeName| {
             let endpoint = ctx.placement.get(node);
             endpoint.is_some_and(|endpoint| endpoint.rpc_security == RpcSecurity::Tls)
         };
         let nodes = nodes.flat_map(|(name, _)| {
-            let listener = ctx.manifests.listener(name).filter(|_| speaks_tls(name));
+            let listener = ctx.manifests.listener(name).filter(|_| uses_tls(name));
             iter::once(Identity::Node(name.clone())).chain(listener)
         });
         let mut identities: Vec<_> = chains.chain(agencies).chain(nodes).collect();

@@ -10,11 +10,11 @@ use crate::controller::Context;
 use crate::controller::group::inventory::{ended, groups_written, id_of};
 use crate::governance::ChainView;
 use crate::name::{GroupName, NodeName};
-use crate::pipeline::findings::Findings;
+use crate::pipeline::outcomes::Outcomes;
 use crate::plan::report::GroupRole;
 use crate::status::ObjectRef;
 
-impl Findings {
+impl Outcomes {
     /// The groups a node takes part in, by name: it has their files.
     pub(crate) fn groups_of(&self, ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupName> {
         let groups = ctx.manifests.groups.iter();
@@ -32,7 +32,7 @@ impl Findings {
         let Some(id) = self.node_ids.get(node) else {
             return is_founder();
         };
-        if let Some(chain) = self.told(ctx, name) {
+        if let Some(chain) = self.chain_view(ctx, name) {
             let is_known =
                 chain.governance.sealers().as_slice().contains(id) || chain.governance.observers().contains(id);
             return is_known || is_newer_member(ctx, node, group, chain);
@@ -43,7 +43,7 @@ impl Findings {
     }
 
     /// The state of a group's chain, as reported by a local node.
-    pub(crate) fn told<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
+    pub(crate) fn chain_view<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
         let known = self.groups.get(group)?.as_ref().ok()?;
         let view = ctx.observed.chains.get(group)?;
         // Another chain under the same number says nothing about this one.
@@ -52,13 +52,13 @@ impl Findings {
 }
 
 /// Whether a node says that it takes part, and knows newer blocks than who told of the chain.
-fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, told: &ChainView) -> bool {
+fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view: &ChainView) -> bool {
     let report = ctx.observed.reports.get(node).zip(id_of(group));
     let own = report.and_then(|(report, id)| report.groups.get(&id));
-    let own = own.filter(|own| own.genesis_hash == Some(told.governance.genesis()));
+    let own = own.filter(|own| own.genesis_hash == Some(chain_view.governance.genesis()));
     own.is_some_and(|own| {
         let takes_part = matches!(own.role, Some(GroupRole::Sealer | GroupRole::Observer));
-        takes_part && own.height > told.now.height
+        takes_part && own.height > chain_view.now.height
     })
 }
 
@@ -72,8 +72,8 @@ fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
 
 /// Whether the number of a Group that is not in force belongs to another one: live, ended or generated. Nodes report by number, so that their
 /// reports say nothing of this Group then. A Group with a record has run, and shares its number with those of other consortia.
-pub(crate) fn has_taken_number(ctx: &Context<'_>, findings: &Findings, name: &GroupName, id: GroupId) -> bool {
-    let accepted = findings.groups.iter().filter(|(other, _)| *other != name);
+pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &GroupName, id: GroupId) -> bool {
+    let accepted = outcomes.groups.iter().filter(|(other, _)| *other != name);
     let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
         // Files are written after the record, so these are not of this Group.

@@ -3,10 +3,10 @@
 //! | step | result |
 //! | --- | --- |
 //! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one |
-//! | `findings` | the outcome of every object; `membership` derives the groups of a node from it |
+//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
-//! | `runs` | the files, groups and peers of each own node |
+//! | `runtimes` | the files, groups and peers of each own node |
 //! | `desired` | everything that should exist, and the writes that are missing |
 //! | `processes` | the nodes to start, restart or stop; [`decide`] gives them their turns |
 //! | `votes` | the votes of own agencies |
@@ -15,24 +15,24 @@
 mod accepted;
 mod cut_off;
 mod desired;
-mod findings;
 mod membership;
+mod outcomes;
 mod processes;
 mod report;
-mod runs;
+mod runtimes;
 mod signing;
 mod votes;
 
-pub use accepted::{InForce, in_force};
+pub use accepted::{EffectiveManifests, in_force};
 
 use jiff::Timestamp;
 
-use self::findings::Findings;
-use self::processes::Work;
-use self::report::Report;
+use self::outcomes::Outcomes;
+use self::processes::ProcessPlan;
+use self::report::StatusContext;
 use crate::controller::Context;
 use crate::controller::agency::Orders;
-use crate::governance::Voice;
+use crate::governance::Voter;
 use crate::manifest::NamespaceManifests;
 use crate::plan::disruption::{ChainLeases, decide};
 use crate::plan::{NamespacePlan, Observed, Placement};
@@ -48,7 +48,12 @@ pub fn plan_namespace(
 }
 
 /// Plans what the manifests in force ask for. [`plan_namespace`] is all of it, for an edge whose observations do not depend on manifests.
-pub fn plan(in_force: &InForce<'_>, observed: &Observed, placement: &Placement, now: Timestamp) -> NamespacePlan {
+pub fn plan(
+    in_force: &EffectiveManifests<'_>,
+    observed: &Observed,
+    placement: &Placement,
+    now: Timestamp,
+) -> NamespacePlan {
     let ctx = &Context {
         manifests: &in_force.manifests,
         observed,
@@ -56,30 +61,30 @@ pub fn plan(in_force: &InForce<'_>, observed: &Observed, placement: &Placement, 
         now,
     };
     let mut orders = Orders::default();
-    let facts = &Findings::gather(ctx, &mut orders);
-    let signed = facts.sign(ctx, &mut orders);
-    let cut_offs = cut_off::cut_offs(ctx, facts);
-    let runs = facts.runs(ctx, &cut_offs);
-    let desired = facts.desired(ctx, &runs);
-    let mut steps = desired::writes(ctx, facts, &desired, orders);
-    let work = Work::of(ctx, facts, &runs, &desired.processes);
-    let voices: Vec<Voice> = facts.voices(ctx).collect();
-    let ground = facts.ground(ctx, &work.scene, &voices);
-    let mut leases = ChainLeases::new(&ground);
-    let disruptions = decide(&work.scene, work.candidates(), &mut leases, ctx.now);
-    let taken = leases.finish();
-    let disruptions = work.with_undeclared(disruptions);
-    steps.extend(work.steps(&disruptions));
-    let agreements = facts.agreements(ctx, &voices);
-    let report = Report {
-        agreements: &agreements,
+    let outcomes = &Outcomes::evaluate(ctx, &mut orders);
+    let signed = outcomes.sign(ctx, &mut orders);
+    let cut_offs = cut_off::cut_offs(ctx, outcomes);
+    let runtimes = outcomes.runtimes(ctx, &cut_offs);
+    let desired = outcomes.desired(ctx, &runtimes);
+    let mut steps = desired::writes(ctx, outcomes, &desired, orders);
+    let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
+    let voters: Vec<Voter> = outcomes.voters(ctx).collect();
+    let context = outcomes.lease_context(ctx, &process_plan.snapshot, &voters);
+    let mut leases = ChainLeases::new(&context);
+    let disruptions = decide(&process_plan.snapshot, process_plan.candidates(), &mut leases, ctx.now);
+    let lease_plan = leases.finish();
+    let disruptions = process_plan.with_undeclared(disruptions);
+    steps.extend(process_plan.steps(&disruptions));
+    let vote_plans = outcomes.vote_plans(ctx, &voters);
+    let report = StatusContext {
+        vote_plans: &vote_plans,
         ctx,
-        findings: facts,
+        outcomes,
         signed: &signed,
         cut_offs: &cut_offs,
         refused: &in_force.refused,
-        runs: &runs,
-        scene: &work.scene,
+        runtimes: &runtimes,
+        snapshot: &process_plan.snapshot,
         disruptions: &disruptions,
         steps: &steps,
     };
@@ -90,12 +95,12 @@ pub fn plan(in_force: &InForce<'_>, observed: &Observed, placement: &Placement, 
         steps,
         disruptions,
         // Leases go first: what a lease act rests on is checked against the nonce that it takes.
-        acts: taken
+        acts: lease_plan
             .acts
             .into_iter()
-            .chain(agreements.into_values().flat_map(|group| group.acts))
+            .chain(vote_plans.into_values().flat_map(|group| group.acts))
             .collect(),
-        leases: taken.held,
+        leases: lease_plan.held,
         statuses,
     }
 }

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::Approval;
 
-use super::findings::Findings;
+use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
-use crate::governance::{Agreement, Ask, Names, Opinion, Voice, agree, asked};
+use crate::governance::{ChangeRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
 use crate::name::GroupName;
-use crate::plan::disruption::{Ground, GroupChain, OwnNode, Scene};
-use crate::transaction::Chain;
+use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
+use crate::transaction::ChainTarget;
 
-impl Findings {
+impl Outcomes {
     /// Every group whose chain was told of.
     pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a GroupFacts, GroupChain<'a>)> {
         let ctx = *ctx;
         self.groups.values().flatten().filter_map(move |group| {
-            let view = self.told(&ctx, &group.group.name)?;
-            let chain = Chain::of(&group.genesis.genesis, view);
+            let view = self.chain_view(&ctx, &group.group.name)?;
+            let chain = ChainTarget::of(&group.genesis.genesis, view);
             Some((group, GroupChain { chain, view }))
         })
     }
@@ -31,32 +31,32 @@ impl Findings {
     }
 
     /// Every group whose chain was told of, against what its manifest declares.
-    pub(super) fn agreements(&self, ctx: &Context<'_>, voices: &[Voice]) -> BTreeMap<GroupName, Agreement> {
-        let agreements = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
+    pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
+        let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
             let name = &group.group.name;
-            let asks = self.asks(name);
-            let opinion = Opinion {
+            let requests = self.requests(name);
+            let context = VotingContext {
                 group: name,
                 chain,
                 entries: &group.entries,
-                asks: &asks,
-                voices,
+                requests: &requests,
+                voters,
                 names: self.names(),
             };
-            (name.clone(), agree(&opinion, view))
+            (name.clone(), plan_votes(&context, view))
         });
-        agreements.collect()
+        vote_plans.collect()
     }
 
     /// The requests of other agencies in a group.
-    fn asks(&self, group: &GroupName) -> Vec<Ask> {
+    fn requests(&self, group: &GroupName) -> Vec<ChangeRequest> {
         let others = self.agencies.values().flatten();
         let asking = others.flat_map(|agency| agency.wishes.iter().map(move |wishes| (&agency.name, wishes)));
         let asking = asking.filter(|(_, wishes)| wishes.group == group.as_str());
         asking
             .flat_map(|(agency, wishes)| {
-                let entries = asked(agency, wishes, &self.node_ids, &self.accounts).into_iter();
-                entries.map(|entry| Ask {
+                let entries = requested_entries(agency, wishes, &self.node_ids, &self.accounts).into_iter();
+                entries.map(|entry| ChangeRequest {
                     agency: agency.clone(),
                     entry,
                 })
@@ -65,33 +65,38 @@ impl Findings {
     }
 
     /// The facts on which leases are decided.
-    pub(super) fn ground<'a>(&'a self, ctx: &Context<'a>, scene: &'a Scene, voices: &'a [Voice]) -> Ground<'a> {
+    pub(super) fn lease_context<'a>(
+        &'a self,
+        ctx: &Context<'a>,
+        snapshot: &'a NamespaceSnapshot,
+        voters: &'a [Voter],
+    ) -> LeaseContext<'a> {
         let chains = self.chains(ctx);
         let own = ctx.observed.processes.iter().map(|(name, found)| {
-            let own = OwnNode {
+            let own = LeaseNode {
                 id: found.process.node_id,
                 agency: found.process.agency.clone(),
             };
             (name.clone(), own)
         });
-        Ground {
-            scene,
+        LeaseContext {
+            snapshot,
             chains: chains.map(|(group, chain)| (group.group.name.clone(), chain)).collect(),
             nodes: own.collect(),
-            voices,
+            voters,
             names: self.names(),
         }
     }
 
     /// The own agencies whose governance key is here.
-    pub(super) fn voices(&self, ctx: &Context<'_>) -> impl Iterator<Item = Voice> {
+    pub(super) fn voters(&self, ctx: &Context<'_>) -> impl Iterator<Item = Voter> {
         let own = ctx
             .manifests
             .agencies
             .iter()
             .filter(|(_, object)| object.spec.external.is_none());
         own.filter_map(|(name, object)| {
-            Some(Voice {
+            Some(Voter {
                 agency: name.clone(),
                 account: *self.accounts.get(name)?,
                 follows_manifests: object.spec.approval != Some(Approval::Manual),

@@ -14,7 +14,7 @@ use x509_cert::serial_number::SerialNumber;
 use x509_cert::spki::{DynSignatureAlgorithmIdentifier, SignatureBitStringEncoding};
 use x509_cert::time::Time;
 
-use super::issue::{IssueError, IssuerMaterial, above};
+use super::issue::{IssueError, IssuerMaterial, issuer_identifiers};
 use super::signer::{CertificateSigner, DerSignature};
 use super::x509::{extension, moment, to_pem};
 use crate::plan::Identity;
@@ -46,9 +46,9 @@ pub struct Revoked {
 pub fn revoke(order: &RevocationOrder, issuer: &IssuerMaterial<'_>) -> Result<String, IssueError> {
     let signer = issuer.key.signer();
     let signer = signer.ok_or_else(|| IssueError::Account(order.issuer.to_string()))?;
-    let above = above(&order.issuer, issuer.certificate.unwrap_or_default(), issuer.key)?;
+    let issuer_identifiers = issuer_identifiers(&order.issuer, issuer.certificate.unwrap_or_default(), issuer.key)?;
     let updates = updates(order)?;
-    sign(order, above, updates, &signer).map_err(|error| IssueError::Encoding {
+    sign(order, issuer_identifiers, updates, &signer).map_err(|error| IssueError::Encoding {
         subject: format!("the revocation list of {}", order.issuer),
         why: error.to_string(),
     })

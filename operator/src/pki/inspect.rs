@@ -97,7 +97,7 @@ pub struct CertificateFacts {
 
 impl CertificateFacts {
     /// Whether the moment is within its dates.
-    pub fn holds_at(&self, now: Timestamp) -> bool {
+    pub fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
     }
 
@@ -107,7 +107,7 @@ impl CertificateFacts {
     }
 
     /// Describes the certified key, for use inside a sentence.
-    pub fn key_in_words(&self) -> String {
+    pub fn describe_key(&self) -> String {
         match self.key() {
             Some(key) => key.kind().to_string(),
             None => "a key of another kind".to_owned(),

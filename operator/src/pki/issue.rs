@@ -78,13 +78,13 @@ pub fn issue(
     let signer = issuer.key.signer();
     let signer = signer.ok_or_else(|| IssueError::Account(order.issuer.to_string()))?;
     let key = certified(order, subject, issuer.key.kind())?;
-    let above = issuer
+    let issuer_identifiers = issuer
         .certificate
-        .map(|pem| above(&order.issuer, pem, issuer.key))
+        .map(|pem| issuer_identifiers(&order.issuer, pem, issuer.key))
         .transpose()?;
     let contents = CertificateContents {
         subject: name(&order.profile, &order.common_name).map_err(|e| encoding(e.to_string()))?,
-        issuer: above,
+        issuer: issuer_identifiers,
         contents: Contents {
             profile: &order.profile,
             dns_names: &order.dns_names,
@@ -118,7 +118,11 @@ fn certified(order: &CertificateOrder, subject: &PublicKey, issuer: KeyKind) -> 
 }
 
 /// The issuer's name as its certificate has it, byte for byte, and how it names its key.
-pub(super) fn above(issuer: &Identity, pem: &str, key: &PrivateKey) -> Result<(Name, OctetString), IssueError> {
+pub(super) fn issuer_identifiers(
+    issuer: &Identity,
+    pem: &str,
+    key: &PrivateKey,
+) -> Result<(Name, OctetString), IssueError> {
     let issuer = issuer.to_string();
     let wrong = |source| IssueError::Issuer {
         issuer: issuer.clone(),

@@ -45,11 +45,11 @@ pub enum KeyError {
 pub struct PrivateKey {
     kind: KeyKind,
     secret: Zeroizing<[u8; 32]>,
-    half: Half,
+    signing_key: SigningKey,
 }
 
 /// The signer behind a private key.
-enum Half {
+enum SigningKey {
     Identity(Arc<dyn NodeKey>),
     Account(Arc<dyn AccountKey>),
 }
@@ -79,11 +79,15 @@ impl PrivateKey {
 
     fn from_scalar(kind: KeyKind, secret: Zeroizing<[u8; 32]>) -> Result<Self, althing_crypto::KeyError> {
         let suite = suite::of(kind.cryptography());
-        let half = match kind.purpose() {
-            KeyPurpose::Identity => Half::Identity(suite.node_key_of(&secret)?),
-            KeyPurpose::Account => Half::Account(suite.account_key_of(&secret)?),
+        let signing_key = match kind.purpose() {
+            KeyPurpose::Identity => SigningKey::Identity(suite.node_key_of(&secret)?),
+            KeyPurpose::Account => SigningKey::Account(suite.account_key_of(&secret)?),
         };
-        Ok(Self { kind, secret, half })
+        Ok(Self {
+            kind,
+            secret,
+            signing_key,
+        })
     }
 
     /// Reads a key from PEM, as nodes read it. Its own text says which edition's it is; whether that is the consortium's, a plan asks.
@@ -132,26 +136,26 @@ impl PrivateKey {
     /// Its public half.
     pub fn public(&self) -> PublicKey {
         let cryptography = self.kind.cryptography();
-        match &self.half {
-            Half::Identity(key) => PublicKey::Identity(cryptography, NodeId::new(key.public_key())),
-            Half::Account(key) => PublicKey::Account(cryptography, key.address()),
+        match &self.signing_key {
+            SigningKey::Identity(key) => PublicKey::Identity(cryptography, NodeId::new(key.public_key())),
+            SigningKey::Account(key) => PublicKey::Account(cryptography, key.address()),
         }
     }
 
     /// An identity's signature r‖s over a digest, as its edition signs: the same key and digest give the same signature. None for an
     /// account's key.
     pub fn sign(&self, digest: &B256) -> Option<[u8; 64]> {
-        match &self.half {
-            Half::Identity(key) => Some(key.sign(digest)),
-            Half::Account(_) => None,
+        match &self.signing_key {
+            SigningKey::Identity(key) => Some(key.sign(digest)),
+            SigningKey::Account(_) => None,
         }
     }
 
     /// An account's signature over a digest, as its edition signs and as deterministically. None for an identity's key.
     pub fn sign_account(&self, digest: &B256) -> Option<AccountSignature> {
-        match &self.half {
-            Half::Identity(_) => None,
-            Half::Account(key) => Some(key.sign(digest)),
+        match &self.signing_key {
+            SigningKey::Identity(_) => None,
+            SigningKey::Account(key) => Some(key.sign(digest)),
         }
     }
 

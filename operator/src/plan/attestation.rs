@@ -13,7 +13,7 @@ use crate::plan::Identity;
 /// An agency's latest attestation of one object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Attested {
+pub struct AttestationRecord {
     /// The number of the signature.
     pub sequence: i64,
     /// The fingerprint of the facts that were signed: others need a new signature.
@@ -26,7 +26,7 @@ pub struct Attested {
     pub trust: Option<AgencyTrust>,
 }
 
-impl Attested {
+impl AttestationRecord {
     /// As manifests carry it.
     pub fn attestation(&self) -> Attestation {
         Attestation {
@@ -39,7 +39,7 @@ impl Attested {
 /// An agency's latest attestations, by `Kind/name`. Entries outlive their objects, so that a sequence never restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Attestations(pub BTreeMap<String, Attested>);
+pub struct Attestations(pub BTreeMap<String, AttestationRecord>);
 
 impl Attestations {
     /// Read from a record. One that cannot be read is as none: everything is signed again, with the numbers statuses remember.
@@ -57,7 +57,7 @@ impl Attestations {
 /// One statement to sign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Unsigned {
+pub struct UnsignedStatement {
     /// `Kind/name` of the object.
     pub object: String,
     /// The number of the signature.
@@ -79,24 +79,24 @@ pub struct AttestationOrder {
     pub signer: Identity,
     /// The signer's existing attestations.
     pub before: Attestations,
-    pub unsigned: Vec<Unsigned>,
+    pub unsigned: Vec<UnsignedStatement>,
 }
 
 /// A key that attests nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the key is an account's; accepted: the key that the agency's certificate is over")]
-pub struct CannotSign;
+pub struct AttestationKeyError;
 
 impl AttestationOrder {
     /// The record with everything signed. The same order gives the same record.
     ///
     /// # Errors
     /// The key cannot sign.
-    pub fn carried_out(&self, key: &PrivateKey) -> Result<Attestations, CannotSign> {
+    pub fn sign(&self, key: &PrivateKey) -> Result<Attestations, AttestationKeyError> {
         let mut all = self.before.clone();
         for wanted in &self.unsigned {
-            let signature = signature::sign(key, &wanted.message).ok_or(CannotSign)?;
-            let attested = Attested {
+            let signature = signature::sign(key, &wanted.message).ok_or(AttestationKeyError)?;
+            let attested = AttestationRecord {
                 sequence: wanted.sequence,
                 facts: wanted.facts,
                 signature: alloy_primitives::hex::encode(signature),

@@ -25,15 +25,15 @@ use std::collections::BTreeMap;
 use althing_types::{B256, GroupId};
 use serde::{Serialize, Serializer};
 
-pub use attestation::{AttestationOrder, Attestations, Attested, Unsigned};
+pub use attestation::{AttestationOrder, AttestationRecord, Attestations, UnsignedStatement};
 pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
 pub use identity::{
     CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
 };
 pub use observed::{
-    KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, ProcessState,
-    Trouble, TroubleKind,
+    KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement, PodProblem,
+    PodProblemKind, ProcessState,
 };
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,

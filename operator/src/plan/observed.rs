@@ -10,7 +10,7 @@ use crate::governance::ChainView;
 use crate::name::{GroupName, NodeName};
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::process::{Endpoint, Process};
-use crate::plan::report::{NodeReport, Shown};
+use crate::plan::report::{NodeReport, TlsReport};
 use crate::plan::{DisruptionReason, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
 
@@ -36,29 +36,29 @@ pub struct Observed {
     /// The reports of running nodes. Omits nodes that were not queried or did not answer.
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The certificates that running nodes and their peers present to each other.
-    pub shown: BTreeMap<NodeName, Shown>,
+    pub tls: BTreeMap<NodeName, TlsReport>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.
     pub removals: BTreeMap<GroupName, Removals>,
     /// Nodes the edge has to disturb for its own reasons, such as a machine that is drained.
-    pub wishes: BTreeMap<NodeName, DisruptionReason>,
+    pub evictions: BTreeMap<NodeName, DisruptionReason>,
     /// Nodes to be restarted, each in its turn, although nothing of them has changed.
     pub restarts: BTreeMap<NodeName, DisruptionReason>,
     /// Whether the edge asks nodes at all: where it does, a group is usable when they say so.
-    pub asks: bool,
+    pub queries_nodes: bool,
     /// Nodes that were asked twice in a row and did not answer: whatever is known of them is of before.
-    pub silent: BTreeSet<NodeName>,
+    pub unresponsive: BTreeSet<NodeName>,
     /// Nodes whose process is ending, or was replaced since they answered last. A new one counts as ready with one group, and may have lost its votes in another.
     pub unconfirmed: BTreeSet<NodeName>,
     /// Nodes that somebody else may disturb at this moment because an earlier plan allowed it (an open disruption budget).
-    pub opened: BTreeSet<NodeName>,
+    pub evictable: BTreeSet<NodeName>,
     /// Nodes whose process could not come back as it should if it were taken away now.
     pub obstructed: BTreeMap<NodeName, Obstruction>,
     /// The machine that each node runs on, where there are several.
     pub machines: BTreeMap<NodeName, String>,
     /// Problems detected by the edge that keep a node's process from running.
-    pub troubles: BTreeMap<NodeName, Trouble>,
+    pub problems: BTreeMap<NodeName, PodProblem>,
     /// The specs that were accepted last, as JSON: they hold where a manifest was changed into one that does not work.
     pub accepted: BTreeMap<ObjectRef, String>,
     /// The statuses written last.
@@ -90,15 +90,15 @@ pub enum ObstructionKind {
 /// A problem outside the node that keeps its process from running.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Trouble {
-    pub kind: TroubleKind,
+pub struct PodProblem {
+    pub kind: PodProblemKind,
     /// The message of the component that detected the problem.
     pub message: String,
 }
 
 /// The kinds of trouble around a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum TroubleKind {
+pub enum PodProblemKind {
     /// The image is not there or may not be pulled.
     ImageCannotBePulled,
     /// The volume finds no place.

@@ -16,7 +16,7 @@ pub struct NodeReport {
     pub version: String,
     /// The certificates that the node and its peers present and trust.
     #[serde(flatten)]
-    pub shown: Shown,
+    pub tls: TlsReport,
     /// Every group it runs, by number.
     #[serde(default)]
     pub groups: BTreeMap<GroupId, GroupReport>,
@@ -25,7 +25,7 @@ pub struct NodeReport {
 /// The certificates that a running node presents and trusts, and those last reported by its peers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub struct Shown {
+pub struct TlsReport {
     /// The node itself; none when it does not say.
     pub certificates: Option<CertificateReport>,
     /// Every connected peer.

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::manifest::{ManifestError, Manifests, SourceFile, read};
 use althing_operator::name::{AgencyName, GroupName, Namespace};
 use althing_operator::plan::{Identity, NamespacePlan};
-use althing_operator::status::{ConditionType, Facts, ObjectRef, ObjectStatus, Reason};
+use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 use serde_json::{Value, json};
 
 use crate::support::{EDITION, MemoryEdge, changed, node, now, running, sample};
@@ -29,7 +29,7 @@ fn status(plan: &NamespacePlan, object: &ObjectRef) -> ObjectStatus {
         .clone()
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> Facts {
+fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
     status(plan, object).facts
 }
 
@@ -91,30 +91,30 @@ fn accepted(chain: &str, bundle: &[Value]) -> Result<Manifests, Vec<ManifestErro
     read(&[file], &Namespace::new("default").unwrap())
 }
 
-struct Scene {
-    giver: MemoryEdge,
+struct Fixture {
+    exporter: MemoryEdge,
     plan: NamespacePlan,
     chain: String,
     bundle: Vec<Value>,
 }
 
-fn scene() -> Scene {
-    let (all, mut giver) = running();
-    let (_, plan) = giver.converge(&all, "trade", now());
-    giver.everybody_shows(&plan);
-    let (_, plan) = giver.converge(&all, "trade", now());
+fn fixture() -> Fixture {
+    let (all, mut exporter) = running();
+    let (_, plan) = exporter.converge(&all, "trade", now());
+    exporter.report_certificates(&plan);
+    let (_, plan) = exporter.converge(&all, "trade", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let chain = facts(&plan, &consortium).certificate.unwrap();
     let bundle = bundle(&plan);
-    Scene {
-        giver,
+    Fixture {
+        exporter,
         plan,
         chain,
         bundle,
     }
 }
 
-impl Scene {
+impl Fixture {
     fn read_by(&self, edge: &mut MemoryEdge, bundle: &[Value]) -> NamespacePlan {
         edge.converge(&reader(&self.chain, bundle), "reader", now()).1
     }
@@ -125,7 +125,7 @@ impl Scene {
             let spec = &mut namespace.nodes.get_mut("node-0").unwrap().spec;
             spec.p2p = Some(serde_json::from_value(json!({"advertise": "moved.example:30300"})).unwrap());
         });
-        self.plan = self.giver.converge(&all, "trade", now()).1;
+        self.plan = self.exporter.converge(&all, "trade", now()).1;
         bundle(&self.plan)
     }
 }
@@ -134,7 +134,7 @@ fn is_ready(plan: &NamespacePlan, object: &ObjectRef) -> bool {
     status(plan, object).is(ConditionType::Ready)
 }
 
-fn says(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
+fn reason_and_message(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
     let found = status(plan, object);
     let ready = found.condition(ConditionType::Ready).unwrap();
     (ready.reason, ready.message.clone())
@@ -142,16 +142,16 @@ fn says(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
 
 #[test]
 fn bundle_signs_agencies_nodes_and_genesis_and_is_accepted() {
-    let scene = scene();
-    let plan = scene.read_by(&mut MemoryEdge::default(), &scene.bundle);
+    let fixture = fixture();
+    let plan = fixture.read_by(&mut MemoryEdge::default(), &fixture.bundle);
     assert!(
         is_ready(&plan, &agency()) && is_ready(&plan, &node_0()),
         "{:#?}",
         plan.statuses
     );
     let found = facts(&plan, &node_0());
-    assert_eq!(found.attestation, facts(&scene.plan, &node_0()).attestation);
-    assert_eq!(found.address, facts(&scene.plan, &node_0()).address);
+    assert_eq!(found.attestation, facts(&fixture.plan, &node_0()).attestation);
+    assert_eq!(found.address, facts(&fixture.plan, &node_0()).address);
 }
 
 /// The paths of all texts and numbers of a value.
@@ -189,17 +189,17 @@ fn tampered(value: &Value) -> Value {
 
 #[test]
 fn a_bundle_tampered_with_in_any_of_its_fields_is_not_accepted() {
-    let scene = scene();
+    let fixture = fixture();
     let mut tried = 0;
-    for number in 0..scene.bundle.len() {
+    for number in 0..fixture.bundle.len() {
         let mut paths = vec![];
-        leaves(&scene.bundle[number]["spec"], "/spec", &mut paths);
+        leaves(&fixture.bundle[number]["spec"], "/spec", &mut paths);
         paths.push("/metadata/name".to_owned());
         for path in paths {
-            let mut bundle = scene.bundle.clone();
+            let mut bundle = fixture.bundle.clone();
             let field = bundle[number].pointer_mut(&path).unwrap();
             *field = tampered(field);
-            let plan = scene.read_by(&mut MemoryEdge::default(), &bundle);
+            let plan = fixture.read_by(&mut MemoryEdge::default(), &bundle);
             let all_ready = plan.statuses.iter().all(|status| status.is(ConditionType::Ready));
             assert!(!all_ready, "{path} of document {number} was accepted");
             tried += 1;
@@ -210,7 +210,7 @@ fn a_bundle_tampered_with_in_any_of_its_fields_is_not_accepted() {
 
 #[test]
 fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
-    let scene = scene();
+    let fixture = fixture();
     for (number, fields) in [
         (
             0,
@@ -219,11 +219,11 @@ fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
         (1, &["nodeId", "address", "certificate", "attestation"]),
     ] {
         for field in fields {
-            let mut bundle = scene.bundle.clone();
+            let mut bundle = fixture.bundle.clone();
             let external = bundle[number].pointer_mut("/spec/external").unwrap();
             let removed = external.as_object_mut().unwrap().remove(*field);
             assert!(removed.is_some(), "{field} is in document {number}");
-            let Ok(manifests) = accepted(&scene.chain, &bundle) else {
+            let Ok(manifests) = accepted(&fixture.chain, &bundle) else {
                 continue;
             };
             let plan = MemoryEdge::default().converge(&manifests, "reader", now()).1;
@@ -235,17 +235,17 @@ fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
 
 #[test]
 fn facts_are_refused_when_attestation_is_missing() {
-    let scene = scene();
+    let fixture = fixture();
     for (number, object) in [(0, agency()), (1, node_0())] {
-        let mut bundle = scene.bundle.clone();
+        let mut bundle = fixture.bundle.clone();
         let external = bundle[number]
             .pointer_mut("/spec/external")
             .unwrap()
             .as_object_mut()
             .unwrap();
         external.remove("attestation");
-        let plan = scene.read_by(&mut MemoryEdge::default(), &bundle);
-        let (reason, message) = says(&plan, &object);
+        let plan = fixture.read_by(&mut MemoryEdge::default(), &bundle);
+        let (reason, message) = reason_and_message(&plan, &object);
         assert_eq!(reason, Reason::AttestationMissing, "{message}");
         assert!(status(&plan, &object).is(ConditionType::Stalled));
         assert!(
@@ -258,13 +258,13 @@ fn facts_are_refused_when_attestation_is_missing() {
 
 #[test]
 fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
-    let mut scene = scene();
-    let (old, mut edge) = (scene.bundle.clone(), MemoryEdge::default());
-    let new = scene.moved();
-    let plan = scene.read_by(&mut edge, &new);
+    let mut fixture = fixture();
+    let (old, mut edge) = (fixture.bundle.clone(), MemoryEdge::default());
+    let new = fixture.moved();
+    let plan = fixture.read_by(&mut edge, &new);
     assert_eq!(facts(&plan, &node_0()).address.as_deref(), Some("moved.example:30300"));
-    let plan = scene.read_by(&mut edge, &old);
-    let (reason, message) = says(&plan, &node_0());
+    let plan = fixture.read_by(&mut edge, &old);
+    let (reason, message) = reason_and_message(&plan, &node_0());
     assert_eq!(reason, Reason::AttestationInvalid, "{message}");
     assert!(
         message.contains("sequence: found 1") && message.contains("accepted: 2 or more"),
@@ -274,52 +274,52 @@ fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
     assert_eq!(known.address.as_deref(), Some("moved.example:30300"));
     assert_eq!(known.attestation.unwrap().sequence, 2);
     assert!(is_ready(&plan, &agency()), "what did not change is as good as it was");
-    let plan = scene.read_by(&mut edge, &new);
+    let plan = fixture.read_by(&mut edge, &new);
     assert!(is_ready(&plan, &node_0()), "the newer one again");
 }
 
 #[test]
 fn older_bundle_stays_refused_when_its_node_was_deleted() {
-    let mut scene = scene();
-    let (old, mut edge) = (scene.bundle.clone(), MemoryEdge::default());
-    let new = scene.moved();
-    scene.read_by(&mut edge, &new);
-    scene.read_by(&mut edge, &new[..1]);
+    let mut fixture = fixture();
+    let (old, mut edge) = (fixture.bundle.clone(), MemoryEdge::default());
+    let new = fixture.moved();
+    fixture.read_by(&mut edge, &new);
+    fixture.read_by(&mut edge, &new[..1]);
     assert_eq!(
-        says(&scene.read_by(&mut edge, &old), &node_0()).0,
+        reason_and_message(&fixture.read_by(&mut edge, &old), &node_0()).0,
         Reason::AttestationInvalid
     );
-    assert!(is_ready(&scene.read_by(&mut edge, &new), &node_0()));
+    assert!(is_ready(&fixture.read_by(&mut edge, &new), &node_0()));
 }
 
 #[test]
 fn documents_of_a_bundle_may_come_in_any_order() {
-    let scene = scene();
-    let mut reversed = scene.bundle.clone();
+    let fixture = fixture();
+    let mut reversed = fixture.bundle.clone();
     reversed.reverse();
-    let plan = scene.read_by(&mut MemoryEdge::default(), &reversed);
+    let plan = fixture.read_by(&mut MemoryEdge::default(), &reversed);
     assert!(is_ready(&plan, &agency()) && is_ready(&plan, &node_0()));
 }
 
 #[test]
 fn attestation_is_refused_when_swapped_after_import() {
-    let (scene, mut edge) = (scene(), MemoryEdge::default());
-    scene.read_by(&mut edge, &scene.bundle);
-    let mut swapped = scene.bundle.clone();
+    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    fixture.read_by(&mut edge, &fixture.bundle);
+    let mut swapped = fixture.bundle.clone();
     let theirs = swapped[0].pointer("/spec/external/attestation").unwrap().clone();
     *swapped[1].pointer_mut("/spec/external/attestation").unwrap() = theirs;
-    let plan = scene.read_by(&mut edge, &swapped);
-    assert_eq!(says(&plan, &node_0()).0, Reason::AttestationInvalid);
+    let plan = fixture.read_by(&mut edge, &swapped);
+    assert_eq!(reason_and_message(&plan, &node_0()).0, Reason::AttestationInvalid);
 }
 
 #[test]
 fn an_account_swapped_in_git_is_refused_and_the_known_one_stays() {
-    let (scene, mut edge) = (scene(), MemoryEdge::default());
-    let known = facts(&scene.read_by(&mut edge, &scene.bundle), &agency()).governance_account;
-    let mut swapped = scene.bundle.clone();
+    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    let known = facts(&fixture.read_by(&mut edge, &fixture.bundle), &agency()).governance_account;
+    let mut swapped = fixture.bundle.clone();
     *swapped[0].pointer_mut("/spec/external/governanceAccount").unwrap() = json!(format!("0x{}", "07".repeat(20)));
-    let plan = scene.read_by(&mut edge, &swapped);
-    let (reason, message) = says(&plan, &agency());
+    let plan = fixture.read_by(&mut edge, &swapped);
+    let (reason, message) = reason_and_message(&plan, &agency());
     assert_eq!(reason, Reason::InvalidSpec);
     assert!(message.contains("spec.external.governanceAccount"), "{message}");
     assert_eq!(facts(&plan, &agency()).governance_account, known);
@@ -328,24 +328,24 @@ fn an_account_swapped_in_git_is_refused_and_the_known_one_stays() {
 
 #[test]
 fn facts_that_cannot_be_read_leave_the_known_ones_in_force() {
-    let (scene, mut edge) = (scene(), MemoryEdge::default());
-    scene.read_by(&mut edge, &scene.bundle);
+    let (fixture, mut edge) = (fixture(), MemoryEdge::default());
+    fixture.read_by(&mut edge, &fixture.bundle);
     for (number, object, field) in [
         (0, agency(), "certificate"),
         (0, agency(), "certificateSigningRequest"),
         (1, node_0(), "certificate"),
         (1, node_0(), "address"),
     ] {
-        let mut mistyped = scene.bundle.clone();
+        let mut mistyped = fixture.bundle.clone();
         let text = if field == "address" {
             "none:99999".to_owned()
         } else {
             "x".repeat(80)
         };
         mistyped[number]["spec"]["external"][field] = json!(text);
-        let before = facts(&scene.read_by(&mut edge, &scene.bundle), &object);
-        let plan = scene.read_by(&mut edge, &mistyped);
-        let (reason, message) = says(&plan, &object);
+        let before = facts(&fixture.read_by(&mut edge, &fixture.bundle), &object);
+        let plan = fixture.read_by(&mut edge, &mistyped);
+        let (reason, message) = reason_and_message(&plan, &object);
         assert_eq!(reason, Reason::InvalidSpec, "{field}: {message}");
         assert!(message.contains(field), "{field}: {message}");
         assert_eq!(facts(&plan, &object).address, before.address, "{field}");
@@ -360,8 +360,8 @@ fn facts_that_cannot_be_read_leave_the_known_ones_in_force() {
 
 #[test]
 fn an_over_long_certificate_is_refused_by_its_field() {
-    let scene = scene();
-    let mut long = scene.bundle[1].clone();
+    let fixture = fixture();
+    let mut long = fixture.bundle[1].clone();
     *long.pointer_mut("/spec/external/certificate").unwrap() = json!("A".repeat(16_385));
     let file = SourceFile {
         name: "long.yaml".into(),
@@ -376,58 +376,62 @@ fn an_over_long_certificate_is_refused_by_its_field() {
 }
 
 /// The reader as an agency of group-1 beside agency-a, with its own copy of the group.
-fn with_group(scene: &Scene, change: impl FnOnce(&mut Value)) -> Vec<Value> {
+fn with_group(fixture: &Fixture, change: impl FnOnce(&mut Value)) -> Vec<Value> {
     let mut spec = json!({
         "consortium": "trade", "groupId": 1,
         "genesis": {"timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0"]},
     });
     change(&mut spec);
-    let mut documents = scene.bundle.clone();
+    let mut documents = fixture.bundle.clone();
     documents.push(document("Group", "group-1", &spec));
     documents
 }
 
 /// A scene in which agency-a's group-1 has node-0 as its only sealer.
-fn small_scene() -> Scene {
-    let mut scene = scene();
-    let group: Group = serde_json::from_value(with_group(&scene, |_| {}).pop().unwrap()).unwrap();
+fn small_fixture() -> Fixture {
+    let mut fixture = fixture();
+    let group: Group = serde_json::from_value(with_group(&fixture, |_| {}).pop().unwrap()).unwrap();
     let mut all = sample();
     let trade = all.namespaces.values_mut().next().unwrap();
     trade.groups.retain(|name, _| name.as_str() == "group-1");
     let own = trade.groups.get_mut("group-1").unwrap();
     own.spec = group.spec;
-    scene.giver = MemoryEdge::default();
-    scene.plan = scene.giver.converge(&all, "trade", now()).1;
+    fixture.exporter = MemoryEdge::default();
+    fixture.plan = fixture.exporter.converge(&all, "trade", now()).1;
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    scene.chain = facts(&scene.plan, &consortium).certificate.unwrap();
-    scene.bundle = bundle(&scene.plan);
-    scene
+    fixture.chain = facts(&fixture.plan, &consortium).certificate.unwrap();
+    fixture.bundle = bundle(&fixture.plan);
+    fixture
 }
 
 #[test]
 fn a_group_on_whose_hash_all_agencies_agree_needs_no_pin() {
-    let scene = small_scene();
-    let plan = scene.read_by(&mut MemoryEdge::default(), &with_group(&scene, |_| {}));
-    assert!(is_ready(&plan, &group_1()), "{:?}", says(&plan, &group_1()));
-    let mut silent = with_group(&scene, |_| {});
-    silent[0]
+    let fixture = small_fixture();
+    let plan = fixture.read_by(&mut MemoryEdge::default(), &with_group(&fixture, |_| {}));
+    assert!(
+        is_ready(&plan, &group_1()),
+        "{:?}",
+        reason_and_message(&plan, &group_1())
+    );
+    let mut unresponsive = with_group(&fixture, |_| {});
+    unresponsive[0]
         .pointer_mut("/spec/external")
         .unwrap()
         .as_object_mut()
         .unwrap()
         .remove("genesis");
-    let plan = scene.read_by(&mut MemoryEdge::default(), &silent);
-    let (reason, message) = says(&plan, &group_1());
+    let plan = fixture.read_by(&mut MemoryEdge::default(), &unresponsive);
+    let (reason, message) = reason_and_message(&plan, &group_1());
     assert_eq!(reason, Reason::GenesisUnconfirmed);
     assert!(message.contains("signed hash of agency-a"), "{message}");
 }
 
 #[test]
 fn group_is_held_when_other_agency_did_not_sign_its_hash() {
-    let scene = small_scene();
-    let other = with_group(&scene, |spec| spec["genesis"]["gasLimit"] = json!(200_000_000));
-    let plan = scene.read_by(&mut MemoryEdge::default(), &other);
-    let (reason, message) = says(&plan, &group_1());
+    let fixture = small_fixture();
+    let other = with_group(&fixture, |spec| spec["genesis"]["gasLimit"] = json!(200_000_000));
+    let plan = fixture.read_by(&mut MemoryEdge::default(), &other);
+    let (reason, message) = reason_and_message(&plan, &group_1());
     assert_eq!(reason, Reason::GenesisHashDiffers, "{message}");
     assert!(
         message.contains("gas") && message.contains("200000000") && message.contains("Agency agency-a"),
@@ -442,28 +446,28 @@ fn group_is_held_when_other_agency_did_not_sign_its_hash() {
 
 #[test]
 fn advice_names_the_consortium_when_the_chain_id_differs() {
-    let scene = small_scene();
-    let all = reader(&scene.chain, &with_group(&scene, |_| {}));
+    let fixture = small_fixture();
+    let all = reader(&fixture.chain, &with_group(&fixture, |_| {}));
     let other = changed(&all, "reader", |namespace| {
         namespace.consortiums.get_mut("trade").unwrap().spec.chain_id = 7;
     });
     let (_, plan) = MemoryEdge::default().converge(&other, "reader", now());
-    let (_, message) = says(&plan, &group_1());
+    let (_, message) = reason_and_message(&plan, &group_1());
     assert!(message.contains("the Consortium's spec.chainId"), "{message}");
 }
 
 #[test]
 fn two_agencies_that_claim_one_name_are_told_apart() {
-    let (first, mut edge) = (scene(), MemoryEdge::default());
+    let (first, mut edge) = (fixture(), MemoryEdge::default());
     first.read_by(&mut edge, &first.bundle);
     // Another agency under the same name and the same registrar: its key is another one.
     let all = sample();
-    let mut giver = MemoryEdge {
+    let mut exporter = MemoryEdge {
         draws: 9000,
         ..MemoryEdge::default()
     };
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let plan = giver.converge(&all, "trade", now()).1;
+    let plan = exporter.converge(&all, "trade", now()).1;
     let chain = facts(&plan, &consortium).certificate.unwrap();
     let mut manifests = reader(&first.chain, &bundle(&plan));
     let trusted = manifests.namespaces.values_mut().next().unwrap();
@@ -479,7 +483,7 @@ fn two_agencies_that_claim_one_name_are_told_apart() {
     trust.certificates.push(chain);
     trust.issuing = facts(&first.plan, &consortium).fingerprint;
     let claimed = edge.converge(&manifests, "reader", now()).1;
-    let (reason, message) = says(&claimed, &agency());
+    let (reason, message) = reason_and_message(&claimed, &agency());
     assert_eq!(reason, Reason::KeyMismatch, "{message}");
     assert!(message.contains("Two agencies claim one name"), "{message}");
     let known = facts(&claimed, &agency());
@@ -492,9 +496,9 @@ fn two_agencies_that_claim_one_name_are_told_apart() {
 
 #[test]
 fn manifests_of_a_bundle_are_those_of_somebody_else() {
-    let scene = scene();
-    let agency: Agency = serde_json::from_value(scene.bundle[0].clone()).unwrap();
-    let node: Node = serde_json::from_value(scene.bundle[1].clone()).unwrap();
+    let fixture = fixture();
+    let agency: Agency = serde_json::from_value(fixture.bundle[0].clone()).unwrap();
+    let node: Node = serde_json::from_value(fixture.bundle[1].clone()).unwrap();
     assert!(agency.spec.external.is_some() && node.spec.external.is_some());
 }
 
@@ -504,51 +508,51 @@ fn trust_of(plan: &NamespacePlan, name: &str) -> Option<althing_crds::v1alpha1::
 
 #[test]
 fn an_agency_says_what_its_nodes_trust_when_all_of_them_say_it() {
-    let Scene { mut giver, plan, .. } = scene();
+    let Fixture { mut exporter, plan, .. } = fixture();
     let all = sample();
     let said = trust_of(&plan, "agency-a").unwrap();
     // A node that restarts is silent for a while, and what was said stands.
-    let report = giver.observed.shown.get_mut("node-0").unwrap().certificates.take();
-    let plan = giver.converge(&all, "trade", now()).1;
+    let report = exporter.observed.tls.get_mut("node-0").unwrap().certificates.take();
+    let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), Some(said.clone()));
     // It comes back with another set: nothing can be said of all of them.
     let other = report.map(|mut report| {
         report.trust = althing_types::B256::repeat_byte(7);
         report
     });
-    giver.observed.shown.get_mut("node-0").unwrap().certificates = other;
-    let plan = giver.converge(&all, "trade", now()).1;
+    exporter.observed.tls.get_mut("node-0").unwrap().certificates = other;
+    let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), None);
-    giver.observed.shown.get_mut("node-0").unwrap().certificates = report;
-    let plan = giver.converge(&all, "trade", now()).1;
+    exporter.observed.tls.get_mut("node-0").unwrap().certificates = report;
+    let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), Some(said));
 }
 
 #[test]
 fn who_may_write_a_record_puts_no_words_into_an_agency_s_mouth() {
-    let Scene { mut giver, plan, .. } = scene();
+    let Fixture { mut exporter, plan, .. } = fixture();
     let said = trust_of(&plan, "agency-a").unwrap().certificates;
-    giver.observed.shown.clear();
+    exporter.observed.tls.clear();
     let identity = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
-    let record = giver.observed.identities.get_mut(&identity).unwrap();
+    let record = exporter.observed.identities.get_mut(&identity).unwrap();
     let written = record.attestations.as_mut().unwrap();
     assert!(written.contains(&said));
     *written = written.replace(&said, &format!("0x{}", "07".repeat(32)));
-    let plan = giver.converge(&sample(), "trade", now()).1;
+    let plan = exporter.converge(&sample(), "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), None);
 }
 
 #[test]
 fn operator_does_not_sign_again_when_killed_before_status() {
-    let Scene { mut giver, plan, .. } = scene();
+    let Fixture { mut exporter, plan, .. } = fixture();
     let said = trust_of(&plan, "agency-a").unwrap();
     let signed = facts(&plan, &agency()).attestation;
     // No node has been heard since the start, and the status was never written.
-    giver.observed.shown.clear();
-    for status in &mut giver.observed.statuses {
+    exporter.observed.tls.clear();
+    for status in &mut exporter.observed.statuses {
         (status.facts.attestation, status.facts.trust) = (None, None);
     }
-    let (steps, plan) = giver.converge(&sample(), "trade", now());
+    let (steps, plan) = exporter.converge(&sample(), "trade", now());
     assert!(steps.is_empty(), "{steps:#?}");
     assert_eq!(trust_of(&plan, "agency-a"), Some(said));
     assert_eq!(facts(&plan, &agency()).attestation, signed);

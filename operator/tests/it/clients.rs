@@ -28,13 +28,13 @@ fn objects(consortium: &str) -> Manifests {
 }
 
 /// One agency with one node, running.
-struct Scene {
+struct Fixture {
     all: Manifests,
     edge: MemoryEdge,
     plan: NamespacePlan,
 }
 
-impl Scene {
+impl Fixture {
     fn running(edition: Cryptography, in_cluster: bool) -> Self {
         let registrar = format!("  cryptography: {edition}\n  registrar: {{managed: {{validity: 87600h}}}}\n");
         let all = objects(&registrar);
@@ -133,28 +133,28 @@ fn listener_and_client_certificates_share_an_issuer() {
             ["origin_cert/node.crt", "origin_cert/node.key", "origin_cert/ca.crt"],
         ),
     ] {
-        let scene = Scene::running(edition, true);
-        assert!(of_agency(&scene.plan).is(ConditionType::Ready));
-        let tls = scene.tls().unwrap();
+        let fixture = Fixture::running(edition, true);
+        assert!(of_agency(&fixture.plan).is(ConditionType::Ready));
+        let tls = fixture.tls().unwrap();
         assert_eq!([&*tls.certificate, &*tls.key, tls.client_ca.as_deref().unwrap()], files);
-        let namespace = namespace_of(&scene.all, "trade");
-        assert_eq!(
-            namespace.shown_to_clients(&node("node-0")),
-            shown,
-            "who asks it is told so"
-        );
-        let [certificate, key, trust] = files.map(|file| scene.file(file));
+        let namespace = namespace_of(&fixture.all, "trade");
+        assert_eq!(namespace.rpc_identity(&node("node-0")), shown, "who asks it is told so");
+        let [certificate, key, trust] = files.map(|file| fixture.file(file));
         assert_eq!(key, format!("the key of {shown}"));
-        assert!(certificate.starts_with(scene.certificate(&shown).trim()));
+        assert!(certificate.starts_with(fixture.certificate(&shown).trim()));
         for leaf in [Identity::Sdk(agency()), Identity::Admin(agency()), shown] {
-            inspect::verify_issued_by(&scene.certificate(&leaf), &scene.certificate(&issuer)).unwrap();
-            assert_eq!(scene.facts(&leaf).cryptography, Some(Cryptography::Standard), "{leaf}");
+            inspect::verify_issued_by(&fixture.certificate(&leaf), &fixture.certificate(&issuer)).unwrap();
+            assert_eq!(
+                fixture.facts(&leaf).cryptography,
+                Some(Cryptography::Standard),
+                "{leaf}"
+            );
         }
         // Clients trust a root; their issuer is that root or is certified by it.
         let root = inspect::first(&trust).unwrap();
         assert!(root.is_ca && root.issuer_common_name == root.common_name);
-        inspect::verify_issued_by(&scene.certificate(&issuer), &trust).unwrap();
-        let names = scene.facts(&Identity::Node(node("node-0"))).dns_names;
+        inspect::verify_issued_by(&fixture.certificate(&issuer), &trust).unwrap();
+        let names = fixture.facts(&Identity::Node(node("node-0"))).dns_names;
         let served = inspect::first(&certificate).unwrap();
         assert_eq!((served.dns_names, &*served.common_name), (names, "node-0"));
     }
@@ -168,10 +168,10 @@ fn second_set_needs_sm_and_listener_identity_needs_tls() {
         (Cryptography::Sm, false, vec![authority()]),
         (Cryptography::Sm, true, vec![authority(), listener()]),
     ] {
-        let scene = Scene::running(edition, in_cluster);
-        assert_eq!(scene.tls().is_some(), in_cluster);
+        let fixture = Fixture::running(edition, in_cluster);
+        assert_eq!(fixture.tls().is_some(), in_cluster);
         let is_second = |it: &&Identity| matches!(it, Identity::ClientAuthority(_) | Identity::Listener(_));
-        let found: Vec<_> = scene
+        let found: Vec<_> = fixture
             .edge
             .observed
             .identities
@@ -179,7 +179,7 @@ fn second_set_needs_sm_and_listener_identity_needs_tls() {
             .filter(is_second)
             .cloned()
             .collect();
-        let desired: Vec<_> = scene
+        let desired: Vec<_> = fixture
             .plan
             .desired
             .identities
@@ -192,11 +192,11 @@ fn second_set_needs_sm_and_listener_identity_needs_tls() {
             (&expected, &expected),
             "{edition}, in a cluster: {in_cluster}"
         );
-        let files = scene.plan.desired.files.iter();
+        let files = fixture.plan.desired.files.iter();
         let second = files.filter(|file| file.at.path.contains("origin_cert")).count();
         assert_eq!(second, if expected.contains(&listener()) { 3 } else { 0 });
-        let told = of_agency(&scene.plan).facts.client_authority;
-        assert_eq!(told.is_some(), !expected.is_empty());
+        let reported = of_agency(&fixture.plan).facts.client_authority;
+        assert_eq!(reported.is_some(), !expected.is_empty());
     }
 }
 
@@ -221,7 +221,7 @@ fn rule_1_agency_stalls_when_client_authority_key_is_lost() {
             to.observed.statuses = from.observed.statuses.clone()
         }),
     ];
-    let mut full = Scene::running(Cryptography::Sm, true);
+    let mut full = Fixture::running(Cryptography::Sm, true);
     let mut fresh = MemoryEdge::default();
     assert!(
         makes_key(&fresh.plan(&full.all, "trade", now()), &authority()),
@@ -258,10 +258,10 @@ fn rule_1_client_authority_key_is_refused_when_replaced() {
             "found an SM2 key; accepted: a P-256 key, because clients' TLS is standard",
         ),
     ] {
-        let mut scene = Scene::running(Cryptography::Sm, true);
+        let mut fixture = Fixture::running(Cryptography::Sm, true);
         let other = PublicKey::Identity(edition, NodeId::new([7; 64]));
-        scene.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
-        let plan = scene.plan();
+        fixture.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
+        let plan = fixture.plan();
         assert!(plan.is_at_rest(), "{:#?}", plan.steps);
         let (found, message) = stalled(&plan, &ObjectRef::Agency(agency()));
         assert_eq!(found, reason);
@@ -271,9 +271,9 @@ fn rule_1_client_authority_key_is_refused_when_replaced() {
 
 #[test]
 fn rule_1_lost_listener_key_stalls_node_and_is_not_remade() {
-    let mut scene = Scene::running(Cryptography::Sm, true);
-    scene.edge.observed.identities.get_mut(&listener()).unwrap().key = KeyState::Missing;
-    let plan = scene.plan();
+    let mut fixture = Fixture::running(Cryptography::Sm, true);
+    fixture.edge.observed.identities.get_mut(&listener()).unwrap().key = KeyState::Missing;
+    let plan = fixture.plan();
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
     let (reason, message) = stalled(&plan, &ObjectRef::Node(node("node-0")));
     assert_eq!(reason, Reason::KeyMissing);
@@ -284,15 +284,15 @@ fn rule_1_lost_listener_key_stalls_node_and_is_not_remade() {
 #[test]
 fn client_facing_certificates_renew_without_new_key_or_restart() {
     for edition in EDITIONS {
-        let mut scene = Scene::running(edition, true);
+        let mut fixture = Fixture::running(edition, true);
         let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency())]
             .into_iter()
             .chain((edition == Cryptography::Sm).then(listener))
-            .map(|identity| (identity.clone(), scene.facts(&identity)))
+            .map(|identity| (identity.clone(), fixture.facts(&identity)))
             .collect();
-        let (steps, _) = scene
+        let (steps, _) = fixture
             .edge
-            .converge(&scene.all, "trade", now() + SignedDuration::from_hours(300 * 24));
+            .converge(&fixture.all, "trade", now() + SignedDuration::from_hours(300 * 24));
         assert!(
             !steps
                 .iter()
@@ -300,7 +300,7 @@ fn client_facing_certificates_renew_without_new_key_or_restart() {
             "{steps:#?}"
         );
         for (identity, old) in before {
-            let new = scene.facts(&identity);
+            let new = fixture.facts(&identity);
             assert!(new.not_after > old.not_after && new.serial != old.serial, "{identity}");
             assert_eq!(new.public_key, old.public_key, "{identity}");
         }
@@ -309,37 +309,37 @@ fn client_facing_certificates_renew_without_new_key_or_restart() {
 
 #[test]
 fn client_authority_renewal_reissues_nothing_and_keeps_trust() {
-    let mut scene = Scene::running(Cryptography::Sm, true);
-    let old = scene.certificate(&authority());
-    let (steps, plan) = scene.edge.converge(&scene.all, "trade", years(3));
+    let mut fixture = Fixture::running(Cryptography::Sm, true);
+    let old = fixture.certificate(&authority());
+    let (steps, plan) = fixture.edge.converge(&fixture.all, "trade", years(3));
     assert!(steps.contains(&"issue certificate of client-authority/agency-a by client-authority/agency-a".to_owned()));
     assert!(!steps.iter().any(|step| step.starts_with("restart")), "{steps:#?}");
-    let new = scene.certificate(&authority());
+    let new = fixture.certificate(&authority());
     assert_ne!(old, new);
     for trust in [&old, &new] {
-        inspect::verify_issued_by(&scene.certificate(&listener()), trust).unwrap();
+        inspect::verify_issued_by(&fixture.certificate(&listener()), trust).unwrap();
     }
     assert_eq!(of_agency(&plan).facts.client_authority, Some(new));
 }
 
 #[test]
 fn a_node_s_status_tells_the_first_end_of_its_certificates() {
-    let mut scene = Scene::running(Cryptography::Sm, true);
+    let mut fixture = Fixture::running(Cryptography::Sm, true);
     let own = Identity::Node(node("node-0"));
-    scene.edge.observed.identities.get_mut(&own).unwrap().certificate = None;
+    fixture.edge.observed.identities.get_mut(&own).unwrap().certificate = None;
     let later = now() + SignedDuration::from_hours(24);
-    let (_, plan) = scene.edge.converge(&scene.all, "trade", later);
-    let (first, second) = (scene.facts(&listener()).not_after, scene.facts(&own).not_after);
+    let (_, plan) = fixture.edge.converge(&fixture.all, "trade", later);
+    let (first, second) = (fixture.facts(&listener()).not_after, fixture.facts(&own).not_after);
     assert!(first < second, "the node's was issued a day later");
-    let told = status(&plan, &ObjectRef::Node(node("node-0")));
-    assert_eq!(told.facts.certificate_not_after, Some(first));
-    let valid = told.condition(ConditionType::CertificatesValid).unwrap();
+    let reported = status(&plan, &ObjectRef::Node(node("node-0")));
+    assert_eq!(reported.facts.certificate_not_after, Some(first));
+    let valid = reported.condition(ConditionType::CertificatesValid).unwrap();
     assert!(valid.message.contains(&first.to_string()), "{}", valid.message);
 }
 
 #[test]
 fn client_authority_exists_before_remote_registrar_answers() {
-    let registrar = Scene::running(Cryptography::Sm, true);
+    let registrar = Fixture::running(Cryptography::Sm, true);
     let chain = Identity::first_chain_ca("trade".to_owned().try_into().unwrap());
     let chain = registrar.certificate(&chain);
     let lines: String = chain.lines().map(|line| format!("      {line}\n")).collect();

@@ -5,10 +5,10 @@ use althing_operator::name::GroupName;
 use althing_operator::pki::inspect;
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{
-    DisruptionReason, FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, ProcessState, Step, Trouble,
-    TroubleKind, Verdict,
+    DisruptionReason, FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, PodProblem, PodProblemKind,
+    ProcessState, Step, Verdict,
 };
-use althing_operator::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason, Truth};
+use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 
 use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};
 
@@ -79,16 +79,16 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
     let broken = with_image(&all, "node:broken");
     let (steps, _) = edge.converge(&broken, "trade", now());
     assert_eq!(steps, ["restart node-5", "--"]);
-    let trouble = Trouble {
-        kind: TroubleKind::ImageCannotBePulled,
+    let problem = PodProblem {
+        kind: PodProblemKind::ImageCannotBePulled,
         message: "node:broken: not found".into(),
     };
-    edge.observed.troubles.insert(node("node-5"), trouble);
+    edge.observed.problems.insert(node("node-5"), problem);
     let plan = edge.plan(&broken, "trade", now());
     let ready = status(&plan, "node-5").condition(ConditionType::Ready).unwrap();
     assert_eq!(
         (ready.status, ready.reason),
-        (Truth::False, Reason::ImageCannotBePulled)
+        (ConditionStatus::False, Reason::ImageCannotBePulled)
     );
     assert!(
         ready.message.contains("node:broken: not found") && ready.message.contains("spec.image"),
@@ -109,7 +109,7 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
         waiting.message
     );
     edge.start_as = None;
-    edge.observed.troubles.clear();
+    edge.observed.problems.clear();
     let (steps, plan) = edge.converge(&all, "trade", now());
     assert_eq!(steps, ["restart node-5", "--"]);
     assert!(
@@ -123,20 +123,22 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
 fn a_trouble_is_named_and_stalls_no_node() {
     let (all, mut edge) = running_in_cluster();
     for (kind, reason) in [
-        (TroubleKind::VolumeOutOfReach, Reason::VolumeCannotBind),
-        (TroubleKind::ImageCannotBePulled, Reason::ImageCannotBePulled),
-        (TroubleKind::VolumeCannotBind, Reason::VolumeCannotBind),
-        (TroubleKind::PodRefused, Reason::PodRefused),
-        (TroubleKind::PodCannotStart, Reason::PodCannotStart),
-        (TroubleKind::ContainerCrashes, Reason::ContainerCrashes),
-        (TroubleKind::Unschedulable, Reason::Unschedulable),
+        (PodProblemKind::VolumeOutOfReach, Reason::VolumeCannotBind),
+        (PodProblemKind::ImageCannotBePulled, Reason::ImageCannotBePulled),
+        (PodProblemKind::VolumeCannotBind, Reason::VolumeCannotBind),
+        (PodProblemKind::PodRefused, Reason::PodRefused),
+        (PodProblemKind::PodCannotStart, Reason::PodCannotStart),
+        (PodProblemKind::ContainerCrashes, Reason::ContainerCrashes),
+        (PodProblemKind::Unschedulable, Reason::Unschedulable),
     ] {
         let message = "as it was found".to_owned();
-        edge.observed.troubles.insert(node("node-0"), Trouble { kind, message });
+        edge.observed
+            .problems
+            .insert(node("node-0"), PodProblem { kind, message });
         let plan = edge.plan(&all, "trade", now());
         let status = status(&plan, "node-0");
         let ready = status.condition(ConditionType::Ready).unwrap();
-        assert_eq!((ready.status, ready.reason), (Truth::False, reason));
+        assert_eq!((ready.status, ready.reason), (ConditionStatus::False, reason));
         assert!(ready.message.contains("as it was found; "), "{}", ready.message);
         assert_eq!(
             (status.is(ConditionType::Stalled), status.is(ConditionType::Reconciling)),
@@ -150,7 +152,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
     let (all, mut edge) = running_in_cluster();
     for name in ["node-0", "node-1", "node-2"] {
         edge.observed
-            .wishes
+            .evictions
             .insert(node(name), DisruptionReason::MachineDrained);
     }
     let plan = edge.plan(&all, "trade", now());
@@ -182,7 +184,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
 fn drain_waits_for_pause_when_group_tolerates_no_fault() {
     let (all, mut edge) = running_in_cluster();
     edge.observed
-        .wishes
+        .evictions
         .insert(node("node-4"), DisruptionReason::MachineDrained);
     let rule = |plan: &NamespacePlan| match &plan.disruptions[0].verdict {
         Verdict::Allowed => None,
@@ -230,11 +232,11 @@ pub(crate) fn group_1(plan: &NamespacePlan, kind: ConditionType) -> Condition {
 #[test]
 fn a_group_that_starts_first_has_no_quorum_to_lose() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
+    edge.observed.queries_nodes = true;
     edge.observed.statuses.clear();
     let mut risk = |is_live: bool| {
         for name in ["node-0", "node-1", "node-2"] {
-            edge.word(name, 1).in_sync = is_live;
+            edge.group_report(name, 1).in_sync = is_live;
         }
         let plan = edge.plan(&all, "trade", now());
         edge.observed.statuses = plan.statuses.clone();
@@ -242,22 +244,27 @@ fn a_group_that_starts_first_has_no_quorum_to_lose() {
     };
     assert_eq!(
         [risk(false), risk(false), risk(true), risk(false)],
-        [Truth::Unknown, Truth::Unknown, Truth::False, Truth::True]
+        [
+            ConditionStatus::Unknown,
+            ConditionStatus::Unknown,
+            ConditionStatus::False,
+            ConditionStatus::True
+        ]
     );
 }
 
 #[test]
 fn a_group_is_ready_when_a_quorum_of_it_is_live() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
+    edge.observed.queries_nodes = true;
     let ready = |edge: &mut MemoryEdge| group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
-    edge.word("node-0", 1).in_sync = false;
-    assert_eq!(ready(&mut edge).status, Truth::True, "three of four");
-    edge.word("node-2", 1).in_sync = false;
+    edge.group_report("node-0", 1).in_sync = false;
+    assert_eq!(ready(&mut edge).status, ConditionStatus::True, "three of four");
+    edge.group_report("node-2", 1).in_sync = false;
     let stands_still = ready(&mut edge);
     assert_eq!(
         (stands_still.status, stands_still.reason),
-        (Truth::False, Reason::NoQuorum)
+        (ConditionStatus::False, Reason::NoQuorum)
     );
     assert!(
         stands_still.message.contains("InSync of node-0, node-2 (running"),
@@ -269,10 +276,10 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
 #[test]
 fn group_names_the_agency_when_it_is_missing() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
+    edge.observed.queries_nodes = true;
     for name in ["node-0", "node-1"] {
         edge.observed.reports.remove(&node(name));
-        edge.observed.silent.insert(node(name));
+        edge.observed.unresponsive.insert(node(name));
     }
     let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
     let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
@@ -280,7 +287,10 @@ fn group_names_the_agency_when_it_is_missing() {
         ready.message,
         "it is not known whether blocks are made: node-0, node-1 cannot be asked without Agency agency-a"
     );
-    assert_eq!((ready.status, ready.reason), (Truth::False, Reason::ReferenceMissing));
+    assert_eq!(
+        (ready.status, ready.reason),
+        (ConditionStatus::False, Reason::ReferenceMissing)
+    );
     for name in ["node-0", "node-1"] {
         edge.observed.processes.remove(&node(name));
     }
@@ -293,10 +303,14 @@ fn who_does_not_answer_is_not_counted_as_live() {
     let (all, mut edge) = running_in_cluster();
     edge.observed.reports.remove(&node("node-1"));
     let risk = |edge: &mut MemoryEdge| group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
-    assert_eq!(risk(&mut edge).status, Truth::False, "it may not have been asked yet");
-    edge.observed.silent.insert(node("node-1"));
+    assert_eq!(
+        risk(&mut edge).status,
+        ConditionStatus::False,
+        "it may not have been asked yet"
+    );
+    edge.observed.unresponsive.insert(node("node-1"));
     let found = risk(&mut edge);
-    assert_eq!(found.status, Truth::True);
+    assert_eq!(found.status, ConditionStatus::True);
     assert!(found.message.contains("down: node-1"), "{}", found.message);
 }
 
@@ -334,7 +348,7 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
 fn halted_group_takes_precedence_as_restart_reason() {
     let (all, mut edge) = running_in_cluster();
     for name in ["node-0", "node-1", "node-2", "node-3"] {
-        edge.word(name, 1).halted = Some("the disk is full".to_owned());
+        edge.group_report(name, 1).halted = Some("the disk is full".to_owned());
         let restart = (node(name), DisruptionReason::GroupHalted);
         edge.observed.restarts.extend([restart]);
     }
@@ -354,22 +368,22 @@ fn halted_group_takes_precedence_as_restart_reason() {
 #[test]
 fn an_only_own_sealer_that_reaches_nobody_makes_no_group_ready() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
+    edge.observed.queries_nodes = true;
     let own = edge.observed.processes[&node("node-0")].process.node_id;
     for name in ["node-1", "node-2", "node-3"] {
         let report = edge.observed.reports.get_mut(&node(name)).unwrap();
         report.groups.retain(|id, _| u32::from(*id) != 1);
     }
     let partners = (1..4).map(|i| althing_types::NodeId::new([i; 64]));
-    let word = edge.word("node-0", 1);
-    word.sealers = partners.chain([own]).collect();
-    word.live = [own].into();
-    word.not_ready = Some("reaches 0 peers".to_owned());
+    let group_report = edge.group_report("node-0", 1);
+    group_report.sealers = partners.chain([own]).collect();
+    group_report.live = [own].into();
+    group_report.not_ready = Some("reaches 0 peers".to_owned());
     let plan = edge.plan(&all, "trade", now());
     let ready = group_1(&plan, ConditionType::Ready);
-    assert_eq!((ready.status, ready.reason), (Truth::False, Reason::NoQuorum));
+    assert_eq!((ready.status, ready.reason), (ConditionStatus::False, Reason::NoQuorum));
     assert!(!ready.message.contains("node-0"), "{}", ready.message);
-    edge.word("node-0", 1).live = (1..4).map(|i| althing_types::NodeId::new([i; 64])).collect();
+    edge.group_report("node-0", 1).live = (1..4).map(|i| althing_types::NodeId::new([i; 64])).collect();
     let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NotInSync);
     assert!(ready.message.ends_with("node-0 reaches 0 peers"), "{}", ready.message);
@@ -381,7 +395,7 @@ fn a_node_that_is_held_is_given_no_turn_and_takes_nobody_s() {
     let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
     for name in ["node-0", "node-3"] {
         let drain = (node(name), DisruptionReason::MachineDrained);
-        edge.observed.wishes.extend([drain]);
+        edge.observed.evictions.extend([drain]);
     }
     let plan = edge.plan(&orphaned, "trade", now());
     let drained: Vec<_> = plan.disruptions.iter().map(|it| it.node.to_string()).collect();
@@ -391,7 +405,7 @@ fn a_node_that_is_held_is_given_no_turn_and_takes_nobody_s() {
 #[test]
 fn a_node_that_does_not_answer_and_is_not_ready_is_not_ready() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.silent.insert(node("node-1"));
+    edge.observed.unresponsive.insert(node("node-1"));
     edge.observed.machines.insert(node("node-1"), "m7".to_owned());
     edge.observed.reports.remove(&node("node-1"));
     let ready = |edge: &mut MemoryEdge| {
@@ -400,12 +414,12 @@ fn a_node_that_does_not_answer_and_is_not_ready_is_not_ready() {
     };
     assert_eq!(
         ready(&mut edge).status,
-        Truth::True,
+        ConditionStatus::True,
         "its pod is ready: others reach it"
     );
     edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Running;
     let found = ready(&mut edge);
-    assert_eq!(found.status, Truth::False);
+    assert_eq!(found.status, ConditionStatus::False);
     assert!(
         found.message.contains("it does not answer; it is on machine m7"),
         "{}",
@@ -459,7 +473,7 @@ fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
         .obstructed
         .insert(node("node-1"), Obstruction { kind, message });
     edge.observed
-        .wishes
+        .evictions
         .insert(node("node-1"), DisruptionReason::MachineDrained);
     let disruptions = edge.plan(&all, "trade", now()).disruptions;
     let drain = disruptions
@@ -471,16 +485,16 @@ fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
 #[test]
 fn group_names_the_absent_sealers_when_the_quorum_is_lost() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
+    edge.observed.queries_nodes = true;
     let living = ["node-0", "node-1"];
     let live = living.map(|name| edge.observed.processes[&node(name)].process.node_id);
     for name in living {
-        let word = edge.word(name, 1);
-        (word.live, word.not_ready) = (live.into(), Some("reaches 1 peer".to_owned()));
+        let group_report = edge.group_report(name, 1);
+        (group_report.live, group_report.not_ready) = (live.into(), Some("reaches 1 peer".to_owned()));
     }
     for name in ["node-2", "node-3"] {
         edge.observed.reports.remove(&node(name));
-        edge.observed.silent.insert(node(name));
+        edge.observed.unresponsive.insert(node(name));
     }
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::InSync);
     assert_eq!(found.message, "not in sync: node-2, node-3");
@@ -491,7 +505,7 @@ fn group_names_a_sealer_by_its_id_when_no_manifest_has_it() {
     let (all, mut edge) = running_in_cluster();
     let lost = althing_types::NodeId::new([9; 64]);
     for name in ["node-0", "node-1", "node-2", "node-3"] {
-        edge.word(name, 1).sealers.extend([lost]);
+        edge.group_report(name, 1).sealers.extend([lost]);
     }
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(found.message.contains(&lost.to_string()), "{}", found.message);
@@ -502,7 +516,7 @@ fn node_is_in_sync_when_only_an_ended_group_lacks_its_quorum() {
     let (all, mut edge) = running_in_cluster();
     let without = changed(&all, "trade", |namespace| drop(namespace.groups.remove("group-2")));
     edge.observed.ended.insert(GroupName::new("group-2").unwrap());
-    edge.word("node-3", 2).not_ready = Some("reaches 0 peers".to_owned());
+    edge.group_report("node-3", 2).not_ready = Some("reaches 0 peers".to_owned());
     assert!(status(&edge.plan(&without, "trade", now()), "node-3").is(ConditionType::InSync));
 }
 

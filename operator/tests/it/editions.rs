@@ -37,7 +37,7 @@ fn manifests(edition: Cryptography) -> NamespaceManifests {
 }
 
 /// One agency and one node, and the keys that were made for them.
-struct Scene {
+struct Fixture {
     manifests: NamespaceManifests,
     observed: Observed,
     placement: Placement,
@@ -52,7 +52,7 @@ struct Round {
     orders: Orders,
 }
 
-impl Scene {
+impl Fixture {
     fn new(edition: Cryptography) -> Self {
         let endpoint = Endpoint::on_machine("127.0.0.1", Ports::FIRST);
         Self {
@@ -124,22 +124,22 @@ impl Scene {
 
     /// Rounds until the node can run.
     fn settled(edition: Cryptography) -> (Self, Round) {
-        let mut scene = Self::new(edition);
+        let mut fixture = Self::new(edition);
         for _ in 0..8 {
-            let round = scene.round();
+            let round = fixture.round();
             if round.node.is_ok() {
                 assert_eq!(round.orders, Orders::default(), "nothing is left to do");
-                return (scene, round);
+                return (fixture, round);
             }
-            scene.carry_out(&round.orders);
+            fixture.carry_out(&round.orders);
         }
-        panic!("the node never runs: {:?}", scene.round().node);
+        panic!("the node never runs: {:?}", fixture.round().node);
     }
 }
 
 fn refusal<T: std::fmt::Debug>(outcome: Outcome<T>) -> (Reason, String) {
     match outcome.unwrap_err() {
-        Hold::Wrong(obstacle) => (obstacle.reason, obstacle.message),
+        Hold::Stalled(obstacle) => (obstacle.reason, obstacle.message),
         Hold::Pending(obstacle) => panic!("it waits: {obstacle:?}"),
     }
 }
@@ -150,7 +150,7 @@ fn keys_use_edition_curve_and_client_keys_use_p_256() {
         (Cryptography::Standard, KeyKind::P256, KeyKind::Secp256k1, 6),
         (Cryptography::Sm, KeyKind::Sm2, KeyKind::Sm2Account, 7),
     ] {
-        let orders = Scene::new(edition).round().orders;
+        let orders = Fixture::new(edition).round().orders;
         assert_eq!(orders.keys.len(), count);
         for order in orders.keys {
             let expected = match order.identity {
@@ -166,9 +166,9 @@ fn keys_use_edition_curve_and_client_keys_use_p_256() {
 #[test]
 fn node_is_certified_and_plan_converges_in_both_editions() {
     for edition in EDITIONS {
-        let (scene, round) = Scene::settled(edition);
+        let (fixture, round) = Fixture::settled(edition);
         for kind in [IdentityKind::ChainCa, IdentityKind::AgencyCa, IdentityKind::Node] {
-            let mut found = scene
+            let mut found = fixture
                 .observed
                 .identities
                 .iter()
@@ -195,7 +195,7 @@ fn node_folder_and_config_ini_use_edition_file_names() {
             ["gmca.crt", "gmnode.crt", "gmnode.key", "gmnode.nodeid"],
         ),
     ] {
-        let (_, round) = Scene::settled(edition);
+        let (_, round) = Fixture::settled(edition);
         let (node, chain) = (round.node.unwrap(), round.chain.unwrap());
         let own = node.own.clone().unwrap();
         let made = node_files(&node, &own, (&chain, &Default::default()), &[], &[]).unwrap();
@@ -223,12 +223,12 @@ fn node_folder_and_config_ini_use_edition_file_names() {
 
 #[test]
 fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
-    let (mut scene, _) = Scene::settled(Cryptography::Sm);
-    let (standard, _) = Scene::settled(Cryptography::Standard);
+    let (mut fixture, _) = Fixture::settled(Cryptography::Sm);
+    let (standard, _) = Fixture::settled(Cryptography::Standard);
     let identity = Identity::Node(node_named("node-0"));
     let other = standard.observed.identities[&identity].key.clone();
-    scene.observed.identities.get_mut(&identity).unwrap().key = other;
-    let (reason, text) = refusal(scene.round().node);
+    fixture.observed.identities.get_mut(&identity).unwrap().key = other;
+    let (reason, text) = refusal(fixture.round().node);
     assert_eq!(reason, Reason::KeyUnreadable);
     assert_eq!(
         text,
@@ -238,40 +238,40 @@ fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
     let agency = AgencyName::new("agency-a").unwrap();
     let governance = Identity::Governance(agency);
     let other = standard.observed.identities[&governance].key.clone();
-    scene.observed.identities.get_mut(&governance).unwrap().key = other;
-    let (_, text) = refusal(scene.round().agency);
+    fixture.observed.identities.get_mut(&governance).unwrap().key = other;
+    let (_, text) = refusal(fixture.round().agency);
     assert!(text.contains("found a secp256k1 key; accepted: an SM2 key"), "{text}");
 }
 
 #[test]
 fn node_certificate_is_not_accepted_when_of_other_edition() {
-    let (mut scene, _) = Scene::settled(Cryptography::Sm);
-    let (standard, _) = Scene::settled(Cryptography::Standard);
+    let (mut fixture, _) = Fixture::settled(Cryptography::Sm);
+    let (standard, _) = Fixture::settled(Cryptography::Standard);
     let identity = Identity::Node(node_named("node-0"));
     let other = standard.observed.identities[&identity].certificate.clone();
-    scene.observed.identities.get_mut(&identity).unwrap().certificate = other;
-    let (reason, _) = refusal(scene.round().node);
+    fixture.observed.identities.get_mut(&identity).unwrap().certificate = other;
+    let (reason, _) = refusal(fixture.round().node);
     assert_eq!(reason, Reason::KeyMismatch);
 }
 
 #[test]
 fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
-    let (standard, _) = Scene::settled(Cryptography::Standard);
-    let mut scene = Scene::new(Cryptography::Sm);
+    let (standard, _) = Fixture::settled(Cryptography::Standard);
+    let mut fixture = Fixture::new(Cryptography::Sm);
     let chain = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
     let found = standard.observed.identities[&chain].clone();
-    scene.observed.identities.insert(chain, found);
+    fixture.observed.identities.insert(chain, found);
     let ctx = Context {
-        manifests: &scene.manifests,
-        observed: &scene.observed,
-        placement: &scene.placement,
+        manifests: &fixture.manifests,
+        observed: &fixture.observed,
+        placement: &fixture.placement,
         now: now(),
     };
     let bought = ValidatedConsortium {
         registrar: Some(consortium::RegistrarMode::Provided {
             secret_name: "bought".into(),
         }),
-        ..scene.valid()
+        ..fixture.valid()
     };
     let (_, text) = refusal(consortium::plan(&ctx, bought, &mut vec![], &mut vec![]));
     assert!(
@@ -283,44 +283,44 @@ fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
 #[test]
 fn key_creation_waits_for_edition_but_existing_key_counts() {
     for edition in EDITIONS {
-        let (mut scene, round) = Scene::settled(edition);
+        let (mut fixture, round) = Fixture::settled(edition);
         let id = round.node.unwrap().node_id;
-        scene.manifests.agencies.clear();
-        let valid = scene.manifests.nodes.iter().next().unwrap();
+        fixture.manifests.agencies.clear();
+        let valid = fixture.manifests.nodes.iter().next().unwrap();
         let valid = node::validate(valid.0, valid.1).unwrap();
-        let ask = |scene: &Scene, orders: &mut Orders| {
+        let ask = |fixture: &Fixture, orders: &mut Orders| {
             let ctx = Context {
-                manifests: &scene.manifests,
-                observed: &scene.observed,
-                placement: &scene.placement,
+                manifests: &fixture.manifests,
+                observed: &fixture.observed,
+                placement: &fixture.placement,
                 now: now(),
             };
             node::identity(&ctx, &valid, orders)
         };
         let mut orders = Orders::default();
-        assert_eq!(ask(&scene, &mut orders), Ok(id));
-        scene.observed.identities.clear();
-        assert!(matches!(ask(&scene, &mut orders), Err(Hold::Pending(_))));
+        assert_eq!(ask(&fixture, &mut orders), Ok(id));
+        fixture.observed.identities.clear();
+        assert!(matches!(ask(&fixture, &mut orders), Err(Hold::Pending(_))));
         assert_eq!(orders, Orders::default());
     }
 }
 
 #[test]
 fn bundle_of_other_edition_is_refused_at_certificate_field() {
-    let (home, _) = Scene::settled(Cryptography::Sm);
-    let (other, _) = Scene::settled(Cryptography::Standard);
+    let (home, _) = Fixture::settled(Cryptography::Sm);
+    let (other, _) = Fixture::settled(Cryptography::Standard);
     let agency = AgencyName::new("agency-a").unwrap();
     let foreign = &other.observed.identities[&Identity::AgencyCa(agency)];
     let external = serde_json::json!({
         "certificate": foreign.certificate,
         "governanceAccount": format!("0x{}", "07".repeat(20)),
     });
-    let mut scene = Scene::new(Cryptography::Sm);
-    scene.observed = home.observed;
+    let mut fixture = Fixture::new(Cryptography::Sm);
+    fixture.observed = home.observed;
     let spec = serde_json::json!({"consortium": "trade", "external": external});
-    let object = scene.manifests.agencies.values_mut().next().unwrap();
+    let object = fixture.manifests.agencies.values_mut().next().unwrap();
     object.spec = serde_json::from_value(spec).unwrap();
-    let (reason, text) = refusal(scene.round().agency);
+    let (reason, text) = refusal(fixture.round().agency);
     assert_eq!(reason, Reason::CertificateInvalid);
     assert_eq!(
         text,

@@ -56,7 +56,7 @@ fn certificate_and_plan_hold_when_clock_lags_five_minutes() {
     let certificates = certificates.filter_map(|identity| identity.certificate.as_deref());
     let all_hold: Vec<_> = certificates
         .map(|pem| inspect::first(pem).unwrap())
-        .map(|facts| facts.holds_at(now()) && facts.holds_at(behind))
+        .map(|facts| facts.is_valid_at(now()) && facts.is_valid_at(behind))
         .collect();
     assert!(
         all_hold.len() > 10 && all_hold.iter().all(|holds| *holds),
@@ -158,7 +158,7 @@ fn certificates_are_issued_anew_when_they_are_not_valid_yet() {
     let (steps, _) = edge.converge(&all, "trade", now());
     assert!(!steps.iter().any(|step| step.starts_with("make key")), "{steps:#?}");
     for (identity, observed) in &edge.observed.identities {
-        let holds = |pem: &String| inspect::first(pem).unwrap().holds_at(now());
+        let holds = |pem: &String| inspect::first(pem).unwrap().is_valid_at(now());
         assert!(observed.certificate.as_ref().is_none_or(holds), "{identity}");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
-use althing_operator::plan::disruption::{DeclaredGroup, Rule, survey};
+use althing_operator::plan::disruption::{DeclaredGroup, Rule, take_snapshot};
 use althing_operator::plan::{DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
 use althing_operator::status::{ConditionType, Reason};
 
@@ -18,9 +18,9 @@ pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
     });
     let upgrade = edge.plan(&upgraded, "trade", now()).disruptions;
     let wish = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.wishes.extend([wish]);
+    edge.observed.evictions.extend([wish]);
     let drain = edge.plan(all, "trade", now()).disruptions;
-    edge.observed.wishes.clear();
+    edge.observed.evictions.clear();
     for found in [upgrade, drain] {
         assert!(
             matches!(found.as_slice(), [one] if one.verdict == Verdict::Allowed),
@@ -45,7 +45,7 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
         (1, &["node-1", "node-5"]),
     ] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.asks = true;
+        edge.observed.queries_nodes = true;
         let wrong = changed(&all, "trade", |namespace| {
             let mut group = namespace.groups["group-1"].clone();
             group.metadata.name = Some("group-8".to_owned());
@@ -61,7 +61,7 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
 fn drain_goes_on_when_a_refused_group_has_a_running_number() {
     for has_ended in [true, false] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.asks = true;
+        edge.observed.queries_nodes = true;
         let wrong = changed(&all, "trade", |namespace| {
             let mut copy = namespace.groups["group-2"].clone();
             copy.metadata.name = Some("group-8".to_owned());
@@ -76,7 +76,7 @@ fn drain_goes_on_when_a_refused_group_has_a_running_number() {
             namespace.groups.insert(GroupName::new("group-8").unwrap(), copy);
         });
         let wish = (node("node-4"), DisruptionReason::MachineDrained);
-        edge.observed.wishes.extend([wish]);
+        edge.observed.evictions.extend([wish]);
         let plan = edge.plan(&wrong, "trade", now());
         assert!(plan.desired.processes.iter().any(|it| it.node == node("node-4")));
         let drain = plan.disruptions.iter().find(|it| it.node == node("node-4"));
@@ -95,7 +95,7 @@ fn pause_holds_when_a_refused_group_has_the_same_number() {
         namespace.groups.get_mut("group-2").unwrap().spec.local = Some(serde_json::from_value(pause).unwrap());
     });
     let wish = (node("node-4"), DisruptionReason::MachineDrained);
-    edge.observed.wishes.extend([wish]);
+    edge.observed.evictions.extend([wish]);
     let drain = edge.plan(&copied, "trade", now()).disruptions.remove(0);
     assert_eq!(drain.verdict, Verdict::Allowed);
 }
@@ -106,7 +106,7 @@ fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
     let broken = with_image(&all, "node:broken");
     stop_as_wanted(&broken, &mut edge, "node-5");
     let wish = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.wishes.extend([wish]);
+    edge.observed.evictions.extend([wish]);
     let mut disruptions = edge.plan(&broken, "trade", now()).disruptions.into_iter();
     let drain = disruptions.find(|it| it.reason == DisruptionReason::MachineDrained);
     let verdict = drain.unwrap().verdict;
@@ -132,8 +132,8 @@ fn node_stays_ready_when_its_restart_waits_for_a_pause() {
 #[test]
 fn group_is_not_called_stopped_when_no_node_can_be_asked() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.asks = true;
-    edge.observed.silent = std::mem::take(&mut edge.observed.reports).into_keys().collect();
+    edge.observed.queries_nodes = true;
+    edge.observed.unresponsive = std::mem::take(&mut edge.observed.reports).into_keys().collect();
     let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NotObserved, "{}", ready.message);
     for name in ["node-0", "node-1"] {
@@ -147,9 +147,9 @@ fn group_is_not_called_stopped_when_no_node_can_be_asked() {
 fn drain_waits_when_another_sealer_has_no_present_answer() {
     let verdict = |change: fn(&mut MemoryEdge)| {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.asks = true;
+        edge.observed.queries_nodes = true;
         edge.observed
-            .wishes
+            .evictions
             .insert(node("node-1"), DisruptionReason::MachineDrained);
         change(&mut edge);
         edge.plan(&all, "trade", now()).disruptions.remove(0).verdict
@@ -188,9 +188,9 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
     for state in [ProcessState::Ready, ProcessState::Running] {
         let (all, mut edge) = running_in_cluster();
         edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
-        edge.observed.asks = true;
+        edge.observed.queries_nodes = true;
         edge.observed.reports.clear();
-        edge.observed.silent.insert(node("node-1"));
+        edge.observed.unresponsive.insert(node("node-1"));
         edge.observed.processes.get_mut(&node("node-1")).unwrap().state = state;
         let (name, own) = (GroupName::new("group-1").unwrap(), BTreeSet::from([node("node-1")]));
         let group = DeclaredGroup {
@@ -201,8 +201,8 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
             genesis_hash: None,
             pause_until: None,
         };
-        let scene = survey(&edge.observed, &own, &BTreeMap::new(), &[group], BTreeMap::new());
-        let mut sealers = scene.groups[&name].sealers.iter();
+        let fixture = take_snapshot(&edge.observed, &own, &BTreeMap::new(), &[group], BTreeMap::new());
+        let mut sealers = fixture.groups[&name].sealers.iter();
         let sealer = sealers.find(|it| it.node == Some(node("node-1"))).unwrap();
         // A sealer that may be live needs the partners' lease.
         assert_eq!(

@@ -3,7 +3,7 @@
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::GroupName;
 use althing_operator::plan::{NamespacePlan, ProcessState, Step};
-use althing_operator::status::{Condition, ConditionType, ObjectStatus, Reason, Truth};
+use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::recovery::render_recovery;
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use serde_json::json;
@@ -65,7 +65,7 @@ fn where_the_record_cannot_change_a_nodes_own_word_counts() {
     let more = with_group_3(&all, &[]);
     let before = edge.observed.processes.clone();
     edge.converge(&more, "trade", now());
-    edge.everybody_reports(&more);
+    edge.report_healthy(&more);
     edge.observed.processes = before;
     let plan = edge.plan(&more, "trade", now());
     assert!(plan.is_at_rest() && plan.disruptions.is_empty(), "{:#?}", plan.steps);
@@ -75,14 +75,14 @@ fn where_the_record_cannot_change_a_nodes_own_word_counts() {
         !plan.disruptions.is_empty(),
         "its settings have changed since it was joined"
     );
-    let told = plan
+    let reported = plan
         .desired
         .processes
         .iter()
         .find(|process| process.node == node("node-5"))
         .unwrap();
     for name in ["node-3", "node-5"] {
-        edge.word(name, 3).settings_digest = Some(told.groups[0].settings_digest);
+        edge.group_report(name, 3).settings_digest = Some(reported.groups[0].settings_digest);
     }
     assert!(
         edge.plan(&louder, "trade", now()).disruptions.is_empty(),
@@ -103,7 +103,10 @@ fn rule_11_node_keeps_group_files_when_no_longer_declared() {
         |step: &Step| matches!(step, Step::WriteFile(file) if [node("node-3"), node("node-4")].contains(&file.at.node));
     assert!(!plan.steps.iter().any(touches), "{:#?}", plan.steps);
     let held = condition(&plan, "Node/node-3", ConditionType::Reconciling);
-    assert_eq!((held.status, held.reason), (Truth::True, Reason::GroupUndeclared));
+    assert_eq!(
+        (held.status, held.reason),
+        (ConditionStatus::True, Reason::GroupUndeclared)
+    );
     assert!(
         held.message.contains("Group group-2") && held.message.contains("put the manifest back"),
         "{}",
@@ -177,8 +180,8 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
             namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
         });
         let plan = edge.plan(&wrong, "trade", now());
-        let told = condition(&plan, "Group/group-8", ConditionType::Stalled);
-        assert!(told.message.contains(field), "{field}: {}", told.message);
+        let reported = condition(&plan, "Group/group-8", ConditionType::Stalled);
+        assert!(reported.message.contains(field), "{field}: {}", reported.message);
     }
 }
 
@@ -223,12 +226,12 @@ fn leaving_node_keeps_files_until_chain_removes_it() {
 #[test]
 fn group_stalls_undisrupted_when_chain_differs_from_record() {
     let (all, mut edge) = running_in_cluster();
-    edge.word("node-1", 1).genesis_hash = Some(B256::repeat_byte(7));
+    edge.group_report("node-1", 1).genesis_hash = Some(B256::repeat_byte(7));
     let plan = edge.plan(&all, "trade", now());
     let stalled = condition(&plan, "Group/group-1", ConditionType::Stalled);
     assert_eq!(
         (stalled.status, stalled.reason),
-        (Truth::True, Reason::GenesisRecordDiffers)
+        (ConditionStatus::True, Reason::GenesisRecordDiffers)
     );
     assert!(
         stalled.message.contains("Node node-1") && stalled.message.contains("0x0707"),
@@ -248,18 +251,24 @@ fn group_stalls_undisrupted_when_chain_differs_from_record() {
 #[test]
 fn a_group_that_halted_on_a_node_is_said_with_its_reason() {
     let (all, mut edge) = running_in_cluster();
-    let word = edge.word("node-0", 1);
-    (word.in_sync, word.halted) = (false, Some("the ledger cannot be read".into()));
+    let group_report = edge.group_report("node-0", 1);
+    (group_report.in_sync, group_report.halted) = (false, Some("the ledger cannot be read".into()));
     let plan = edge.plan(&all, "trade", now());
     let in_sync = condition(&plan, "Node/node-0", ConditionType::InSync);
-    assert_eq!((in_sync.status, in_sync.reason), (Truth::False, Reason::Halted));
+    assert_eq!(
+        (in_sync.status, in_sync.reason),
+        (ConditionStatus::False, Reason::Halted)
+    );
     assert!(
         in_sync.message.contains("the ledger cannot be read"),
         "{}",
         in_sync.message
     );
     let reconciling = condition(&plan, "Node/node-0", ConditionType::Reconciling);
-    assert_eq!((reconciling.status, reconciling.reason), (Truth::True, Reason::Halted));
+    assert_eq!(
+        (reconciling.status, reconciling.reason),
+        (ConditionStatus::True, Reason::Halted)
+    );
     assert_eq!(
         condition(&plan, "Group/group-1", ConditionType::InSync).message,
         "not in sync: node-0"
@@ -273,25 +282,25 @@ fn the_chain_says_who_seals_and_how_many_may_fail() {
     let plan = edge.plan(&all, "trade", now());
     assert_eq!(
         (status(&plan, "Group/group-1").facts.faults_tolerable, risk(&plan)),
-        (Some(1), Truth::False)
+        (Some(1), ConditionStatus::False)
     );
     // Three sealers have joined from elsewhere, of whom one is silent.
     let others: Vec<_> = (1..4).map(|i| NodeId::new([i; 64])).collect();
     for name in ["node-0", "node-1", "node-2", "node-3"] {
-        let word = edge.word(name, 1);
-        word.sealers.extend(&others);
-        word.live.extend(&others[..2]);
+        let group_report = edge.group_report(name, 1);
+        group_report.sealers.extend(&others);
+        group_report.live.extend(&others[..2]);
     }
     let plan = edge.plan(&all, "trade", now());
     let facts = &status(&plan, "Group/group-1").facts;
     assert_eq!(
         (facts.sealers.len(), facts.faults_tolerable, risk(&plan)),
-        (7, Some(2), Truth::False)
+        (7, Some(2), ConditionStatus::False)
     );
-    edge.word("node-2", 1).in_sync = false;
+    edge.group_report("node-2", 1).in_sync = false;
     assert_eq!(
         risk(&edge.plan(&all, "trade", now())),
-        Truth::True,
+        ConditionStatus::True,
         "five of seven is the quorum"
     );
 }
@@ -301,9 +310,9 @@ fn an_observer_is_shown_as_it_says_itself() {
     let (all, mut edge) = running_in_cluster();
     let observer = edge.observed.processes[&node("node-2")].process.node_id;
     for name in ["node-0", "node-1", "node-2", "node-3"] {
-        edge.word(name, 1).sealers.retain(|id| *id != observer);
+        edge.group_report(name, 1).sealers.retain(|id| *id != observer);
     }
-    edge.word("node-2", 1).role = Some(althing_operator::plan::GroupRole::Observer);
+    edge.group_report("node-2", 1).role = Some(althing_operator::plan::GroupRole::Observer);
     let plan = edge.plan(&all, "trade", now());
     let facts = &status(&plan, "Group/group-1").facts;
     assert_eq!(
@@ -356,7 +365,7 @@ fn group_stalls_when_recovery_is_foreign_or_malformed() {
         });
         let plan = edge.plan(&wrong, "trade", now());
         let stalled = condition(&plan, "Group/group-1", ConditionType::Stalled);
-        assert_eq!(stalled.status, Truth::True);
+        assert_eq!(stalled.status, ConditionStatus::True);
         assert!(
             stalled.message.contains("spec.recovery") && stalled.message.contains(says),
             "{}",

@@ -23,7 +23,12 @@ fn status<'a>(plan: &'a NamespacePlan, object: &str) -> &'a ObjectStatus {
 }
 
 /// Plans with a change that does not work: everything of every node stays, and `object` says what is wrong.
-fn holds(all: &Manifests, edge: &mut MemoryEdge, object: &str, change: impl FnOnce(&mut NamespaceManifests)) {
+fn assert_stays_in_force(
+    all: &Manifests,
+    edge: &mut MemoryEdge,
+    object: &str,
+    change: impl FnOnce(&mut NamespaceManifests),
+) {
     let before = edge.plan(all, "trade", now());
     let wrong_manifests = changed(all, "trade", change);
     let plan = edge.plan(&wrong_manifests, "trade", now());
@@ -44,28 +49,28 @@ fn holds(all: &Manifests, edge: &mut MemoryEdge, object: &str, change: impl FnOn
 #[test]
 fn last_good_spec_stays_in_force_when_manifest_turns_invalid() {
     let (all, mut edge) = running_in_cluster();
-    holds(&all, &mut edge, "Consortium/trade", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Consortium/trade", |namespace| {
         let registrar = &mut namespace.consortiums.get_mut("trade").unwrap().spec.registrar;
         registrar.as_mut().unwrap().managed.as_mut().unwrap().validity = "0h".to_owned();
     });
-    holds(&all, &mut edge, "Group/group-1", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Group/group-1", |namespace| {
         let local = &mut namespace.groups.get_mut("group-1").unwrap().spec.local;
         let settings = &mut local.get_or_insert_default().settings;
         settings.insert("tx_pool.limit".to_owned(), "many".to_owned());
     });
-    holds(&all, &mut edge, "Group/group-1", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Group/group-1", |namespace| {
         let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;
         genesis.hash = Some(format!("0x{}", "7".repeat(64)));
     });
-    holds(&all, &mut edge, "Agency/agency-a", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Agency/agency-a", |namespace| {
         let agency = namespace.agencies.get_mut("agency-a").unwrap();
         agency.spec.certificate = Some("none".to_owned());
     });
-    holds(&all, &mut edge, "Node/node-0", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Node/node-0", |namespace| {
         let p2p = &mut namespace.nodes.get_mut("node-0").unwrap().spec.p2p;
         p2p.get_or_insert_default().advertise = Some("node-0.example.com:99999".to_owned());
     });
-    holds(&all, &mut edge, "Node/node-0", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Node/node-0", |namespace| {
         let half_a_byte = serde_json::json!({"limits": {"memory": "512m"}});
         let resources = &mut namespace.nodes.get_mut("node-0").unwrap().spec.resources;
         *resources = Some(serde_json::from_value(half_a_byte).unwrap());
@@ -326,7 +331,7 @@ fn siblings_keep_the_inside_address_when_one_is_advertised() {
 #[test]
 fn consortium_stalls_alone_when_a_revoked_name_is_malformed() {
     let (all, mut edge) = running_in_cluster();
-    holds(&all, &mut edge, "Consortium/trade", |namespace| {
+    assert_stays_in_force(&all, &mut edge, "Consortium/trade", |namespace| {
         let list = serde_json::json!({"sequence": 1, "agencies": ["nobody\n[rpc]"]});
         namespace.consortiums.get_mut("trade").unwrap().spec.revocations = serde_json::from_value(list).unwrap();
     });

@@ -2,18 +2,18 @@
 
 use althing_operator::manifest::{Manifests, NamespaceManifests};
 use althing_operator::plan::{FileContent, FileRef, NamespacePlan};
-use althing_operator::status::{ConditionType, Reason, Truth};
+use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
 use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster};
 
-struct Scene {
+struct Fixture {
     all: Manifests,
     edge: MemoryEdge,
 }
 
-impl Scene {
+impl Fixture {
     /// The four agencies of the sample, all of them here.
     fn new() -> Self {
         let (all, edge) = running_in_cluster();
@@ -21,9 +21,9 @@ impl Scene {
     }
 
     fn id(&self, name: &str) -> NodeId {
-        let word = self.edge.observed.processes[&node(name)].process.node_id;
+        let group_report = self.edge.observed.processes[&node(name)].process.node_id;
         assert!(self.edge.observed.data.contains(&node(name)), "{name} runs");
-        word
+        group_report
     }
 
     /// The registrar revokes, and everything is carried out.
@@ -43,9 +43,9 @@ impl Scene {
     fn seal_group_1(&mut self, sealers: &[&str]) {
         let ids: Vec<_> = sealers.iter().map(|name| self.id(name)).collect();
         for name in ["node-0", "node-1", "node-2", "node-3"] {
-            let word = self.edge.word(name, 1);
-            word.sealers.clone_from(&ids);
-            word.live = ids.iter().copied().collect();
+            let group_report = self.edge.group_report(name, 1);
+            group_report.sealers.clone_from(&ids);
+            group_report.live = ids.iter().copied().collect();
         }
     }
 
@@ -63,7 +63,7 @@ impl Scene {
     }
 }
 
-fn told(plan: &NamespacePlan) -> (Truth, Reason, String) {
+fn reported(plan: &NamespacePlan) -> (ConditionStatus, Reason, String) {
     let mut statuses = plan.statuses.iter();
     let status = statuses
         .find(|status| status.object.to_string() == "Consortium/trade")
@@ -74,28 +74,28 @@ fn told(plan: &NamespacePlan) -> (Truth, Reason, String) {
 
 #[test]
 fn revoked_non_sealer_is_cut_off_at_once_without_restart() {
-    let mut scene = Scene::new();
-    let id = scene.id("node-5");
-    let restarts = |scene: &Scene| scene.edge.observed.processes.values().cloned().collect::<Vec<_>>();
-    let before = restarts(&scene);
-    let plan = scene.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-    assert!(scene.blacklist("node-0").contains(&id.to_string()));
-    let (truth, reason, text) = told(&plan);
-    assert_eq!((truth, reason), (Truth::True, Reason::InSync));
+    let mut fixture = Fixture::new();
+    let id = fixture.id("node-5");
+    let restarts = |fixture: &Fixture| fixture.edge.observed.processes.values().cloned().collect::<Vec<_>>();
+    let before = restarts(&fixture);
+    let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    let (truth, reason, text) = reported(&plan);
+    assert_eq!((truth, reason), (ConditionStatus::True, Reason::InSync));
     assert!(text.ends_with("is trusted; who is revoked is cut off"), "{text}");
-    assert_eq!(restarts(&scene), before);
+    assert_eq!(restarts(&fixture), before);
 }
 
 #[test]
 fn revoked_sealer_stays_connected_until_voted_out() {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     let all = ["node-0", "node-1", "node-2", "node-3"];
-    scene.seal_group_1(&all);
-    let id = scene.id("node-2");
-    let plan = scene.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-    assert_eq!(scene.blacklist("node-0"), "");
-    let (truth, reason, why) = told(&plan);
-    assert_eq!((truth, reason), (Truth::False, Reason::RevocationWaits));
+    fixture.seal_group_1(&all);
+    let id = fixture.id("node-2");
+    let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+    assert_eq!(fixture.blacklist("node-0"), "");
+    let (truth, reason, why) = reported(&plan);
+    assert_eq!((truth, reason), (ConditionStatus::False, Reason::RevocationWaits));
     for part in [
         "Node node-2",
         "group-1",
@@ -104,26 +104,26 @@ fn revoked_sealer_stays_connected_until_voted_out() {
     ] {
         assert!(why.contains(part), "{part}: {why}");
     }
-    scene.seal_group_1(&["node-0", "node-1", "node-3"]);
+    fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
     // The statuses tell of the new sealers before the files do.
-    scene.converge();
-    let plan = scene.converge();
-    assert!(scene.blacklist("node-0").contains(&id.to_string()));
-    assert_eq!(told(&plan).0, Truth::True);
+    fixture.converge();
+    let plan = fixture.converge();
+    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert_eq!(reported(&plan).0, ConditionStatus::True);
 }
 
 #[test]
 fn who_was_cut_off_stays_cut_off_when_no_chain_can_be_asked() {
-    let mut scene = Scene::new();
-    scene.seal_group_1(&["node-0", "node-1", "node-3"]);
-    let id = scene.id("node-2");
-    scene.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-    scene.converge();
-    assert!(scene.blacklist("node-0").contains(&id.to_string()));
-    scene.edge.observed.reports.clear();
-    scene.edge.observed.chains.clear();
-    scene.converge();
-    assert!(scene.blacklist("node-0").contains(&id.to_string()));
+    let mut fixture = Fixture::new();
+    fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
+    let id = fixture.id("node-2");
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+    fixture.converge();
+    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    fixture.edge.observed.reports.clear();
+    fixture.edge.observed.chains.clear();
+    fixture.converge();
+    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
 }
 
 #[test]
@@ -137,49 +137,49 @@ fn sealers_stay_protected_when_group_manifest_is_wrong_or_gone() {
         }) as fn(&mut NamespaceManifests),
         |namespace| namespace.groups.clear(),
     ] {
-        let mut scene = Scene::new();
-        let id = scene.id("node-2");
-        scene.all = changed(&scene.all, "trade", spoil);
-        let plan = scene.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-        assert_eq!(told(&plan).1, Reason::RevocationWaits);
-        assert_eq!(scene.blacklist("node-0"), "");
+        let mut fixture = Fixture::new();
+        let id = fixture.id("node-2");
+        fixture.all = changed(&fixture.all, "trade", spoil);
+        let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+        assert_eq!(reported(&plan).1, Reason::RevocationWaits);
+        assert_eq!(fixture.blacklist("node-0"), "");
     }
 }
 
 #[test]
 fn force_cuts_a_sealer_off_at_once() {
-    let mut scene = Scene::new();
-    scene.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
-    let id = scene.id("node-2");
-    scene.revoke(json!({"sequence": 1, "nodeIds": [id], "force": true}));
-    assert!(scene.blacklist("node-0").contains(&id.to_string()));
+    let mut fixture = Fixture::new();
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    let id = fixture.id("node-2");
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [id], "force": true}));
+    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
 }
 
 #[test]
 fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
-    let mut scene = Scene::new();
-    let plan = scene.revoke(json!({"sequence": 1, "agencies": ["agency-b", "agency-d"]}));
-    let (truth, _, why) = told(&plan);
-    assert_eq!(truth, Truth::False);
+    let mut fixture = Fixture::new();
+    let plan = fixture.revoke(json!({"sequence": 1, "agencies": ["agency-b", "agency-d"]}));
+    let (truth, _, why) = reported(&plan);
+    assert_eq!(truth, ConditionStatus::False);
     assert!(why.contains("Node node-3 is revoked (agency agency-b)"), "{why}");
     assert!(!why.contains("agency-d"), "it seals nowhere: {why}");
-    let list = scene.blacklist("node-0");
+    let list = fixture.blacklist("node-0");
     assert!(list.contains("agency-d") && !list.contains("agency-b"), "{list}");
 }
 
 #[test]
 fn revoked_agency_is_not_cut_off_by_deleting_its_manifests() {
-    let mut scene = Scene::new();
-    scene.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
-    scene.revoke(json!({"sequence": 1, "agencies": ["agency-c"]}));
-    assert_eq!(scene.blacklist("node-0"), "");
-    scene.all = changed(&scene.all, "trade", |namespace| {
+    let mut fixture = Fixture::new();
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    fixture.revoke(json!({"sequence": 1, "agencies": ["agency-c"]}));
+    assert_eq!(fixture.blacklist("node-0"), "");
+    fixture.all = changed(&fixture.all, "trade", |namespace| {
         drop(namespace.agencies.remove("agency-c"))
     });
-    let plan = scene.converge();
-    assert_eq!(scene.blacklist("node-0"), "", "its sealer takes part still");
-    let (truth, _, why) = told(&plan);
-    assert_eq!(truth, Truth::False);
+    let plan = fixture.converge();
+    assert_eq!(fixture.blacklist("node-0"), "", "its sealer takes part still");
+    let (truth, _, why) = reported(&plan);
+    assert_eq!(truth, ConditionStatus::False);
     assert!(
         why.contains("agency-c is revoked") && why.contains("spec.revocations.force"),
         "{why}"

@@ -5,7 +5,7 @@ use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::{IssuerMaterial, Profile, Role, issue, request};
 use althing_operator::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan};
-use althing_operator::status::{ConditionType, Facts, ObjectRef, Reason};
+use althing_operator::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 
 use crate::support::{EDITION, MemoryEdge, changed, manifests, now};
 
@@ -38,7 +38,7 @@ fn sovereign(chain: &str, certificate: Option<&str>) -> Manifests {
     manifests(&[file(text)])
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> Facts {
+fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
     plan.statuses
         .iter()
         .find(|status| status.object == *object)
@@ -160,9 +160,9 @@ fn answer_without_account_is_accepted_and_own_account_reported() {
     let answer = signed_elsewhere(&mut authority, &asked.certificate_signing_request.unwrap());
     let (_, plan) = home.converge(&sovereign(&chain, Some(&answer)), "home", now());
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
-    let told = facts(&plan, &agency_d());
-    assert!(told.governance_account.is_some());
-    assert_eq!(told.governance_account, asked.governance_account);
+    let reported = facts(&plan, &agency_d());
+    assert!(reported.governance_account.is_some());
+    assert_eq!(reported.governance_account, asked.governance_account);
 }
 
 #[test]
@@ -205,8 +205,8 @@ fn revocation_list_is_signed_and_refused_when_altered() {
         "{steps:#?}"
     );
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let told = facts(&plan, &consortium);
-    let (chain, signed) = (told.certificate.unwrap(), told.revocations.unwrap());
+    let reported = facts(&plan, &consortium);
+    let (chain, signed) = (reported.certificate.unwrap(), reported.revocations.unwrap());
     let (steps, _) = hub.converge(&registrar("", &list), "hub", now());
     assert!(steps.is_empty(), "it is signed once: {steps:#?}");
 
@@ -235,7 +235,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
 }
 
 /// The hub with agency D admitted, and D's home with the answer taken in; D's facts.
-fn admitted() -> (MemoryEdge, String, Facts) {
+fn admitted() -> (MemoryEdge, String, StatusFacts) {
     let (mut hub, mut home) = (
         MemoryEdge::default(),
         MemoryEdge {
@@ -267,13 +267,13 @@ fn external_d(external: &str) -> String {
 }
 
 /// Agency D's manifest in its bundle, once it has a certificate.
-fn told_d(told: &Facts) -> String {
-    let attestation = told.attestation.as_ref().unwrap();
+fn bundle_of_d(reported: &StatusFacts) -> String {
+    let attestation = reported.attestation.as_ref().unwrap();
     external_d(&format!(
         "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    attestation: {{sequence: {}, signature: \"{}\"}}\n",
-        indent(told.certificate.as_ref().unwrap(), 6),
-        indent(told.certificate_signing_request.as_ref().unwrap(), 6),
-        told.governance_account.unwrap(),
+        indent(reported.certificate.as_ref().unwrap(), 6),
+        indent(reported.certificate_signing_request.as_ref().unwrap(), 6),
+        reported.governance_account.unwrap(),
         attestation.sequence,
         attestation.signature,
     ))
@@ -281,8 +281,8 @@ fn told_d(told: &Facts) -> String {
 
 #[test]
 fn registrar_renews_when_bundle_carries_current_certificate() {
-    let (mut hub, admit, told) = admitted();
-    let all = registrar(&told_d(&told), &admit);
+    let (mut hub, admit, reported) = admitted();
+    let all = registrar(&bundle_of_d(&reported), &admit);
     let (steps, plan) = hub.converge(&all, "hub", now());
     assert!(steps.is_empty(), "it holds: {steps:#?}");
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
@@ -294,7 +294,7 @@ fn registrar_renews_when_bundle_carries_current_certificate() {
     );
     let renewed = facts(&plan, &agency_d()).certificate;
     assert!(
-        renewed.is_some() && renewed != told.certificate,
+        renewed.is_some() && renewed != reported.certificate,
         "it is told for D to take home"
     );
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
@@ -302,10 +302,10 @@ fn registrar_renews_when_bundle_carries_current_certificate() {
 
 #[test]
 fn request_is_unanswered_when_certificate_was_not_admitted() {
-    let (_, _, told) = admitted();
+    let (_, _, reported) = admitted();
     let (mut stranger, _, _) = admitted();
     let later = now() + jiff::SignedDuration::from_hours(3 * 365 * 24);
-    let (steps, plan) = stranger.converge(&registrar(&told_d(&told), ""), "hub", later);
+    let (steps, plan) = stranger.converge(&registrar(&bundle_of_d(&reported), ""), "hub", later);
     assert!(
         !steps.iter().any(|step| step.contains("agency-ca/agency-d")),
         "{steps:#?}"
@@ -314,7 +314,7 @@ fn request_is_unanswered_when_certificate_was_not_admitted() {
 }
 
 /// The registrar's response to a request under `name`: the steps, the reason and the message.
-fn told_of(name: &str, request: &str, fingerprint: &str) -> (Vec<String>, Reason, String) {
+fn registrar_response(name: &str, request: &str, fingerprint: &str) -> (Vec<String>, Reason, String) {
     let external = format!(
         "---\napiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {{name: {name}, namespace: hub}}\nspec:\n  consortium: trade\n  external:\n    certificateSigningRequest: |\n{}",
         indent(request, 6)
@@ -331,14 +331,17 @@ fn told_of(name: &str, request: &str, fingerprint: &str) -> (Vec<String>, Reason
 
 #[test]
 fn admitted_request_is_not_signed_when_name_is_foreign() {
-    let (_, _, told) = admitted();
-    let (request, fingerprint) = (told.certificate_signing_request.unwrap(), told.csr_fingerprint.unwrap());
-    let (steps, _, _) = told_of("agency-d", &request, &fingerprint);
+    let (_, _, reported) = admitted();
+    let (request, fingerprint) = (
+        reported.certificate_signing_request.unwrap(),
+        reported.csr_fingerprint.unwrap(),
+    );
+    let (steps, _, _) = registrar_response("agency-d", &request, &fingerprint);
     assert!(
         steps.iter().any(|step| step.contains("agency-ca/agency-d")),
         "{steps:#?}"
     );
-    let (steps, reason, message) = told_of("agency-e", &request, &fingerprint);
+    let (steps, reason, message) = registrar_response("agency-e", &request, &fingerprint);
     assert!(
         !steps.iter().any(|step| step.contains("agency-ca")),
         "nobody gets a certificate: {steps:#?}"
@@ -351,8 +354,10 @@ fn admitted_request_is_not_signed_when_name_is_foreign() {
 
 #[test]
 fn bundle_is_refused_when_its_request_was_swapped() {
-    let (mut hub, admit, told) = admitted();
-    let plan = hub.converge(&registrar(&told_d(&told), &admit), "hub", now()).1;
+    let (mut hub, admit, reported) = admitted();
+    let plan = hub
+        .converge(&registrar(&bundle_of_d(&reported), &admit), "hub", now())
+        .1;
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
     // Another agency of the same name asks, and somebody who writes to Git puts its request in.
     let mut other = MemoryEdge {
@@ -364,11 +369,11 @@ fn bundle_is_refused_when_its_request_was_swapped() {
         &other.converge(&sovereign(&chain.unwrap(), None), "home", now()).1,
         &agency_d(),
     );
-    let swapped = Facts {
+    let swapped = StatusFacts {
         certificate_signing_request: asked.certificate_signing_request,
-        ..told
+        ..reported
     };
-    let (steps, plan) = hub.converge(&registrar(&told_d(&swapped), &admit), "hub", now());
+    let (steps, plan) = hub.converge(&registrar(&bundle_of_d(&swapped), &admit), "hub", now());
     assert!(steps.is_empty(), "{steps:#?}");
     assert_eq!(reason(&plan, &agency_d()), Reason::AttestationInvalid);
 }

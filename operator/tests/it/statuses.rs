@@ -10,7 +10,8 @@ use althing_operator::manifest::status::{
 };
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::status::{
-    Condition, ConditionType, Facts, ObjectRef, ObjectStatus, Progress, Reason, Truth, conditions, progress_findings,
+    Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts, conditions,
+    progress_conditions,
 };
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
@@ -160,7 +161,7 @@ fn what_somebody_wrote_into_a_status_breaks_nothing() {
     };
     assert_eq!(
         (ready.kind, ready.status, ready.reason),
-        (ConditionType::Ready, Truth::True, Reason::NotObserved)
+        (ConditionType::Ready, ConditionStatus::True, Reason::NotObserved)
     );
     assert_eq!(ready.last_transition_time, "2026-01-01T00:00:00Z".parse().unwrap());
     object.status = None;
@@ -211,15 +212,15 @@ fn status_omits_only_values_that_schema_refuses() {
     let status = ObjectStatus {
         object: ObjectRef::Consortium(althing_operator::name::ConsortiumName::new("trade").unwrap()),
         conditions: conditions(
-            &progress_findings(&Progress::Ready),
+            &progress_conditions(&Progress::Ready),
             &[],
             Some(1),
             Timestamp::UNIX_EPOCH,
         ),
-        facts: Facts {
+        facts: StatusFacts {
             certificate: Some("x".repeat(8193)),
             fingerprint: Some("ab".repeat(32)),
-            ..Facts::default()
+            ..StatusFacts::default()
         },
     };
     let mut long = status;
@@ -244,7 +245,11 @@ fn any_condition(kind: ConditionType) -> impl Strategy<Value = Condition> {
         Reason::NotInSync,
         Reason::NoFaultTolerable,
     ]);
-    let truths = prop::sample::select(vec![Truth::True, Truth::False, Truth::Unknown]);
+    let truths = prop::sample::select(vec![
+        ConditionStatus::True,
+        ConditionStatus::False,
+        ConditionStatus::Unknown,
+    ]);
     (
         truths,
         reasons,
@@ -316,7 +321,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
         |(object, conditions, texts, ids, numbers, groups)| {
             let (certificate, fingerprint, request) = texts;
             let (account, hash, faults, until, changes) = numbers;
-            let all = Facts {
+            let all = StatusFacts {
                 attestation: Some(attestation(until)),
                 address: Some(format!("node.example:{}", 1 + until % 65_000)),
                 attestations: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), attestation(until))]),
@@ -406,17 +411,17 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     prop::collection::vec(change, 0..3)
 }
 
-fn only(object: &ObjectRef, all: Facts) -> Facts {
-    let none = Facts::default();
+fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
+    let none = StatusFacts::default();
     match object {
-        ObjectRef::Consortium(_) => Facts {
+        ObjectRef::Consortium(_) => StatusFacts {
             certificate: all.certificate,
             fingerprint: all.fingerprint,
             trusted: all.trusted,
             certificate_not_after: all.certificate_not_after,
             ..none
         },
-        ObjectRef::Agency(_) => Facts {
+        ObjectRef::Agency(_) => StatusFacts {
             governance_account: all.governance_account,
             certificate: all.certificate,
             client_authority: all.client_authority,
@@ -428,7 +433,7 @@ fn only(object: &ObjectRef, all: Facts) -> Facts {
             attestation: all.attestation,
             ..none
         },
-        ObjectRef::Group(_) => Facts {
+        ObjectRef::Group(_) => StatusFacts {
             genesis_hash: all.genesis_hash,
             sealers: all.sealers,
             observers: all.observers,
@@ -439,7 +444,7 @@ fn only(object: &ObjectRef, all: Facts) -> Facts {
             wishes: all.wishes,
             ..none
         },
-        ObjectRef::Node(_) => Facts {
+        ObjectRef::Node(_) => StatusFacts {
             node_id: all.node_id,
             certificate_not_after: all.certificate_not_after,
             groups: all.groups,

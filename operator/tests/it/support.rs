@@ -134,7 +134,7 @@ impl MemoryEdge {
             unsigned: vec![statement.unsigned(sequence)],
             signer: Identity::AgencyCa(agency.clone()),
         };
-        let signed = order.carried_out(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
+        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
         signed.0[&statement.object()].attestation()
     }
 
@@ -235,7 +235,7 @@ impl Apply for MemoryEdge {
             }
             Step::Attest(order) => {
                 let key = self.keys.get(&order.signer).ok_or_else(|| failed("no key"))?;
-                let record = order.carried_out(key).map_err(failed)?.to_text();
+                let record = order.sign(key).map_err(failed)?.to_text();
                 self.identity(&order.signer).attestations = Some(record);
             }
             Step::RecordGenesis(record) => {
@@ -347,14 +347,14 @@ pub(crate) fn running_in_cluster() -> (Manifests, MemoryEdge) {
     };
     let (all, mut edge) = (sample(), edge);
     edge.converge(&all, "trade", now());
-    edge.everybody_reports(&all);
+    edge.report_healthy(&all);
     edge.converge(&all, "trade", now());
     (all, edge)
 }
 
 impl MemoryEdge {
     /// Every node says that it trusts what was given out, and shows its certificate.
-    pub(crate) fn everybody_shows(&mut self, plan: &NamespacePlan) {
+    pub(crate) fn report_certificates(&mut self, plan: &NamespacePlan) {
         let trusted = plan.statuses.iter().flat_map(|status| &status.facts.trusted);
         let trust = trust_hash(trusted.map(String::as_str));
         for (node, found) in &self.observed.processes {
@@ -364,12 +364,12 @@ impl MemoryEdge {
                 trust,
                 issuer: issuer.fingerprint.parse().ok(),
             };
-            self.observed.shown.entry(node.clone()).or_default().certificates = Some(certificates);
+            self.observed.tls.entry(node.clone()).or_default().certificates = Some(certificates);
         }
     }
 
     /// Every node says of every group it was started with that all is well.
-    pub(crate) fn everybody_reports(&mut self, all: &Manifests) {
+    pub(crate) fn report_healthy(&mut self, all: &Manifests) {
         let genesis = self.plan(all, "trade", now()).desired.genesis;
         let processes: Vec<_> = self
             .observed
@@ -384,7 +384,7 @@ impl MemoryEdge {
                     .iter()
                     .filter(|other| other.groups.iter().any(|it| it.id == group.id));
                 let sealers: Vec<_> = peers.map(|other| other.node_id).collect();
-                let word = GroupReport {
+                let group_report = GroupReport {
                     genesis_hash: genesis
                         .iter()
                         .find(|record| record.id == group.id)
@@ -397,14 +397,14 @@ impl MemoryEdge {
                     in_sync: true,
                     ..GroupReport::default()
                 };
-                report.groups.insert(group.id, word);
+                report.groups.insert(group.id, group_report);
             }
             self.observed.reports.insert(process.node.clone(), report);
         }
     }
 
     /// A node's report on a group.
-    pub(crate) fn word(&mut self, node: &str, group: u32) -> &mut GroupReport {
+    pub(crate) fn group_report(&mut self, node: &str, group: u32) -> &mut GroupReport {
         let report = self.observed.reports.get_mut(&self::node(node)).unwrap();
         report.groups.get_mut(&group.try_into().unwrap()).unwrap()
     }

@@ -8,7 +8,7 @@ use althing_operator::governance::{Call, ChainView, Stage};
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::plan::{Identity, NamespacePlan};
-use althing_operator::status::{ConditionType, Facts, ObjectRef, Reason};
+use althing_operator::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 use althing_types::{Address, NodeId};
 use serde_json::{Value, json};
 
@@ -22,20 +22,20 @@ fn agency_d() -> AgencyName {
     AgencyName::new("agency-d").unwrap()
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> Facts {
+fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
     let found = plan.statuses.iter().find(|status| status.object == *object);
     found.unwrap().facts.clone()
 }
 
 /// The sample, and the chain of group 2, in which agencies B and C have seats.
-struct Scene {
+struct Fixture {
     all: Manifests,
     edge: MemoryEdge,
     chain: Governance,
     now: BlockTime,
 }
 
-impl Scene {
+impl Fixture {
     fn new() -> Self {
         let (all, edge) = running();
         let genesis = GenesisDocument::recorded(&edge.observed.genesis[&group()]).unwrap();
@@ -51,7 +51,7 @@ impl Scene {
     }
 
     /// Own nodes tell of the chain from now on.
-    fn tell(&mut self) {
+    fn publish_reports(&mut self) {
         let view = ChainView {
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
@@ -88,13 +88,13 @@ impl Scene {
     /// Agency D becomes somebody else's, node-5 its node, and its bundle carries these wishes.
     fn read_from_elsewhere(&mut self, wishes: Vec<SignedWishes>) {
         let plan = self.plan();
-        let told = facts(&plan, &ObjectRef::Agency(agency_d()));
+        let reported = facts(&plan, &ObjectRef::Agency(agency_d()));
         let of_node = facts(&plan, &ObjectRef::Node(node("node-5")));
         let external = json!({
             "consortium": "trade",
             "external": {
-                "certificate": told.certificate, "governanceAccount": told.governance_account.unwrap().to_string(),
-                "attestation": told.attestation, "wishes": wishes,
+                "certificate": reported.certificate, "governanceAccount": reported.governance_account.unwrap().to_string(),
+                "attestation": reported.attestation, "wishes": wishes,
             },
         });
         let of_node = json!({
@@ -139,8 +139,8 @@ fn stages(plan: &NamespacePlan) -> Vec<(String, Stage)> {
 
 #[test]
 fn seatless_agency_requests_only_its_own_nodes_and_seat() {
-    let mut scene = Scene::new();
-    scene.declare(json!({
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({
         "members": [
             {"node": "node-5", "role": "Sealer", "change": 1},
             {"node": "node-4", "role": "Observer", "change": 1},
@@ -148,7 +148,7 @@ fn seatless_agency_requests_only_its_own_nodes_and_seat() {
         "committee": [{"agency": "agency-d", "weight": 1, "change": 1}, {"agency": "agency-a", "weight": 1, "change": 1}],
         "systemConfig": [{"key": "tx_count_limit", "value": "500", "change": 1}],
     }));
-    let plan = scene.plan();
+    let plan = fixture.plan();
     let of_group = facts(&plan, &ObjectRef::Group(group()));
     assert!(
         !of_group.wishes.contains_key("agency-b") && !of_group.wishes.contains_key("agency-c"),
@@ -161,35 +161,38 @@ fn seatless_agency_requests_only_its_own_nodes_and_seat() {
 
 #[test]
 fn what_is_granted_is_asked_for_no_more() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"members": [{"node": "node-5", "role": "Observer", "change": 1}]}));
-    scene.tell();
-    assert!(scene.wishes().is_some());
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"members": [{"node": "node-5", "role": "Observer", "change": 1}]}));
+    fixture.publish_reports();
+    assert!(fixture.wishes().is_some());
     let ballot = Ballot {
-        request: ChangeRequest::Role(scene.id("node-5"), Role::Observer),
+        request: ChangeRequest::Role(fixture.id("node-5"), Role::Observer),
         number: 1,
         force: false,
     };
     for agency in ["agency-b", "agency-c"] {
-        let account = scene.account(agency);
-        let outcome = scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
+        let account = fixture.account(agency);
+        let outcome = fixture
+            .chain
+            .vote(fixture.now, account, &ballot, fixture.now.height)
+            .unwrap();
         assert!(matches!(
             outcome,
             GovernanceOutcome::Recorded | GovernanceOutcome::Passed
         ));
     }
-    scene.tell();
-    assert_eq!(scene.wishes(), None);
+    fixture.publish_reports();
+    assert_eq!(fixture.wishes(), None);
 }
 
 #[test]
 fn wish_is_shown_but_gets_no_vote_unless_declared() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"members": joins(1)}));
-    let wishes = scene.wishes().unwrap();
-    scene.read_from_elsewhere(vec![wishes]);
-    scene.tell();
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"members": joins(1)}));
+    let wishes = fixture.wishes().unwrap();
+    fixture.read_from_elsewhere(vec![wishes]);
+    fixture.publish_reports();
+    let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Asked)]);
     let why = facts(&plan, &ObjectRef::Group(group())).changes[0]
         .blocked_by
@@ -200,51 +203,54 @@ fn wish_is_shown_but_gets_no_vote_unless_declared() {
         "agency-d asks for it; an entry spec.agreed.members[node-5] of change 1 votes for it"
     );
     assert!(plan.acts.is_empty(), "a wish is no vote");
-    scene.declare(json!({"members": joins(1)}));
-    let plan = scene.plan();
+    fixture.declare(json!({"members": joins(1)}));
+    let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Voting)]);
     assert!(plan.acts.iter().all(|act| matches!(act.call, Call::Vote { .. })) && plan.acts.len() == 2);
 }
 
 #[test]
 fn a_wish_of_an_older_number_is_inert() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"members": joins(1)}));
-    let wishes = scene.wishes().unwrap();
-    scene.read_from_elsewhere(vec![wishes]);
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"members": joins(1)}));
+    let wishes = fixture.wishes().unwrap();
+    fixture.read_from_elsewhere(vec![wishes]);
     let ballot = |role, number| Ballot {
-        request: ChangeRequest::Role(scene.id("node-5"), role),
+        request: ChangeRequest::Role(fixture.id("node-5"), role),
         number,
         force: true,
     };
     let (in_, out) = (ballot(Role::Observer, 1), ballot(Role::Free, 2));
-    let voters = ["agency-b", "agency-c"].map(|agency| scene.account(agency));
+    let voters = ["agency-b", "agency-c"].map(|agency| fixture.account(agency));
     for ballot in [in_, out] {
         for account in voters {
-            let outcome = scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
+            let outcome = fixture
+                .chain
+                .vote(fixture.now, account, &ballot, fixture.now.height)
+                .unwrap();
             assert!(matches!(
                 outcome,
                 GovernanceOutcome::Recorded | GovernanceOutcome::Passed
             ));
         }
     }
-    scene.tell();
-    assert_eq!(stages(&scene.plan()), []);
+    fixture.publish_reports();
+    assert_eq!(stages(&fixture.plan()), []);
 }
 
 #[test]
 fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"members": joins(1)}));
-    let right = scene.wishes().unwrap();
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"members": joins(1)}));
+    let right = fixture.wishes().unwrap();
     let mut other_role = right.clone();
     other_role.members[0].role = MemberRole::Observer;
     let mut other_group = right.clone();
     other_group.group = "group-1".into();
     let mut with_seat = right.clone();
     with_seat.seat = Some(WishedSeat { weight: 1, change: 1 });
-    let for_another = scene.signed(json!([{"node": "node-4", "role": "Free", "change": 1}]));
-    scene.read_from_elsewhere(vec![right]);
+    let for_another = fixture.signed(json!([{"node": "node-4", "role": "Free", "change": 1}]));
+    fixture.read_from_elsewhere(vec![right]);
     let ready = |plan: &NamespacePlan| {
         let mut statuses = plan.statuses.iter();
         let status = statuses
@@ -253,7 +259,7 @@ fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
         let found = status.condition(ConditionType::Ready).unwrap();
         (found.reason, found.message.clone())
     };
-    assert_eq!(ready(&scene.plan()).0, Reason::Done);
+    assert_eq!(ready(&fixture.plan()).0, Reason::Done);
     for (wishes, says) in [
         (other_role, "spec.external.wishes[0].attestation.signature"),
         (other_group, "spec.external.wishes[0].attestation.signature"),
@@ -263,11 +269,11 @@ fn bundle_is_refused_when_wish_is_tampered_or_foreign() {
             "spec.external.wishes[0].members[node-4]: found a node of agency-c; accepted: one of agency-d",
         ),
     ] {
-        scene.all = changed(&scene.all, "trade", |namespace| {
+        fixture.all = changed(&fixture.all, "trade", |namespace| {
             let agency = namespace.agencies.get_mut(&agency_d()).unwrap();
             agency.spec.external.as_mut().unwrap().wishes = vec![wishes];
         });
-        let (reason, message) = ready(&scene.plan());
+        let (reason, message) = ready(&fixture.plan());
         assert_eq!(reason, Reason::AttestationInvalid, "{message}");
         assert!(message.contains(says), "{message}");
     }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::made::now;
+use crate::files::now;
 
 /// An implementation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ impl Peer {
     }
 
     /// Runs the program and returns its output, or an error if it fails.
-    fn ask(self, words: &[&str]) -> Result<String, String> {
+    fn run(self, words: &[&str]) -> Result<String, String> {
         let mut command = Command::new(self.program());
         let done = command.args(words).env("OPENSSL_CONF", "/dev/null").output().unwrap();
         let said = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
@@ -46,7 +46,7 @@ impl Peer {
     pub(crate) fn chain(self, root: &Path, between: &Path, leaf: &Path) -> Result<(), String> {
         let (at, [root, between, leaf]) = (seconds(), [root, between, leaf].map(text));
         let said = match self {
-            Self::OpenSsl4 => self.ask(&[
+            Self::OpenSsl4 => self.run(&[
                 "verify",
                 "-x509_strict",
                 "-purpose",
@@ -59,7 +59,7 @@ impl Peer {
                 between,
                 leaf,
             ]),
-            Self::Gmsm => self.ask(&["chain", &at, root, between, leaf]),
+            Self::Gmsm => self.run(&["chain", &at, root, between, leaf]),
         };
         said.map(drop)
     }
@@ -67,8 +67,8 @@ impl Peer {
     /// Whether a request is signed with its own key.
     pub(crate) fn request(self, file: &Path) -> Result<(), String> {
         let said = match self {
-            Self::OpenSsl4 => self.ask(&["req", "-verify", "-noout", "-in", text(file)]),
-            Self::Gmsm => self.ask(&["request", text(file)]),
+            Self::OpenSsl4 => self.run(&["req", "-verify", "-noout", "-in", text(file)]),
+            Self::Gmsm => self.run(&["request", text(file)]),
         };
         said.map(drop)
     }
@@ -78,14 +78,14 @@ impl Peer {
         let said = match self {
             Self::OpenSsl4 => {
                 let (agency, file) = (text(agency), text(file));
-                self.ask(&["crl", "-noout", "-verify", "-CAfile", agency, "-in", file])?;
-                let shown = self.ask(&["crl", "-noout", "-text", "-in", file])?;
+                self.run(&["crl", "-noout", "-verify", "-CAfile", agency, "-in", file])?;
+                let shown = self.run(&["crl", "-noout", "-text", "-in", file])?;
                 let serials = shown
                     .lines()
                     .filter_map(|line| line.trim().strip_prefix("Serial Number: "));
                 serials.map(|digits| format!("{}\n", digits.to_lowercase())).collect()
             }
-            Self::Gmsm => self.ask(&["list", text(agency), text(file)])?,
+            Self::Gmsm => self.run(&["list", text(agency), text(file)])?,
         };
         Ok(said.lines().map(str::to_owned).collect())
     }
@@ -104,7 +104,7 @@ impl Peer {
             root,
         ];
         Self::OpenSsl4
-            .ask(&[&listed[..], &["-untrusted", between, leaf]].concat())
+            .run(&[&listed[..], &["-untrusted", between, leaf]].concat())
             .map(drop)
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
 use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Before, FIELD, Statement, check, check_genesis, check_wishes};
+use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_wishes};
 use althing_operator::controller::node::external_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
@@ -46,7 +46,7 @@ impl Refusals {
     }
 
     fn held(&mut self, hold: Hold) {
-        let (Hold::Pending(obstacle) | Hold::Wrong(obstacle)) = hold;
+        let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
         self.all.push(obstacle.message);
     }
 
@@ -60,7 +60,7 @@ impl Refusals {
                 return None;
             }
         };
-        if !found.holds_at(terms.now) {
+        if !found.is_valid_at(terms.now) {
             let dates = format!("one that holds from {} to {}", found.not_before, found.not_after);
             self.refuse(
                 CERTIFICATE,
@@ -113,7 +113,7 @@ impl Checks<'_> {
         // First contact: the registrar confirms the request by its fingerprint, over another channel.
         let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
         if !is_first {
-            let before = Before { key, newest };
+            let before = Baseline { key, newest };
             let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
             let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
             checked.err().into_iter().for_each(|hold| found.held(hold));
@@ -160,7 +160,7 @@ impl Checks<'_> {
         self.known_id(name, external, &mut found);
         let key = first(issuer).ok().and_then(|facts| facts.key());
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
-        let before = Before { key, newest };
+        let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
         let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
         checked.err().into_iter().for_each(|hold| found.held(hold));

@@ -6,7 +6,7 @@ use althing_governance::ChangeRequest;
 use althing_operator::governance::{ChainView, rpc, value_text};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::PrivateKey;
-use althing_operator::transaction::{Chain, Message, sign};
+use althing_operator::transaction::{ChainTarget, UnsignedTransaction, sign};
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow, bail};
 use serde_json::{Value, json};
@@ -92,7 +92,7 @@ impl<P: Place> Session<P> {
 
     /// Signs a call and brings it to the node; its hash.
     async fn submit(&self, node: &RunningNode, call: &Call, signer: &Signer) -> Result<String, Refusal> {
-        let message = Message {
+        let message = UnsignedTransaction {
             chain: self.chain(node).await?,
             to: call.to,
             input: call.input.clone(),
@@ -104,12 +104,12 @@ impl<P: Place> Session<P> {
     }
 
     /// The chain of the group and how far the node has it.
-    async fn chain(&self, node: &RunningNode) -> Result<Chain, Refusal> {
+    async fn chain(&self, node: &RunningNode) -> Result<ChainTarget, Refusal> {
         let version = self.call_at(node, "getClientVersion", json!([])).await?;
         let chain_id = version.get("Chain Id").and_then(Value::as_str);
         let chain_id = chain_id.and_then(|text| text.parse::<u64>().ok());
         let height = self.call_at(node, "getBlockNumber", json!([self.group])).await?;
-        Ok(Chain {
+        Ok(ChainTarget {
             chain_id: chain_id
                 .with_context(|| format!("getClientVersion was answered with {version}, which names no Chain Id"))?,
             group: GroupId::try_from(self.group).context("the group of this session")?,
@@ -147,8 +147,11 @@ impl<P: Place> Session<P> {
     /// How far a vote that was recorded has come.
     async fn tally(&self, node: &RunningNode, command: &'static str, wish: &ChangeRequest) -> anyhow::Result<Tally> {
         let path = format!("/group/{}", self.group);
-        let told = self.place.ask(node, &path, &rpc::ask_state(), Access::Anyone).await?;
-        let view = rpc::told_state(&told).context("read how the vote stands")?;
+        let told = self
+            .place
+            .ask(node, &path, &rpc::state_request(), Access::Anyone)
+            .await?;
+        let view = rpc::parse_state(&told).context("read how the vote stands")?;
         Ok(self.counted(&view, command, wish))
     }
 

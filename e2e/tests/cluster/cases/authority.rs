@@ -78,7 +78,7 @@ impl Authority {
             before: Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };
-        let signed = order.carried_out(&self.key)?;
+        let signed = order.sign(&self.key)?;
         let attested = signed.0.get(&object).context("what was signed")?;
         Ok(json!(attested.attestation()))
     }

@@ -113,7 +113,7 @@ impl<'a> Authority<'a> {
     pub(super) async fn attest(&self, order: &AttestationOrder) -> Result<String, WriteError> {
         let what = format!("attest for {}", order.signer);
         let key = self.key(&what, &order.signer).await?;
-        let record = order.carried_out(&key).map_err(|error| WriteError::Missing {
+        let record = order.sign(&key).map_err(|error| WriteError::Missing {
             what,
             why: error.to_string(),
         })?;

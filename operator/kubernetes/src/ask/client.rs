@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use alloy_primitives::{B256, keccak256};
 use althing_governance::logs::Removals;
-use althing_operator::governance::{Answer, ChainView, rpc};
+use althing_operator::governance::{ChainView, ResponseError, rpc};
 use althing_operator::name::AgencyName;
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::plan::report::NodeReport;
-use althing_operator::transaction::Signed;
+use althing_operator::transaction::SignedTransaction;
 use althing_types::GroupId;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
@@ -60,7 +60,7 @@ pub enum AskError {
     Answer(String),
     /// It answered something else about a chain.
     #[error(transparent)]
-    Chain(#[from] Answer),
+    Chain(#[from] ResponseError),
 }
 
 /// The credentials of all agencies of all namespaces.
@@ -108,8 +108,8 @@ pub async fn ask(tls: Arc<ClientConfig>, door: &Door) -> Result<NodeReport, AskE
 
 /// Asks one node what holds on a chain.
 pub async fn ask_chain(tls: Arc<ClientConfig>, door: &Door, group: GroupId) -> Result<ChainView, AskError> {
-    Ok(rpc::told_state(
-        &post_group(tls, door, group, &rpc::ask_state()).await?,
+    Ok(rpc::parse_state(
+        &post_group(tls, door, group, &rpc::state_request()).await?,
     )?)
 }
 
@@ -120,8 +120,8 @@ pub async fn ask_removals(
     group: GroupId,
     height: u64,
 ) -> Result<Removals, AskError> {
-    let answer = post_group(tls, door, group, &rpc::ask_removals(height)).await?;
-    Ok(rpc::told_removals(&answer)?)
+    let answer = post_group(tls, door, group, &rpc::removals_request(height)).await?;
+    Ok(rpc::parse_removals(&answer)?)
 }
 
 /// Brings transactions to one node.
@@ -129,10 +129,10 @@ pub async fn send(
     tls: Arc<ClientConfig>,
     door: &Door,
     group: GroupId,
-    transactions: &[Signed],
+    transactions: &[SignedTransaction],
 ) -> Result<(), AskError> {
     let answer = post_group(tls, door, group, &rpc::send(transactions)).await?;
-    Ok(rpc::told_sent(&answer, transactions.len())?)
+    Ok(rpc::parse_submission(&answer, transactions.len())?)
 }
 
 async fn post_group(tls: Arc<ClientConfig>, door: &Door, group: GroupId, question: &Value) -> Result<Value, AskError> {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use althing_operator::name::NodeName;
 use althing_operator::status::{
-    ConditionType, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, conditions, progress_findings,
+    ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, conditions,
+    progress_conditions,
 };
 use jiff::Timestamp;
 
@@ -101,20 +102,20 @@ pub(super) fn told(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef,
 }
 
 fn overlaid(status: ObjectStatus, progress: &Progress, before: &[ObjectStatus], now: Timestamp) -> ObjectStatus {
-    let replaced = progress_findings(progress);
+    let replaced = progress_conditions(progress);
     let kept = status
         .conditions
         .iter()
         .filter(|condition| replaced.iter().all(|new| new.kind != condition.kind));
     let kept = kept.map(|condition| {
-        Finding::new(
+        ConditionUpdate::new(
             condition.kind,
             condition.status,
             condition.reason,
             condition.message.clone(),
         )
     });
-    let findings: Vec<Finding> = kept.chain(replaced.iter().cloned()).collect();
+    let findings: Vec<ConditionUpdate> = kept.chain(replaced.iter().cloned()).collect();
     let generation = status
         .conditions
         .iter()

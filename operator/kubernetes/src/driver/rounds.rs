@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_governance::logs::Removals;
-use althing_operator::governance::{ChainView, teller};
+use althing_operator::governance::{ChainView, best_source};
 use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -100,7 +100,7 @@ pub(super) fn pace(picture: &Picture) -> Pace {
         let started = pod(node).and_then(|pod| pod.started);
         !status.is(ConditionType::InSync) && started.is_some_and(|at| picture.now.duration_since(at) < STARTING)
     };
-    let has_new_pods = !observed.unconfirmed.is_subset(&observed.silent);
+    let has_new_pods = !observed.unconfirmed.is_subset(&observed.unresponsive);
     if plan.statuses.iter().any(is_starting) {
         Pace::Starting
     } else if picture.is_unasked || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty() {
@@ -218,7 +218,7 @@ pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
         };
         let doorway = Doorway {
             agency: agency.clone(),
-            listener: manifests.shown_to_clients(node),
+            listener: manifests.rpc_identity(node),
             door,
         };
         Some((node.clone(), doorway))
@@ -260,7 +260,7 @@ impl<'a> Asking<'a> {
     ) -> BTreeMap<GroupName, ChainView> {
         let tellers = manifests.groups.iter().filter_map(|(name, object)| {
             let id = group_id(object)?;
-            Some((name, id, teller(reports, id)?))
+            Some((name, id, best_source(reports, id)?))
         });
         let asked = tellers.map(|(name, id, node)| async move {
             let answer = match self.entrance(node).await {

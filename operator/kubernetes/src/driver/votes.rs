@@ -1,6 +1,6 @@
 //! Signs the acts of local agencies with their governance keys and submits them to a local node of the group.
 
-use althing_operator::governance::{Act, by_account, signed, teller};
+use althing_operator::governance::{Act, best_source, by_account, sign_acts};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::Identity;
 use tracing::{info, warn};
@@ -53,7 +53,7 @@ async fn bring(
     let secret = look.context.writer.secret(look.namespace.as_str(), &name).await?;
     let secret = secret.ok_or_else(|| refused(&format!("Secret {name} is missing; put it back from a backup")))?;
     let key = crate::secrets::private_key(&identity, &secret).map_err(|error| refused(&error))?;
-    let node = teller(&picture.sight.observed.reports, group).ok_or_else(|| refused(&"no own node is in sync"))?;
+    let node = best_source(&picture.sight.observed.reports, group).ok_or_else(|| refused(&"no own node is in sync"))?;
     let asking = Asking {
         context: look.context,
         namespace: look.namespace.as_str(),
@@ -61,6 +61,6 @@ async fn bring(
         doors,
     };
     let (tls, door) = asking.entrance(node).await?;
-    let signed = signed(acts, &key).map_err(|error| refused(&format!("Secret {name}: {error}")))?;
+    let signed = sign_acts(acts, &key).map_err(|error| refused(&format!("Secret {name}: {error}")))?;
     send(tls, door, group, &signed).await
 }

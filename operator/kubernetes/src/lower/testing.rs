@@ -180,7 +180,7 @@ impl Town {
                 observed.certificate = Some(certificate.clone());
             }
             Step::Attest(order) => {
-                let record = order.carried_out(&self.keys[&order.signer]).unwrap().to_text();
+                let record = order.sign(&self.keys[&order.signer]).unwrap().to_text();
                 self.observed.identities.get_mut(&order.signer).unwrap().attestations = Some(record);
             }
             Step::RecordGenesis(record) => {
@@ -252,7 +252,7 @@ impl Town {
             before: althing_operator::plan::Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };
-        let signed = order.carried_out(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
+        let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)]).unwrap();
         signed.0[&statement.object()].attestation()
     }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::manifest::{NamespaceManifests, status};
 use althing_operator::name::{GroupName, NodeName};
-use althing_operator::plan::report::Shown;
+use althing_operator::plan::report::TlsReport;
 use althing_operator::plan::{Identity, KeyState, Observed, ObservedIdentity};
 use althing_operator::status::ObjectRef;
 use althing_types::GroupId;
@@ -62,31 +62,31 @@ pub fn observe(seen: &Seen<'_>) -> Observed {
         data: data(seen.shelf),
         processes: pods.processes(),
         reports: seen.heard.reports.clone(),
-        shown: shown(seen),
+        tls: shown(seen),
         chains: seen.heard.chains.clone(),
         removals: seen.heard.removals.clone(),
-        wishes: pods.wishes(),
-        opened: opened(seen.shelf),
+        evictions: pods.wishes(),
+        evictable: opened(seen.shelf),
         obstructed: pods.obstructed(),
         restarts: pods.restarts(),
-        asks: true,
+        queries_nodes: true,
         machines: pods.machines(),
-        silent: seen.heard.silent.clone(),
+        unresponsive: seen.heard.silent.clone(),
         unconfirmed: pods.unconfirmed(),
         ended: ended(seen.shelf),
         keeps_group_files: false,
         orphaned_ledgers: BTreeSet::new(),
         accepted: accepted(seen),
-        troubles: pods.troubles(),
+        problems: pods.troubles(),
         statuses: statuses(seen.manifests),
         genesis,
     }
 }
 
-fn shown(seen: &Seen<'_>) -> BTreeMap<NodeName, Shown> {
+fn shown(seen: &Seen<'_>) -> BTreeMap<NodeName, TlsReport> {
     let reports = seen.heard.reports.iter();
     reports
-        .map(|(node, report)| (node.clone(), report.shown.clone()))
+        .map(|(node, report)| (node.clone(), report.tls.clone()))
         .collect()
 }
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_operator::plan::{
-    DisruptionReason, Identity, ObservedProcess, Obstruction, ObstructionKind, Ports, ProcessGroup, ProcessState,
-    Trouble, TroubleKind,
+    DisruptionReason, Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports,
+    ProcessGroup, ProcessState,
 };
 use althing_types::{B256, GroupId};
 use jiff::{SignedDuration, Timestamp};
@@ -294,11 +294,11 @@ impl Pods<'_> {
         ))
     }
 
-    pub(super) fn troubles(&self) -> BTreeMap<NodeName, Trouble> {
+    pub(super) fn troubles(&self) -> BTreeMap<NodeName, PodProblem> {
         self.each(|node| self.trouble(node))
     }
 
-    fn trouble(&self, node: &NodeName) -> Option<Trouble> {
+    fn trouble(&self, node: &NodeName) -> Option<PodProblem> {
         match self.pod(node) {
             None => self.refused(node),
             Some(pod) if pod.machine.is_none() => self.unplaced(node, pod),
@@ -307,35 +307,35 @@ impl Pods<'_> {
     }
 
     /// Of a pod that has a machine and runs nothing: what its kubelet could not do.
-    fn not_started(&self, node: &NodeName, pod: &PodFacts) -> Option<Trouble> {
+    fn not_started(&self, node: &NodeName, pod: &PodFacts) -> Option<PodProblem> {
         let uid = &self.seen.shelf.get(&(Kind::Pod, names::pod(node)))?.uid;
         let kinds = [WarningKind::SandboxNotMade, WarningKind::VolumeNotMounted];
         let warning = kinds
             .into_iter()
             .filter(|_| !pod.is_running && !pod.is_leaving)
             .find_map(|kind| self.warning(kind, &names::pod(node), uid));
-        Some(Trouble {
-            kind: TroubleKind::PodCannotStart,
+        Some(PodProblem {
+            kind: PodProblemKind::PodCannotStart,
             message: warning?.message.clone(),
         })
     }
 
     /// Of a pod that is not there: why the API server does not let it be made, as the StatefulSet's controller was told.
-    fn refused(&self, node: &NodeName) -> Option<Trouble> {
+    fn refused(&self, node: &NodeName) -> Option<PodProblem> {
         let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node))?;
-        Some(Trouble {
-            kind: TroubleKind::PodRefused,
+        Some(PodProblem {
+            kind: PodProblemKind::PodRefused,
             message: warning.message.clone(),
         })
     }
 
     /// Of a pod without a machine: what the scheduler says. Volumes are often bound only when their pod has a machine, so that a
     /// claim that waits is no sign; where the scheduler speaks of volumes or is silent, the claim's own warning is the cause.
-    fn unplaced(&self, node: &NodeName, pod: &PodFacts) -> Option<Trouble> {
+    fn unplaced(&self, node: &NodeName, pod: &PodFacts) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
         if let Some(why) = why.filter(|why| !speaks_of_volumes(why)) {
-            return Some(Trouble {
-                kind: TroubleKind::Unschedulable,
+            return Some(PodProblem {
+                kind: PodProblemKind::Unschedulable,
                 message: why.to_owned(),
             });
         }
@@ -351,10 +351,10 @@ impl Pods<'_> {
         let why = why.filter(|why| !((is_young || is_bound) && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
         let kind = match is_bound && message.contains("node affinity") {
-            true => TroubleKind::VolumeOutOfReach,
-            false => TroubleKind::VolumeCannotBind,
+            true => PodProblemKind::VolumeOutOfReach,
+            false => PodProblemKind::VolumeCannotBind,
         };
-        Some(Trouble { kind, message })
+        Some(PodProblem { kind, message })
     }
 
     /// The warning about a child that is there.
@@ -381,27 +381,27 @@ fn speaks_of_volumes(message: &str) -> bool {
 }
 
 /// Why the container of a pod that has a machine does not run.
-fn stuck(pod: &PodFacts) -> Option<Trouble> {
+fn stuck(pod: &PodFacts) -> Option<PodProblem> {
     let (reason, message) = pod.waiting.as_ref()?;
     let kind = match reason.as_str() {
         "ErrImagePull" | "ImagePullBackOff" | "InvalidImageName" | "ErrImageNeverPull" | "ImageInspectError" => {
-            TroubleKind::ImageCannotBePulled
+            PodProblemKind::ImageCannotBePulled
         }
-        "CrashLoopBackOff" | "Error" | "OOMKilled" | "StartError" => TroubleKind::ContainerCrashes,
-        "CreateContainerConfigError" | "CreateContainerError" | "RunContainerError" => TroubleKind::PodRefused,
+        "CrashLoopBackOff" | "Error" | "OOMKilled" | "StartError" => PodProblemKind::ContainerCrashes,
+        "CreateContainerConfigError" | "CreateContainerError" | "RunContainerError" => PodProblemKind::PodRefused,
         _ => return None,
     };
     let message = match (kind, &pod.ended) {
         // The kubelet words its waiting differently at every try; what does not change is enough.
-        (TroubleKind::ImageCannotBePulled, _) => pod.image.as_deref().unwrap_or("its image").to_owned(),
-        (TroubleKind::ContainerCrashes, Some(ended)) => {
+        (PodProblemKind::ImageCannotBePulled, _) => pod.image.as_deref().unwrap_or("its image").to_owned(),
+        (PodProblemKind::ContainerCrashes, Some(ended)) => {
             let image = pod.image.as_deref().unwrap_or_default();
             format!("{ended} (image {image})")
         }
         _ if message.is_empty() => reason.clone(),
         _ => format!("{reason}: {message}"),
     };
-    Some(Trouble { kind, message })
+    Some(PodProblem { kind, message })
 }
 
 /// A container that waits or has ended is proven stopped; one that was running when it was last heard of is not.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
-use althing_operator::plan::{Identity, Observed, ObstructionKind, TroubleKind};
+use althing_operator::plan::{Identity, Observed, ObstructionKind, PodProblemKind};
 use althing_types::genesis::Cryptography;
 use althing_types::{B256, GroupId};
 use serde_json::{Value, json};
@@ -134,15 +134,15 @@ impl Scene {
         self.put(Some(Entry::of(&pod.metadata, item)));
     }
 
-    fn trouble(&self) -> Option<(TroubleKind, String)> {
+    fn trouble(&self) -> Option<(PodProblemKind, String)> {
         let observed = self.observed(&Heard::default(), &BTreeMap::new(), AFTER);
-        assert!(observed.troubles.len() <= 1, "of other nodes: {:?}", observed.troubles);
-        let trouble = observed.troubles.get(&node("node-0"))?;
+        assert!(observed.problems.len() <= 1, "of other nodes: {:?}", observed.problems);
+        let trouble = observed.problems.get(&node("node-0"))?;
         Some((trouble.kind, trouble.message.clone()))
     }
 }
 
-fn told(kind: TroubleKind, message: &str) -> Option<(TroubleKind, String)> {
+fn told(kind: PodProblemKind, message: &str) -> Option<(PodProblemKind, String)> {
     Some((kind, message.to_owned()))
 }
 
@@ -150,12 +150,12 @@ fn told(kind: TroubleKind, message: &str) -> Option<(TroubleKind, String)> {
 fn a_pod_without_room_is_unschedulable_though_its_claim_waits() {
     let mut scene = Scene::new();
     scene.pod(BEFORE, Some(NO_ROOM));
-    assert_eq!(scene.trouble(), told(TroubleKind::Unschedulable, NO_ROOM));
+    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, NO_ROOM));
     scene.claim("Bound");
-    assert_eq!(scene.trouble(), told(TroubleKind::Unschedulable, NO_ROOM));
+    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, NO_ROOM));
     let disk = "0/1 nodes are available: 1 Insufficient ephemeral-storage.";
     scene.pod(BEFORE, Some(disk));
-    assert_eq!(scene.trouble(), told(TroubleKind::Unschedulable, disk));
+    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, disk));
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn a_volume_that_the_scheduler_misses_is_told_as_the_volume() {
     ] {
         let mut scene = Scene::new();
         scene.pod(BEFORE, Some(why));
-        assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, why));
+        assert_eq!(scene.trouble(), told(PodProblemKind::VolumeCannotBind, why));
     }
 }
 
@@ -179,7 +179,7 @@ fn unbound_claim_is_a_trouble_only_when_it_lasts() {
     scene.pod(BEFORE, Some(NO_VOLUME));
     assert_eq!(scene.trouble(), None, "its volume is being made");
     scene.pod("2026-06-01T11:56:00Z", Some(NO_VOLUME));
-    assert_eq!(scene.trouble(), told(TroubleKind::VolumeCannotBind, NO_VOLUME));
+    assert_eq!(scene.trouble(), told(PodProblemKind::VolumeCannotBind, NO_VOLUME));
     scene.claim("Bound");
     assert_eq!(scene.trouble(), None, "the scheduler has not looked again");
 }
@@ -190,7 +190,7 @@ fn the_claim_s_own_warning_is_told_until_it_is_bound() {
     scene.warn_of_claim();
     assert_eq!(scene.trouble(), None, "the pod may still be refused or scheduled");
     scene.pod(BEFORE, None);
-    let expected = told(TroubleKind::VolumeCannotBind, NO_CLASS);
+    let expected = told(PodProblemKind::VolumeCannotBind, NO_CLASS);
     assert_eq!(
         scene.trouble(),
         expected,
@@ -215,7 +215,7 @@ fn a_refused_pod_is_told_in_the_words_of_the_api_server() {
     let mut scene = Scene::new();
     assert_eq!(scene.trouble(), None);
     scene.refuse("set-1", BEFORE);
-    assert_eq!(scene.trouble(), told(TroubleKind::PodRefused, QUOTA));
+    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA));
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn an_old_refusal_is_forgotten_when_the_pod_is_there() {
         "a restart is no refusal, though the event is listed again"
     );
     scene.refuse("set-1", "2026-06-01T12:10:00Z");
-    assert_eq!(scene.trouble(), told(TroubleKind::PodRefused, QUOTA), "refused anew");
+    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA), "refused anew");
 }
 
 #[test]
@@ -242,7 +242,7 @@ fn a_pod_is_refused_while_the_one_before_is_still_seen() {
     scene.refuse("set-1", AFTER);
     assert_eq!(scene.trouble(), None);
     scene.pod_goes();
-    assert_eq!(scene.trouble(), told(TroubleKind::PodRefused, QUOTA));
+    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA));
 }
 
 #[test]
@@ -260,7 +260,7 @@ fn a_pod_that_cannot_start_is_told_in_the_kubelets_words() {
     scene.warn(WarningKind::VolumeNotMounted, "node-0-0", "pod-0", BEFORE, note);
     assert_eq!(scene.trouble(), None, "of the pod before it");
     scene.warn(WarningKind::VolumeNotMounted, "node-0-0", "pod-1", BEFORE, note);
-    assert_eq!(scene.trouble(), told(TroubleKind::PodCannotStart, note));
+    assert_eq!(scene.trouble(), told(PodProblemKind::PodCannotStart, note));
 }
 
 #[test]
@@ -393,7 +393,7 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
         let observed = scene.observed(&Heard::default(), &machines, AFTER);
         let obstruction = observed.obstructed.get(&node("node-0")).map(|it| it.kind);
         assert_eq!(obstruction, Some(ObstructionKind::MachineClosed));
-        assert_eq!(observed.wishes.contains_key(&node("node-0")), is_drained);
+        assert_eq!(observed.evictions.contains_key(&node("node-0")), is_drained);
     }
 }
 
@@ -404,7 +404,10 @@ fn volume_is_out_of_reach_when_its_machine_is_closed() {
     let why = "0/4 nodes are available: 1 node(s) were unschedulable, 3 node(s) didn't match PersistentVolume's node affinity";
     scene.pod(BEFORE, Some(why));
     let observed = scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
-    assert_eq!(observed.troubles[&node("node-0")].kind, TroubleKind::VolumeOutOfReach);
+    assert_eq!(
+        observed.problems[&node("node-0")].kind,
+        PodProblemKind::VolumeOutOfReach
+    );
 }
 
 #[test]

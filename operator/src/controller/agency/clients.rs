@@ -4,8 +4,8 @@ use althing_types::NodeId;
 
 use super::ValidatedAgency;
 use super::plan::Orders;
-use crate::controller::certificate::{self, Certificate, Issuer, Wish};
-use crate::controller::key::Evidence;
+use crate::controller::certificate::{self, Certificate, DesiredCertificate, Issuer};
+use crate::controller::key::KeyEvidence;
 use crate::controller::{Context, Outcome};
 use crate::pki::{Profile, Role};
 use crate::plan::Identity;
@@ -31,7 +31,7 @@ pub(super) fn issuer<'a>(
 }
 
 /// Evidence that a client authority's key has existed: its certificate in the status, and certificates issued under it.
-pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Evidence<NodeId> {
+pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEvidence<NodeId> {
     let recorded = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let recorded = recorded.and_then(|facts| Certificate::read(facts.client_authority.as_deref()?).ok());
     let own = [Identity::Sdk, Identity::Admin].map(|kind| kind(agency.name.clone()));
@@ -42,7 +42,7 @@ pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Evidence<
         let found = ctx.identity(identity);
         found.is_some_and(|found| found.certificate.is_some())
     });
-    Evidence {
+    KeyEvidence {
         found: certified.next().map(|it| format!("{it} has a certificate under it")),
         recorded: recorded.and_then(|certificate| certificate.facts.public_key),
     }
@@ -57,7 +57,7 @@ pub(super) fn authority_certificate(
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
     let identity = Identity::ClientAuthority(agency.name.clone());
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject: identity.clone(),
         public_key: *key,
         issuer: identity,
@@ -68,7 +68,7 @@ pub(super) fn authority_certificate(
         validity: Role::ClientAuthority.validity(),
         request: None,
     };
-    certificate::ensure(ctx, &wish, &mut orders.certificates)
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
 /// The certificate of applications or administrators.
@@ -79,7 +79,7 @@ pub(super) fn leaf(
     (subject, role, public_key): (Identity, Role, NodeId),
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject,
         public_key,
         issuer: issuer.identity.clone(),
@@ -90,7 +90,7 @@ pub(super) fn leaf(
         validity: role.validity(),
         request: None,
     };
-    certificate::ensure(ctx, &wish, &mut orders.certificates)
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
 fn profile(agency: &ValidatedAgency, role: Role) -> Profile {

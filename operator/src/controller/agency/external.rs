@@ -7,14 +7,14 @@ use althing_types::Address;
 
 use super::ValidatedAgency;
 use super::plan::{AgencyFacts, Orders, agency_profile, check_under_chain, kept_certificate, within_dates};
-use crate::controller::attestation::{self, Before, Statement};
-use crate::controller::certificate::{self, Certificate, Wish};
+use crate::controller::attestation::{self, Baseline, Statement};
+use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::AgencyName;
 use crate::pki::{Request, Role};
 use crate::plan::Identity;
-use crate::status::{Facts, ObjectRef, Reason};
+use crate::status::{ObjectRef, Reason, StatusFacts};
 
 /// An external agency as its manifest declares it.
 #[derive(Clone, Copy)]
@@ -39,8 +39,8 @@ pub(super) fn external(
         chain.issuer.is_some() && admitted == Some(&request.fingerprint)
     };
     let certificate = match (form.certificate, form.request) {
-        (told, Some((request, pem))) if told.is_none() || is_admitted(request) => {
-            answer(ctx, agency, chain, request, pem, orders)?
+        (declared, Some((request, pem))) if declared.is_none() || is_admitted(request) => {
+            sign_request(ctx, agency, chain, request, pem, orders)?
         }
         (Some(certificate), _) => {
             check_under_chain("spec.external.certificate", certificate, chain)?;
@@ -119,13 +119,13 @@ fn check_attested(
             agency.name,
             known.node_id().map(|id| id.short()).unwrap_or_default()
         );
-        return Err(Hold::wrong(Reason::KeyMismatch, text));
+        return Err(Hold::stalled(Reason::KeyMismatch, text));
     }
     // First contact: the request was confirmed by its fingerprint, and no certificate existed to sign under.
     let newest = known.and_then(|facts| facts.attestation.as_ref());
     let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
     if !is_first {
-        let before = Before { key, newest };
+        let before = Baseline { key, newest };
         let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
         attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
     }
@@ -134,7 +134,7 @@ fn check_attested(
     attestation::check_wishes(agency.name.as_str(), &external.wishes, key, owner)
 }
 
-fn known_certificate(known: &Facts) -> Option<Certificate> {
+fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
 }
 
@@ -170,7 +170,7 @@ pub(super) fn in_force(
 }
 
 /// Signs the request of an admitted agency.
-fn answer(
+fn sign_request(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &ChainFacts,
@@ -206,7 +206,7 @@ fn answer(
     }
     let field = "spec.external.certificateSigningRequest";
     edition::check_request(field, request, chain.consortium.cryptography)?;
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject: Identity::AgencyCa(agency.name.clone()),
         public_key: request.public_key,
         issuer: issuer.clone(),
@@ -217,5 +217,5 @@ fn answer(
         validity: Role::Agency.validity(),
         request: Some(pem.to_owned()),
     };
-    certificate::ensure(ctx, &wish, &mut orders.certificates)
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
 }

@@ -8,9 +8,9 @@ use althing_types::{Address, NodeId};
 use super::clients;
 use super::external::{ExternalForm, external, in_force};
 use super::{AgencyForm, ValidatedAgency};
-use crate::controller::certificate::{self, Certificate, Wish};
+use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::consortium::ChainFacts;
-use crate::controller::key::{self, Evidence};
+use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Profile, Request, Role, inspect, request};
@@ -146,27 +146,27 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
         .and_then(|c| c.facts.public_key);
     let edition = || edition::of_consortium(ctx, agency.consortium.as_str());
     let name = || agency.name.clone();
-    let identity = |identity: Identity, evidence: Evidence<NodeId>, orders: &mut Orders| {
+    let identity = |identity: Identity, evidence: KeyEvidence<NodeId>, orders: &mut Orders| {
         key::identity(ctx, &identity, edition(), &evidence, &mut orders.keys)
     };
-    let certified = Evidence {
+    let certified = KeyEvidence {
         found: node_evidence(ctx, agency),
         recorded: recorded_key,
     };
     let ca = identity(Identity::AgencyCa(name()), certified, orders);
-    if let Err(hold @ Hold::Wrong(_)) = ca {
+    if let Err(hold @ Hold::Stalled(_)) = ca {
         // Of everything that was lost at once, what can be made anew waits: a backup that is put back is to fit.
         return Err(hold);
     }
-    let seated = Evidence {
+    let seated = KeyEvidence {
         found: seat_evidence(ctx, agency),
         recorded,
     };
     let governance = key::account(ctx, &Identity::Governance(name()), edition(), &seated, &mut orders.keys);
     let authority = ctx.manifests.client_authority(&agency.name);
     let authority = authority.map(|authority| identity(authority, clients::evidence(ctx, agency), orders));
-    let sdk = identity(Identity::Sdk(name()), Evidence::default(), orders);
-    let admin = identity(Identity::Admin(name()), Evidence::default(), orders);
+    let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
+    let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
     Ok(OwnKeys {
         agency: ca?,
         clients: authority.transpose()?,
@@ -228,7 +228,7 @@ fn own_certificate(
             None => certificate_from_elsewhere(ctx, agency, chain, keys, answer, orders),
         };
     };
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject,
         public_key: keys.agency,
         issuer: issuer.clone(),
@@ -239,7 +239,7 @@ fn own_certificate(
         validity: Role::Agency.validity(),
         request: None,
     };
-    certificate::ensure(ctx, &wish, &mut orders.certificates)
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
 /// The certificate that is there: the chain certificate that signs now has lost its key, and the next one does not sign yet.
@@ -345,25 +345,25 @@ fn certificate_from_elsewhere(
 /// Holds back an answer under another chain certificate while the present certificate is good: nodes that do not trust the new issuer would
 /// refuse this agency's nodes at their next connection.
 fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
-    let unaware = chain.unaware.as_ref()?;
+    let untrusting = chain.untrusting.as_ref()?;
     let issuer = |it: &Certificate| {
         chain
             .trusted
             .iter()
             .position(|root| inspect::verify_issued_by(&it.pem, &root.pem).is_ok())
     };
-    (issuer(present)? != issuer(answer)? && present.facts.holds_at(ctx.now)).then(|| {
+    (issuer(present)? != issuer(answer)? && present.facts.is_valid_at(ctx.now)).then(|| {
         let text = format!(
-            "spec.certificate is under another chain certificate, and is used when all trust that one: {unaware}"
+            "spec.certificate is under another chain certificate, and is used when all trust that one: {untrusting}"
         );
         Hold::pending(Reason::RolloverWaits, text)
     })
 }
 
 pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {
-    match certificate.facts.holds_at(ctx.now) {
+    match certificate.facts.is_valid_at(ctx.now) {
         true => Ok(certificate.clone()),
-        false => Err(Hold::wrong(
+        false => Err(Hold::stalled(
             Reason::CertificateExpired,
             format!(
                 "{field}: holds from {} to {}; a new one is needed",
@@ -395,5 +395,5 @@ pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &
         chain.consortium.name,
         errors.join("; ")
     );
-    Err(Hold::wrong(Reason::CertificateInvalid, text))
+    Err(Hold::stalled(Reason::CertificateInvalid, text))
 }

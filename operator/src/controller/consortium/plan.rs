@@ -5,8 +5,8 @@ use jiff::SignedDuration;
 
 use super::rollover::rollover;
 use super::{RegistrarMode, ValidatedConsortium};
-use crate::controller::certificate::{self, Certificate, Wish};
-use crate::controller::key::{self, Evidence};
+use crate::controller::certificate::{self, Certificate, DesiredCertificate};
+use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
@@ -27,7 +27,7 @@ pub struct ChainFacts {
     /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub waiting: Vec<String>,
     /// With several trusted certificates whose keys are elsewhere: the nodes that do not trust them all yet, in words.
-    pub unaware: Option<String>,
+    pub untrusting: Option<String>,
 }
 
 /// Plans the chain keys and certificates.
@@ -57,14 +57,14 @@ pub fn plan(
     let mut signers = own.into_iter();
     let issuer = signers.find(|(_, certificate)| certificate.facts.fingerprint == issuing.facts.fingerprint);
     let waiting = waiting.into_iter().map(|hold| match hold {
-        Hold::Pending(obstacle) | Hold::Wrong(obstacle) => obstacle.message,
+        Hold::Pending(obstacle) | Hold::Stalled(obstacle) => obstacle.message,
     });
     Ok(ChainFacts {
         issuing,
         issuer: issuer.map(|(identity, _)| identity),
         waiting: waiting.chain(rollover.waiting).collect(),
         trusted: rollover.trusted,
-        unaware: rollover.unaware,
+        untrusting: rollover.untrusting,
         consortium,
     })
 }
@@ -109,7 +109,7 @@ fn managed(
     keys: &mut Vec<KeyOrder>,
     certificates: &mut Vec<CertificateOrder>,
 ) -> Outcome<Certificate> {
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject: identity.clone(),
         public_key: chain_key(ctx, consortium, identity, keys)?,
         issuer: identity.clone(),
@@ -124,7 +124,7 @@ fn managed(
         validity,
         request: None,
     };
-    certificate::ensure(ctx, &wish, certificates)
+    certificate::ensure(ctx, &desired, certificates)
 }
 
 /// The certificates of managed keys that the spec names no more.
@@ -178,7 +178,7 @@ fn chain_key(
         agency.spec.consortium == consortium.name.as_str()
             && certificate_of(ctx, &Identity::AgencyCa((*name).clone())).is_some_and(|pem| !is_under_another(pem))
     });
-    let evidence = Evidence {
+    let evidence = KeyEvidence {
         found: agencies.map(|(name, _)| format!("Agency {name} has a certificate under it")),
         recorded,
     };
@@ -194,7 +194,7 @@ fn provided(
 ) -> Outcome<Certificate> {
     let observed = ctx.identity(identity);
     if let Some(KeyState::Unreadable(why)) = observed.map(|observed| &observed.key) {
-        return Err(Hold::wrong(
+        return Err(Hold::stalled(
             Reason::KeyUnreadable,
             format!("spec.registrar.secretName: {why}"),
         ));
@@ -208,11 +208,11 @@ fn provided(
     let what = |file: &str| format!("Secret {secret_name}, {file}");
     edition::check_key(&what("tls.key"), key.kind(), identity.kind(), consortium.cryptography)?;
     let certificate = Certificate::read(pem)
-        .map_err(|error| Hold::wrong(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
+        .map_err(|error| Hold::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
     edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
     match certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
         true => Ok(certificate),
-        false => Err(Hold::wrong(
+        false => Err(Hold::stalled(
             Reason::CertificateInvalid,
             format!("Secret {secret_name}: tls.crt is not a certificate authority's over the key in tls.key"),
         )),

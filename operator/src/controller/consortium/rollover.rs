@@ -17,7 +17,7 @@ use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::{B256, NodeId};
 
 use super::ValidatedConsortium;
-use crate::controller::attestation::{self, Before, Statement};
+use crate::controller::attestation::{self, Baseline, Statement};
 use crate::controller::certificate::Certificate;
 use crate::controller::node::external_id;
 use crate::controller::{Context, Hold, Outcome};
@@ -34,7 +34,7 @@ pub(super) struct Rollover {
     pub(super) trusted: Vec<Certificate>,
     /// Human-readable reasons why the rollover of the chain certificate is waiting.
     pub(super) waiting: Vec<String>,
-    pub(super) unaware: Option<String>,
+    pub(super) untrusting: Option<String>,
 }
 
 /// Decides it. `own` are the registrar's certificates in the order of their keys, `former` those of older keys that no longer are in
@@ -45,27 +45,31 @@ pub(super) fn rollover(
     own: &[Certificate],
     former: &[Certificate],
 ) -> Outcome<Rollover> {
-    let wanted = each_once(own.iter().chain(&consortium.trusted));
-    let members = Members::of(ctx, consortium, &each_once(wanted.iter().chain(former)));
-    let (mut trusted, still) = members.keep(&wanted, former)?;
-    let wished = wished(consortium, own, &wanted)?;
-    let (issuing, not_yet) = match members.signed_last(ctx, consortium, &trusted) {
-        Some(last) if consortium.registrar.is_some() && !has_same_key(last, &wished) => {
-            members.succeed(last, wished, &trusted)
+    let wanted = deduplicate(own.iter().chain(&consortium.trusted));
+    let members = Members::of(ctx, consortium, &deduplicate(wanted.iter().chain(former)));
+    let (mut trusted, still) = members.certificates_to_trust(&wanted, former)?;
+    let desired_issuer = desired_issuer(consortium, own, &wanted)?;
+    let (issuing, not_yet) = match members.last_issuer(ctx, consortium, &trusted) {
+        Some(last) if consortium.registrar.is_some() && !has_same_key(last, &desired_issuer) => {
+            members.choose_issuer(last, desired_issuer, &trusted)
         }
-        _ => (wished, None),
+        _ => (desired_issuer, None),
     };
     trusted.sort_by_key(|certificate| certificate.facts.fingerprint != issuing.facts.fingerprint);
-    let unaware = (consortium.registrar.is_none() && trusted.len() > 1).then(|| members.unaware(&trusted));
+    let untrusting = (consortium.registrar.is_none() && trusted.len() > 1).then(|| members.untrusting(&trusted));
     Ok(Rollover {
-        unaware: unaware.filter(|nodes| !nodes.is_empty()).map(|nodes| listed(&nodes)),
+        untrusting: untrusting.filter(|nodes| !nodes.is_empty()).map(|nodes| listed(&nodes)),
         trusted,
         waiting: still.into_iter().chain(not_yet).collect(),
     })
 }
 
 /// The certificate that is to sign: the named one, else the registrar's newest, else the only one.
-fn wished(consortium: &ValidatedConsortium, own: &[Certificate], wanted: &[Certificate]) -> Outcome<Certificate> {
+fn desired_issuer(
+    consortium: &ValidatedConsortium,
+    own: &[Certificate],
+    wanted: &[Certificate],
+) -> Outcome<Certificate> {
     let Some(fingerprint) = &consortium.issuing else {
         return own
             .last()
@@ -83,7 +87,7 @@ fn wished(consortium: &ValidatedConsortium, own: &[Certificate], wanted: &[Certi
     })
 }
 
-fn each_once<'c>(certificates: impl Iterator<Item = &'c Certificate>) -> Vec<Certificate> {
+fn deduplicate<'c>(certificates: impl Iterator<Item = &'c Certificate>) -> Vec<Certificate> {
     let mut all: Vec<Certificate> = vec![];
     for certificate in certificates {
         if all
@@ -126,32 +130,32 @@ struct Members<'a> {
     /// The reports of running local nodes; `None` for a node that does not answer.
     own: BTreeMap<NodeName, Option<CertificateReport>>,
     /// The reports that local nodes received from their peers.
-    heard: BTreeMap<NodeId, CertificateReport>,
+    peer_reports: BTreeMap<NodeId, CertificateReport>,
 }
 
 struct Member<'a> {
     /// The certificate that is known of it.
     certificate: Option<Certificate>,
     /// The report in the agency's bundle, used for nodes that are not connected to a local node.
-    told: Option<CertificateReport>,
+    stated: Option<CertificateReport>,
     /// Its own running nodes.
     running: Vec<&'a NodeName>,
     /// Its nodes elsewhere.
-    elsewhere: Vec<(&'a NodeName, NodeId)>,
+    external_nodes: Vec<(&'a NodeName, NodeId)>,
 }
 
 impl<'a> Members<'a> {
     /// `chains` are all certificates that are or were trusted: who is under none of them says nothing.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
-        let shown = |node: &NodeName| ctx.observed.shown.get(node);
+        let tls = |node: &NodeName| ctx.observed.tls.get(node);
         let mut all = Self {
             agencies: BTreeMap::new(),
             own: BTreeMap::new(),
-            heard: ctx
+            peer_reports: ctx
                 .observed
-                .shown
+                .tls
                 .values()
-                .flat_map(|shown| &shown.peers)
+                .flat_map(|tls| &tls.peers)
                 .map(|(id, report)| (*id, *report))
                 .collect(),
         };
@@ -163,16 +167,17 @@ impl<'a> Members<'a> {
             let external = agency.spec.external.as_ref();
             let issued = ctx.identity(&Identity::AgencyCa(name.clone()));
             let issued = issued.and_then(|issued| issued.certificate.as_deref());
-            let told = external.and_then(|external| external.certificate.as_deref());
-            let certificate = told.or(issued).and_then(|pem| Certificate::read(pem).ok());
-            let told = external.zip(certificate.as_ref());
-            let told = told.filter(|(_, certificate)| is_under(certificate, chains));
-            let told = told.and_then(|(external, certificate)| told_trust(ctx, name, agency, external, certificate));
+            let stated = external.and_then(|external| external.certificate.as_deref());
+            let certificate = stated.or(issued).and_then(|pem| Certificate::read(pem).ok());
+            let stated = external.zip(certificate.as_ref());
+            let stated = stated.filter(|(_, certificate)| is_under(certificate, chains));
+            let stated =
+                stated.and_then(|(external, certificate)| attested_trust(ctx, name, agency, external, certificate));
             let member = Member {
                 certificate,
-                told,
+                stated,
                 running: vec![],
-                elsewhere: vec![],
+                external_nodes: vec![],
             };
             all.agencies.insert(name.clone(), member);
         }
@@ -182,7 +187,7 @@ impl<'a> Members<'a> {
             };
             if let Some(external) = &node.spec.external {
                 let id = external_id(external).filter(|id| !consortium.revocations.node_ids.contains(id));
-                member.elsewhere.extend(id.map(|id| (name, id)));
+                member.external_nodes.extend(id.map(|id| (name, id)));
             } else if ctx
                 .observed
                 .processes
@@ -190,8 +195,7 @@ impl<'a> Members<'a> {
                 .is_some_and(|found| found.state != ProcessState::Stopped)
             {
                 member.running.push(name);
-                all.own
-                    .insert(name.clone(), shown(name).and_then(|shown| shown.certificates));
+                all.own.insert(name.clone(), tls(name).and_then(|tls| tls.certificates));
             }
         }
         all
@@ -201,121 +205,130 @@ impl<'a> Members<'a> {
     /// whatever was trusted before is gone, and does not come back.
     fn all_trust_only(&self, wanted: &[Certificate]) -> bool {
         let hash = hash_of(wanted);
-        let is_told = |report: &Option<CertificateReport>| report.is_some_and(|report| report.trust == hash);
+        let has_hash = |report: &Option<CertificateReport>| report.is_some_and(|report| report.trust == hash);
         match self.own.is_empty() {
-            true => self.agencies.values().any(|member| is_told(&member.told)),
-            false => self.own.values().all(is_told),
+            true => self.agencies.values().any(|member| has_hash(&member.stated)),
+            false => self.own.values().all(has_hash),
         }
     }
 
     /// The report of an external node: as a local node received it, else from its agency's bundle.
     fn report(&self, member: &Member<'_>, id: &NodeId) -> Option<CertificateReport> {
-        self.heard.get(id).copied().or(member.told)
+        self.peer_reports.get(id).copied().or(member.stated)
     }
 
     /// Returns the certificates to trust (`wanted`, plus those of `former` still in use) and a description of the remaining users.
-    fn keep(&self, wanted: &[Certificate], former: &[Certificate]) -> Outcome<(Vec<Certificate>, Option<String>)> {
+    fn certificates_to_trust(
+        &self,
+        wanted: &[Certificate],
+        former: &[Certificate],
+    ) -> Outcome<(Vec<Certificate>, Option<String>)> {
         if self.all_trust_only(wanted) {
             return Ok((wanted.to_vec(), None));
         }
         let kept: Vec<&Certificate> = former.iter().filter(|old| !is_among(wanted, old)).collect();
         if kept.is_empty() {
-            self.refuse_strangers(wanted)?;
+            self.refuse_disconnection(wanted)?;
             return Ok((wanted.to_vec(), None));
         }
-        let stragglers = self.stragglers(wanted);
-        if stragglers.is_empty() {
+        let not_migrated = self.not_migrated(wanted);
+        if not_migrated.is_empty() {
             return Ok((wanted.to_vec(), None));
         }
         let fingerprints: Vec<_> = kept.iter().map(|old| short(old)).collect();
         let text = format!(
             "the old chain certificate {} is still trusted: {}",
             fingerprints.join(", "),
-            listed(&stragglers)
+            listed(&not_migrated)
         );
-        Ok((each_once(wanted.iter().chain(kept)), Some(text)))
+        Ok((deduplicate(wanted.iter().chain(kept)), Some(text)))
     }
 
     /// Which of two signs: the wished one as soon as everybody trusts it; until then the last one, and who is waited for.
-    fn succeed(
+    fn choose_issuer(
         &self,
         last: &Certificate,
-        wished: Certificate,
+        desired_issuer: Certificate,
         trusted: &[Certificate],
     ) -> (Certificate, Option<String>) {
-        let unaware = self.unaware(trusted);
-        if unaware.is_empty() {
-            return (wished, None);
+        let untrusting = self.untrusting(trusted);
+        if untrusting.is_empty() {
+            return (desired_issuer, None);
         }
         let text = format!(
             "the new chain certificate {} does not sign yet: {}",
-            short(&wished),
-            listed(&unaware)
+            short(&desired_issuer),
+            listed(&untrusting)
         );
         (last.clone(), Some(text))
     }
 
     /// The nodes that do not say that they trust exactly these.
-    fn unaware(&self, trusted: &[Certificate]) -> Vec<String> {
+    fn untrusting(&self, trusted: &[Certificate]) -> Vec<String> {
         let hash = hash_of(trusted);
         let own = self.own.iter().filter_map(|(node, report)| match report {
             Some(report) if report.trust == hash => None,
             Some(_) => Some(format!("{node} has not taken it up yet")),
             None => Some(format!("{node} has not said what it trusts")),
         });
-        let elsewhere = self.agencies.iter().flat_map(|(agency, member)| {
-            let nodes = member.elsewhere.iter();
+        let external_nodes = self.agencies.iter().flat_map(|(agency, member)| {
+            let nodes = member.external_nodes.iter();
             nodes.filter_map(move |(node, id)| match self.report(member, id) {
                 Some(report) if report.trust == hash => None,
                 Some(_) => Some(format!("{node} of {agency} trusts another set of chain certificates")),
-                None => Some(silent(node, agency)),
+                None => Some(describe_missing_report(node, agency)),
             })
         });
-        own.chain(elsewhere).collect()
+        own.chain(external_nodes).collect()
     }
 
     /// The agencies that are not certified under any of these, and the nodes that do not show their agency's certificate yet.
-    fn stragglers(&self, wanted: &[Certificate]) -> Vec<String> {
+    fn not_migrated(&self, wanted: &[Certificate]) -> Vec<String> {
         let with_nodes = self.agencies.iter().filter(|(_, member)| member.has_nodes());
         let mut found = vec![];
         for (agency, member) in with_nodes {
             match member.certificate.as_ref().filter(|it| is_under(it, wanted)) {
-                Some(certificate) => found.extend(self.late(agency, member, certificate)),
+                Some(certificate) => found.extend(self.outdated_nodes(agency, member, certificate)),
                 None => found.push(format!("{agency} has no certificate under a newer one")),
             }
         }
         found
     }
 
-    fn late(&self, agency: &AgencyName, member: &Member<'_>, certificate: &Certificate) -> Vec<String> {
+    fn outdated_nodes(&self, agency: &AgencyName, member: &Member<'_>, certificate: &Certificate) -> Vec<String> {
         let fingerprint = certificate.facts.fingerprint.parse::<B256>().ok();
         let own = member.running.iter().filter_map(|node| {
-            let shows = self.own.get(*node).copied().flatten().and_then(|report| report.issuer);
-            (shows.is_none() || shows != fingerprint).then(|| format!("{node} shows an older certificate of {agency}"))
+            let presented = self.own.get(*node).copied().flatten().and_then(|report| report.issuer);
+            (presented.is_none() || presented != fingerprint)
+                .then(|| format!("{node} shows an older certificate of {agency}"))
         });
-        let elsewhere = member
-            .elsewhere
+        let external_nodes = member
+            .external_nodes
             .iter()
             .filter_map(|(node, id)| match self.report(member, id) {
                 Some(report) if report.issuer.is_some() && report.issuer == fingerprint => None,
                 Some(_) => Some(format!("{node} shows an older certificate of {agency}")),
-                None => Some(silent(node, agency)),
+                None => Some(describe_missing_report(node, agency)),
             });
-        own.chain(elsewhere).collect()
+        own.chain(external_nodes).collect()
     }
 
     /// Where the chain keys are elsewhere, or a person brings them, nothing remembers a certificate that was taken out of the spec: as
     /// long as that would make strangers of nodes that are connected now, everything stays as it is.
-    fn refuse_strangers(&self, wanted: &[Certificate]) -> Outcome<()> {
+    fn refuse_disconnection(&self, wanted: &[Certificate]) -> Outcome<()> {
         let is_connected = |member: &Member<'_>| {
-            !member.running.is_empty() || member.elsewhere.iter().any(|(_, id)| self.heard.contains_key(id))
+            !member.running.is_empty()
+                || member
+                    .external_nodes
+                    .iter()
+                    .any(|(_, id)| self.peer_reports.contains_key(id))
         };
-        let strangers = self.agencies.iter().filter(|(_, member)| is_connected(member));
-        let strangers = strangers.filter(|(_, member)| {
+        let untrusted = self.agencies.iter().filter(|(_, member)| is_connected(member));
+        let untrusted = untrusted.filter(|(_, member)| {
             let certificate = member.certificate.as_ref();
             certificate.is_some_and(|certificate| !is_under(certificate, wanted))
         });
-        let names: Vec<String> = strangers.map(|(agency, _)| agency.to_string()).collect();
+        let names: Vec<String> = untrusted.map(|(agency, _)| agency.to_string()).collect();
         match names.is_empty() {
             true => Ok(()),
             false => Err(Hold::pending(
@@ -330,16 +343,16 @@ impl<'a> Members<'a> {
     }
 
     /// The certificate that signed last: as the status says, else as the agencies' certificates do.
-    fn signed_last<'c>(
+    fn last_issuer<'c>(
         &self,
         ctx: &Context<'_>,
         consortium: &ValidatedConsortium,
         trusted: &'c [Certificate],
     ) -> Option<&'c Certificate> {
         let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
-        let told = facts.and_then(|facts| facts.fingerprint.as_ref());
-        let told = told.and_then(|told| trusted.iter().find(|it| it.facts.fingerprint == *told));
-        told.or_else(|| {
+        let stated = facts.and_then(|facts| facts.fingerprint.as_ref());
+        let stated = stated.and_then(|stated| trusted.iter().find(|it| it.facts.fingerprint == *stated));
+        stated.or_else(|| {
             let mut certificates = self.agencies.values().filter_map(|member| member.certificate.as_ref());
             let signed = |certificate: &Certificate| {
                 let mut trusted = trusted.iter();
@@ -352,12 +365,12 @@ impl<'a> Members<'a> {
 
 impl Member<'_> {
     const fn has_nodes(&self) -> bool {
-        !self.running.is_empty() || !self.elsewhere.is_empty()
+        !self.running.is_empty() || !self.external_nodes.is_empty()
     }
 }
 
 /// An agency's report on all its nodes, if signed by its key. Without that check, anyone who may write a manifest could forge it.
-fn told_trust(
+fn attested_trust(
     ctx: &Context<'_>,
     name: &AgencyName,
     agency: &Agency,
@@ -366,7 +379,7 @@ fn told_trust(
 ) -> Option<CertificateReport> {
     let trust = external.trust.as_ref()?;
     let known = ctx.facts(&ObjectRef::Agency(name.clone()));
-    let before = Before {
+    let before = Baseline {
         key: certificate.facts.key(),
         newest: known.and_then(|facts| facts.attestation.as_ref()),
     };
@@ -378,7 +391,7 @@ fn told_trust(
     })
 }
 
-fn silent(node: &NodeName, agency: &AgencyName) -> String {
+fn describe_missing_report(node: &NodeName, agency: &AgencyName) -> String {
     format!(
         "{node} of {agency} is silent: a new bundle of {agency} can speak for it, spec.trust.waivers can end the waiting"
     )

@@ -16,7 +16,7 @@ type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
 
 /// A signed hash of another agency of the group that is not this namespace's. Before any own node runs the group it is held;
 /// after that block 0 holds, and the difference is only told.
-pub(super) fn contradiction(
+pub(super) fn conflicting_hash(
     ctx: &Context<'_>,
     group: &ValidatedGroup,
     genesis: &GenesisDocument,
@@ -33,7 +33,7 @@ pub(super) fn contradiction(
     let document = other.document.as_deref().map(GenesisDocument::recorded);
     let is_other_chain = matches!(&document, Some(Ok(theirs)) if theirs.genesis.chain_id != genesis.genesis.chain_id);
     let fields = match document {
-        Some(Ok(document)) => genesis.compared("here", &document.genesis, agency),
+        Some(Ok(document)) => genesis.describe_differences("here", &document.genesis, agency),
         _ => None,
     };
     let fields = fields.map_or_else(
@@ -54,7 +54,7 @@ pub(super) fn contradiction(
     let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
     match runs(ctx, group) {
         true => Ok(Some(obstacle)),
-        false => Err(Hold::Wrong(obstacle)),
+        false => Err(Hold::Stalled(obstacle)),
     }
 }
 
@@ -72,17 +72,17 @@ pub(super) fn unconfirmed(
     };
     let external = group.sealers.iter().find(is_external).filter(|_| group.pin.is_none())?;
     let others = others(ctx, group);
-    let silent = others.iter().filter(|agency| signed(agencies, group, agency).is_none());
-    let silent: Vec<_> = silent.map(|agency| agency.as_str()).collect();
-    if !others.is_empty() && (silent.is_empty() || runs(ctx, group)) {
+    let unsigned = others.iter().filter(|agency| signed(agencies, group, agency).is_none());
+    let unsigned: Vec<_> = unsigned.map(|agency| agency.as_str()).collect();
+    if !others.is_empty() && (unsigned.is_empty() || runs(ctx, group)) {
         return None;
     }
-    let silent = match silent.is_empty() {
+    let unsigned = match unsigned.is_empty() {
         true => "the other agencies".to_owned(),
-        false => silent.join(", "),
+        false => unsigned.join(", "),
     };
     let text = format!(
-        "the genesis of Group {} has hash {}; Node {external} is another agency's: take the bundle with the signed hash of {silent}, or compare the hash with them and pin it in spec.genesis.hash",
+        "the genesis of Group {} has hash {}; Node {external} is another agency's: take the bundle with the signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(Obstacle::new(Reason::GenesisUnconfirmed, text))

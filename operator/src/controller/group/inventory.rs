@@ -23,13 +23,13 @@ pub(crate) fn groups_run(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId
         .into_iter()
         .flat_map(|process| &process.groups)
         .map(|group| group.id);
-    let told = ctx
+    let reported = ctx
         .observed
         .reports
         .get(node)
         .into_iter()
         .flat_map(|report| report.groups.keys().copied());
-    recorded.chain(told).chain(groups_written(ctx, node)).collect()
+    recorded.chain(reported).chain(groups_written(ctx, node)).collect()
 }
 
 /// The groups whose files a node has.

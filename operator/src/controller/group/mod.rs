@@ -7,5 +7,5 @@ mod settings;
 pub mod validate;
 
 pub(crate) use plan::has_another_genesis;
-pub use plan::{GroupFacts, Known, plan};
+pub use plan::{GroupDependencies, GroupFacts, plan};
 pub use validate::{ValidatedGroup, validate};

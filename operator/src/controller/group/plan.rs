@@ -8,18 +8,18 @@ use althing_types::{Address, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
-use super::confirm::{contradiction, unconfirmed};
+use super::confirm::{conflicting_hash, unconfirmed};
 use crate::controller::agency::AgencyFacts;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
-use crate::genesis::{self, GenesisDocument, Ingredients};
+use crate::genesis::{self, GenesisDocument, GenesisInputs};
 use crate::governance::{Entry, entries};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
 /// How far ahead of this clock the clock of whoever wrote a genesis may be.
-const AHEAD: SignedDuration = SignedDuration::from_mins(1);
+const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// A group whose genesis is known.
 #[derive(Clone, Debug, PartialEq)]
@@ -42,7 +42,7 @@ pub struct GroupFacts {
 
 /// The facts of the objects that a group refers to.
 #[derive(Clone, Copy, Debug)]
-pub struct Known<'a> {
+pub struct GroupDependencies<'a> {
     /// The consortiums.
     pub chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
     pub agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
@@ -53,7 +53,7 @@ pub struct Known<'a> {
 }
 
 /// Plans one group's genesis.
-pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outcome<GroupFacts> {
+pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<GroupFacts> {
     let rendered = render(&group, known, ctx);
     let recorded = ctx
         .observed
@@ -64,7 +64,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         Some(recorded) => (recorded, false),
         None => (GenesisDocument::of(rendered.clone()?)?, true),
     };
-    let latest = ctx.now.checked_add(AHEAD).unwrap_or(Timestamp::MAX);
+    let latest = ctx.now.checked_add(CLOCK_SKEW_MAX).unwrap_or(Timestamp::MAX);
     if is_new && group.genesis.timestamp.0 > latest {
         // No block follows one of the future.
         let found = group.genesis.timestamp.0;
@@ -81,12 +81,12 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
             "spec.genesis.hash: found {pin}, the genesis has {}; {difference}",
             genesis.hash
         );
-        return Err(Hold::wrong(Reason::GenesisHashDiffers, text));
+        return Err(Hold::stalled(Reason::GenesisHashDiffers, text));
     }
     if !is_new && !is_proven(ctx, &group, &genesis) {
         check_record(&group, &genesis, &rendered.clone().map_err(with_pin_advice)?)?;
     }
-    let contradiction = contradiction(ctx, &group, &genesis, known.agencies)?;
+    let conflicting_hash = conflicting_hash(ctx, &group, &genesis, known.agencies)?;
     let difference = match (is_new, &rendered) {
         (false, Ok(manifest)) => genesis.difference(manifest).map(|difference| {
             Obstacle::new(
@@ -96,14 +96,14 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &Known<'_>) -> Outc
         }),
         _ => None,
     };
-    let difference = difference.or(contradiction);
+    let difference = difference.or(conflicting_hash);
     let unconfirmed = unconfirmed(ctx, &group, &genesis, known.agencies);
     let agreed = ctx
         .manifests
         .groups
         .get(&group.name)
         .and_then(|object| object.spec.agreed.clone());
-    let (agreed, gone) = without_the_gone(ctx, &group.name, known, agreed);
+    let (agreed, gone) = without_deleted_nodes(ctx, &group.name, known, agreed);
     let (entries, lacking) = entries(agreed.as_ref(), known.nodes, known.accounts);
     Ok(GroupFacts {
         group,
@@ -137,12 +137,12 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
         record.difference(manifest).unwrap_or_default(),
         record.hash
     );
-    Err(Hold::wrong(Reason::GenesisRecordDiffers, text))
+    Err(Hold::stalled(Reason::GenesisRecordDiffers, text))
 }
 
 /// After a restore, a founder that was deleted long ago keeps the record from being compared.
 fn with_pin_advice(mut hold: Hold) -> Hold {
-    let (Hold::Pending(obstacle) | Hold::Wrong(obstacle)) = &mut hold;
+    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = &mut hold;
     obstacle.message += "; with spec.genesis.hash the recorded genesis is accepted without it";
     hold
 }
@@ -187,7 +187,7 @@ pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: 
     ctx.observed.files.get(&at).is_some_and(|found| *found != wanted)
 }
 
-fn render(group: &ValidatedGroup, known: &Known<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {
+fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {
     let consortium = ctx.manifests.consortiums.get(&group.consortium);
     let consortium = consortium.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", &group.consortium))?;
     for name in &group.members {
@@ -203,22 +203,22 @@ fn render(group: &ValidatedGroup, known: &Known<'_>, ctx: &Context<'_>) -> Outco
         return Err(Hold::not_ready("spec.consortium", "Consortium", &group.consortium));
     }
     let chain_id = u64::try_from(consortium.spec.chain_id).unwrap_or(0);
-    let ingredients = Ingredients {
+    let inputs = GenesisInputs {
         chain_id,
         cryptography: edition::declared(consortium),
         group_id: group.id,
         sealers: known.nodes,
         accounts: known.accounts,
     };
-    genesis::make(&group.genesis, &ingredients)
+    genesis::make(&group.genesis, &inputs)
 }
 
 /// Without the entries of Nodes that are to be free and have no manifest, where the chain has no member that is unknown here: whoever has left
 /// the group may be deleted.
-fn without_the_gone(
+fn without_deleted_nodes(
     ctx: &Context<'_>,
     name: &GroupName,
-    known: &Known<'_>,
+    known: &GroupDependencies<'_>,
     agreed: Option<Agreed>,
 ) -> (Option<Agreed>, Vec<String>) {
     let chain = ctx.observed.chains.get(name).map(|chain| &chain.governance);

@@ -38,11 +38,11 @@ pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
         ini.section(section);
         for (key, value) in entries {
             ini.text(key, value)
-                .map_err(|error| Hold::wrong(Reason::InvalidSpec, format!("spec.local.settings: {error}")))?;
+                .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.local.settings: {error}")))?;
         }
     }
     parse_group_config("spec.local.settings", &ini.finish())
-        .map_err(|error| Hold::wrong(Reason::InvalidSpec, error.to_string()))
+        .map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))
 }
 
 #[cfg(test)]
@@ -81,7 +81,7 @@ mod tests {
             ("tx_pool.", "1"),
         ] {
             let error = group_config(&settings(&[(key, value)])).unwrap_err();
-            assert!(matches!(error, Hold::Wrong(_)), "{key:?} = {value:?}");
+            assert!(matches!(error, Hold::Stalled(_)), "{key:?} = {value:?}");
         }
     }
 

@@ -136,7 +136,7 @@ fn check_consortium(
 fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
     let found = parse_recovery("spec.recovery", text);
-    let found = found.map_err(|error| Hold::wrong(Reason::InvalidSpec, error.to_string()))?;
+    let found = found.map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))?;
     match found.group == group {
         true => Ok(Some(found)),
         false => Err(Hold::field(
@@ -153,7 +153,7 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
     let wins = |other: &GroupName| (recorded(other), name) > (recorded(name), other);
-    let mut rivals = ctx
+    let mut preceding = ctx
         .manifests
         .groups
         .iter()
@@ -162,7 +162,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         other.spec.group_id == object.spec.group_id
             && (!recorded(name) || other.spec.consortium == object.spec.consortium)
     };
-    if let Some((other, _)) = rivals.clone().find(|(_, group)| is_same(group)) {
+    if let Some((other, _)) = preceding.clone().find(|(_, group)| is_same(group)) {
         return Err(Hold::field(
             "spec.groupId",
             format!("{}, which Group {other} has", object.spec.group_id),
@@ -178,7 +178,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         ));
     }
     let id = evm_chain_id(ctx, object).filter(|_| !recorded(name));
-    match rivals.find(|(_, group)| id.is_some() && evm_chain_id(ctx, group) == id) {
+    match preceding.find(|(_, group)| id.is_some() && evm_chain_id(ctx, group) == id) {
         None => Ok(()),
         Some((other, _)) => Err(Hold::field(
             "spec.genesis.evmChainId",

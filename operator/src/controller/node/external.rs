@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::plan::agency_of;
 use super::{NodeForm, ValidatedNode};
 use crate::controller::agency::AgencyFacts;
-use crate::controller::attestation::{self, Before, Statement};
+use crate::controller::attestation::{self, Baseline, Statement};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::AgencyName;
 use crate::pki::inspect;
@@ -13,13 +13,13 @@ use crate::status::{ObjectRef, Reason};
 
 /// A node as it counts.
 #[derive(Clone, Debug)]
-pub enum Accepted {
+pub enum Acceptance {
     /// As its manifest says.
     AsWritten(ValidatedNode),
     /// As its agency gave it last, and why its manifest is refused or cannot be judged.
-    AsKnown(ValidatedNode, Hold),
+    AsLastAccepted(ValidatedNode, Hold),
     /// Not at all: nothing of it was ever accepted.
-    No(Hold),
+    Rejected(Hold),
 }
 
 /// Local nodes are accepted as they are. An external node keeps its last accepted facts while its manifest is refused or cannot be
@@ -28,12 +28,12 @@ pub fn accept(
     ctx: &Context<'_>,
     node: ValidatedNode,
     agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
-) -> Accepted {
+) -> Acceptance {
     match check(ctx, &node, agencies) {
-        Ok(()) => Accepted::AsWritten(node),
-        Err(hold) => match known(ctx, node) {
-            Some(node) => Accepted::AsKnown(node, hold),
-            None => Accepted::No(hold),
+        Ok(()) => Acceptance::AsWritten(node),
+        Err(hold) => match last_accepted(ctx, node) {
+            Some(node) => Acceptance::AsLastAccepted(node, hold),
+            None => Acceptance::Rejected(hold),
         },
     }
 }
@@ -58,11 +58,11 @@ fn check(
         edition::check_certificate("spec.external.certificate", &certificate.facts, edition)?;
         inspect::verify_issued_by(&certificate.pem, &agency.certificate.pem).map_err(|error| {
             let text = format!("spec.external.certificate: not by Agency {}: {error}", node.agency);
-            Hold::wrong(Reason::CertificateInvalid, text)
+            Hold::stalled(Reason::CertificateInvalid, text)
         })?;
     }
     let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
-    let before = Before {
+    let before = Baseline {
         key: agency.certificate.facts.key(),
         newest: known.and_then(|facts| facts.attestation.as_ref()),
     };
@@ -78,14 +78,14 @@ fn check(
                 found.sequence,
                 node.agency
             );
-            Err(Hold::wrong(Reason::AttestationInvalid, text))
+            Err(Hold::stalled(Reason::AttestationInvalid, text))
         }
         _ => Ok(()),
     }
 }
 
 /// The node as its agency gave it last.
-fn known(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode> {
+fn last_accepted(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode> {
     let facts = ctx.facts(&ObjectRef::Node(node.name.clone()))?;
     let form = NodeForm::External {
         node_id: Some(facts.node_id?),

@@ -5,6 +5,6 @@ pub mod external;
 pub mod plan;
 pub mod validate;
 
-pub use external::{Accepted, accept};
+pub use external::{Acceptance, accept};
 pub use plan::{Listener, NodeFacts, OwnNode, identity, plan};
 pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

@@ -7,8 +7,8 @@ use althing_types::NodeId;
 
 use super::{NodeForm, OwnNodeSpec, ValidatedNode};
 use crate::controller::agency::{AgencyFacts, Orders};
-use crate::controller::certificate::{self, Certificate, Issuer, Wish};
-use crate::controller::key::{self, Evidence};
+use crate::controller::certificate::{self, Certificate, DesiredCertificate, Issuer};
+use crate::controller::key::{self, KeyEvidence};
 use crate::controller::{Context, Hold, Outcome, edition};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
@@ -61,7 +61,7 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
             let recorded = ctx
                 .facts(&ObjectRef::Node(node.name.clone()))
                 .and_then(|facts| facts.node_id);
-            let evidence = Evidence {
+            let evidence = KeyEvidence {
                 found: evidence(ctx, node),
                 recorded,
             };
@@ -125,7 +125,7 @@ pub fn plan(
             "spec.agency: Agency {} is somebody else's; its nodes need spec.external",
             node.agency
         );
-        return Err(Hold::wrong(Reason::InvalidSpec, text));
+        return Err(Hold::stalled(Reason::InvalidSpec, text));
     }
     let endpoint = ctx
         .placement
@@ -185,7 +185,7 @@ fn listener(
     let authority = authority.filter(|_| endpoint.rpc_security == RpcSecurity::Tls)?;
     let subject = Identity::Listener(node.name.clone());
     let edition = edition::of_agency(ctx, node.agency.as_str());
-    let key = key::identity(ctx, &subject, edition, &Evidence::default(), &mut orders.keys);
+    let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys);
     let issuer = Issuer {
         identity: Identity::ClientAuthority(node.agency.clone()),
         certificate: authority,
@@ -209,7 +209,7 @@ fn leaf(
     let name = subject.owner().to_owned();
     let others = endpoint.dns_names.iter().filter(|other| **other != name);
     let dns_names = iter::once(&name).chain(others).cloned().collect();
-    let wish = Wish {
+    let desired = DesiredCertificate {
         subject,
         public_key,
         issuer: issuer.identity.clone(),
@@ -224,5 +224,5 @@ fn leaf(
         validity: Role::Node.validity(),
         request: None,
     };
-    certificate::ensure(ctx, &wish, &mut orders.certificates)
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
 }

@@ -33,7 +33,7 @@ pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrd
 pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &AttestationOrder) -> Result<String, LocalError> {
     let what = format!("attest for {}", order.signer);
     let key = key(layout, namespace, &order.signer)?;
-    let record = order.carried_out(&key).map_err(|error| failed(&what, error))?;
+    let record = order.sign(&key).map_err(|error| failed(&what, error))?;
     Ok(record.to_text())
 }
 

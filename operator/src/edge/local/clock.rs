@@ -13,14 +13,14 @@ const JUMP_MIN: SignedDuration = SignedDuration::from_hours(1);
 /// Both clocks at one moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Reading {
+pub(super) struct ClockSnapshot {
     now: Timestamp,
     boot: String,
     /// Suspended time included (proc(5)).
     uptime_seconds: i64,
 }
 
-impl Reading {
+impl ClockSnapshot {
     /// None where the system does not tell.
     pub(super) fn take(now: Timestamp) -> Option<Self> {
         let uptime = fs::read_to_string("/proc/uptime").ok()?;
@@ -50,12 +50,12 @@ mod tests {
 
     #[test]
     fn jump_is_the_time_that_the_machine_has_not_lived_through() {
-        let at = |hours: i64, boot: &str, uptime_hours: i64| Reading {
+        let at = |hours: i64, boot: &str, uptime_hours: i64| ClockSnapshot {
             now: Timestamp::from_second(hours * 3600).unwrap(),
             boot: boot.to_owned(),
             uptime_seconds: uptime_hours * 3600,
         };
-        let jump = |later: Reading| later.jump_since(&at(100, "a", 1)).map(|it| it.as_hours());
+        let jump = |later: ClockSnapshot| later.jump_since(&at(100, "a", 1)).map(|it| it.as_hours());
         assert_eq!(jump(at(5100, "a", 5001)), None);
         assert_eq!(jump(at(5100, "a", 2)), Some(4999));
         assert_eq!(jump(at(5100, "b", 0)), None);

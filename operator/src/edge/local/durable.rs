@@ -171,7 +171,7 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>, LocalError> {
 
 /// Removes what an interrupted run left behind below a folder. Only for who holds the lock. The nodes' own data and logs
 /// are not entered.
-pub(super) fn sweep(folder: &Path) -> Result<(), LocalError> {
+pub(super) fn remove_temporaries(folder: &Path) -> Result<(), LocalError> {
     let listed = match fs::read_dir(folder) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(()),
         listed => listed.map_err(|e| LocalError::file("list", folder, e))?,
@@ -181,7 +181,7 @@ pub(super) fn sweep(folder: &Path) -> Result<(), LocalError> {
         let (name, path) = (entry.file_name(), entry.path());
         let is_folder = entry.file_type().is_ok_and(|kind| kind.is_dir());
         if is_folder && name != "data" && name != "log" {
-            sweep(&path)?;
+            remove_temporaries(&path)?;
         } else if !is_folder && name.to_string_lossy().starts_with(TEMPORARY) {
             remove(&path)?;
         }
@@ -235,7 +235,7 @@ mod tests {
             replace(&path(name), b"x", Mode::Private).unwrap();
         }
         assert_eq!(entries(&path("conf")).unwrap(), ["node.key"]);
-        sweep(folder.path()).unwrap();
+        remove_temporaries(folder.path()).unwrap();
         assert!(!path("conf/.new-1-0").exists() && path("conf/node.key").exists() && path("data/.new-1-0").exists());
     }
 

@@ -26,7 +26,7 @@ pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, Local
 }
 
 /// The public half of a key file; the error never holds any of it.
-pub(super) fn public_half(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, String> {
+pub(super) fn public_key(purpose: KeyPurpose, bytes: &[u8]) -> Result<PublicKey, String> {
     let text = std::str::from_utf8(bytes).map_err(|_| "it is not text".to_owned())?;
     PrivateKey::from_pem(purpose, text)
         .map(|key| key.public())
@@ -41,7 +41,7 @@ mod tests {
     fn no_two_keys_are_equal() {
         for kind in [KeyKind::P256, KeyKind::Secp256k1, KeyKind::Sm2, KeyKind::Sm2Account] {
             let (one, other) = (make("a key", kind).unwrap(), make("a key", kind).unwrap());
-            let half = |pem: &str| public_half(kind.purpose(), pem.as_bytes()).unwrap();
+            let half = |pem: &str| public_key(kind.purpose(), pem.as_bytes()).unwrap();
             assert_eq!(half(&one).kind(), kind);
             assert_ne!(half(&one), half(&other));
         }

@@ -45,7 +45,7 @@ use super::{Apply, Observe, Place, WriteStatus};
 use crate::governance::ChainView;
 use crate::manifest::Manifests;
 use crate::name::{GroupName, Namespace, NodeName};
-use crate::plan::report::Shown;
+use crate::plan::report::TlsReport;
 use crate::plan::{Observed, Placement, Ports, Step};
 use crate::status::ObjectStatus;
 use durable::Mode;
@@ -54,7 +54,7 @@ use supervise::{Children, Supervisor};
 /// The file name of the node's binary.
 pub const NODE_BINARY: &str = "althing-node";
 /// How often that list is looked at.
-const REAP_GLANCE: Duration = Duration::from_millis(20);
+const REAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Nodes of one machine meet on its loopback.
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -73,11 +73,11 @@ pub struct LocalSettings {
     /// Moves the first ports up, for a second consortium on one machine. Only of effect before the first node is placed.
     pub port_offset: u16,
     /// How long a start is watched for an early end.
-    pub start_patience: Duration,
+    pub start_timeout: Duration,
     /// How long a node may take to end before it is killed.
-    pub stop_patience: Duration,
+    pub stop_timeout: Duration,
     /// How long process 1 may take to remove ended nodes from the system's list of processes.
-    pub reap_patience: Duration,
+    pub reap_timeout: Duration,
 }
 
 impl LocalSettings {
@@ -87,16 +87,16 @@ impl LocalSettings {
             state: state.into(),
             node_binary: node_binary.into(),
             port_offset: 0,
-            start_patience: Duration::from_secs(10),
-            stop_patience: Duration::from_secs(30),
-            reap_patience: Duration::from_secs(30),
+            start_timeout: Duration::from_secs(10),
+            stop_timeout: Duration::from_secs(30),
+            reap_timeout: Duration::from_secs(30),
         }
     }
 }
 
 /// The result of [`LocalEdge::stop_all`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Stopped {
+pub struct StopReport {
     pub nodes: Vec<(Namespace, NodeName)>,
     /// Ended processes that process 1 still had not removed from the list of processes after a while: zombies, which hold
     /// neither memory nor ports.
@@ -105,11 +105,11 @@ pub struct Stopped {
 
 /// The reports of a namespace's running nodes.
 #[derive(Clone, Debug, Default)]
-pub struct Heard {
+pub struct LocalReports {
     /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The certificates that running nodes and their peers present to each other.
-    pub shown: BTreeMap<NodeName, Shown>,
+    pub tls: BTreeMap<NodeName, TlsReport>,
 }
 
 /// The local edge. It holds the lock of its state directory.
@@ -118,8 +118,8 @@ pub struct LocalEdge {
     supervisor: Supervisor,
     first: Ports,
     children: Children,
-    reap_patience: Duration,
-    heard: BTreeMap<Namespace, Heard>,
+    reap_timeout: Duration,
+    reports: BTreeMap<Namespace, LocalReports>,
     _lock: lock::Lock,
 }
 
@@ -128,13 +128,13 @@ impl LocalEdge {
     pub fn open(settings: LocalSettings) -> Result<Self, LocalError> {
         let layout = Layout::new(settings.state);
         let lock = lock::Lock::take(&layout)?;
-        durable::sweep(layout.root())?;
+        durable::remove_temporaries(layout.root())?;
         let supervisor = Supervisor {
             layout,
             binary: settings.node_binary,
             listen: LOOPBACK,
-            start_patience: settings.start_patience,
-            stop_patience: settings.stop_patience,
+            start_timeout: settings.start_timeout,
+            stop_timeout: settings.stop_timeout,
         };
         let first = ports::first_ports(settings.port_offset).ok_or(LocalError::PortOffset {
             found: settings.port_offset,
@@ -143,8 +143,8 @@ impl LocalEdge {
             supervisor,
             first,
             children: Children::new(),
-            reap_patience: settings.reap_patience,
-            heard: BTreeMap::new(),
+            reap_timeout: settings.reap_timeout,
+            reports: BTreeMap::new(),
             _lock: lock,
         })
     }
@@ -155,25 +155,25 @@ impl LocalEdge {
     }
 
     /// Takes in what own nodes of a namespace said: the next observation has it. This edge asks nobody itself.
-    pub fn hear(&mut self, namespace: &Namespace, heard: Heard) {
-        self.heard.insert(namespace.clone(), heard);
+    pub fn set_reports(&mut self, namespace: &Namespace, reports: LocalReports) {
+        self.reports.insert(namespace.clone(), reports);
     }
 
     /// How far the clock has jumped since [`Self::trust_clock`]; negative is back.
     pub fn clock_jump(&self, now: Timestamp) -> Result<Option<SignedDuration>, LocalError> {
-        let trusted: Option<clock::Reading> = durable::read_json(&self.layout().clock())?;
-        Ok(trusted.and_then(|trusted| clock::Reading::take(now)?.jump_since(&trusted)))
+        let trusted: Option<clock::ClockSnapshot> = durable::read_json(&self.layout().clock())?;
+        Ok(trusted.and_then(|trusted| clock::ClockSnapshot::take(now)?.jump_since(&trusted)))
     }
 
     /// Records the clock as right.
     pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
         let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
-        clock::Reading::take(now).map_or(Ok(()), write)
+        clock::ClockSnapshot::take(now).map_or(Ok(()), write)
     }
 
     /// Stops every node of the state directory, all at the same time; keys, files and data stay. Returns when the system
     /// lists none of their processes any more.
-    pub fn stop_all(&mut self) -> Result<Stopped, LocalError> {
+    pub fn stop_all(&mut self) -> Result<StopReport, LocalError> {
         let view = LocalView::new(self.layout().root());
         let nodes: Vec<_> = view
             .nodes()?
@@ -193,7 +193,7 @@ impl LocalEdge {
                 .collect::<Result<Vec<_>, _>>()
         })?;
         let unreaped = self.wait_until_unlisted(ended.into_iter().flatten().collect());
-        Ok(Stopped { nodes, unreaped })
+        Ok(StopReport { nodes, unreaped })
     }
 
     /// Waits until these exited processes are reaped, and returns those still listed at the timeout. A node outlives the run that started
@@ -201,16 +201,16 @@ impl LocalEdge {
     fn wait_until_unlisted(&mut self, mut ended: Vec<ProcessId>) -> Vec<u32> {
         let started = Instant::now();
         loop {
-            self.wait_for_the_dead();
+            self.reap_children();
             ended.retain(ProcessId::is_listed);
-            if ended.is_empty() || started.elapsed() >= self.reap_patience {
+            if ended.is_empty() || started.elapsed() >= self.reap_timeout {
                 return ended.into_iter().map(|id| id.pid).collect();
             }
-            std::thread::sleep(REAP_GLANCE);
+            std::thread::sleep(REAP_POLL_INTERVAL);
         }
     }
 
-    fn wait_for_the_dead(&mut self) {
+    fn reap_children(&mut self) {
         self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
     }
 }
@@ -219,11 +219,11 @@ impl Observe for LocalEdge {
     type Error = LocalError;
 
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, LocalError> {
-        self.wait_for_the_dead();
-        let Heard { chains, shown } = self.heard.get(namespace).cloned().unwrap_or_default();
+        self.reap_children();
+        let LocalReports { chains, tls } = self.reports.get(namespace).cloned().unwrap_or_default();
         Ok(Observed {
             chains,
-            shown,
+            tls,
             ..observe::observe(&self.supervisor, namespace)?
         })
     }

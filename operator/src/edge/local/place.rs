@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv6Addr};
 use althing_crds::v1alpha1::Node;
 
 use super::layout::Layout;
-use super::ports::{Placed, PortWishes, Wishes};
+use super::ports::{PortAllocation, PortRequest, PortRequests};
 use super::process::port::is_free;
 use super::{LOOPBACK, LocalError, durable};
 use crate::edge::local::durable::Mode;
@@ -20,14 +20,14 @@ pub(super) fn place(
     all: &Manifests,
     namespace: &Namespace,
 ) -> Result<Placement, LocalError> {
-    let wishes = wishes(all);
+    let requests = requests(all);
     let path = layout.placement();
-    let mut placed: Placed = durable::read_json(&path)?.unwrap_or_default();
-    let before = placed.clone();
-    placed.take_steps(&wishes, first, |port| !is_free(LOOPBACK, port))?;
-    let ports = placed.all(&wishes)?;
-    if placed != before {
-        durable::write_json(&path, &placed, Mode::Public)?;
+    let mut allocation: PortAllocation = durable::read_json(&path)?.unwrap_or_default();
+    let before = allocation.clone();
+    allocation.allocate(&requests, first, |port| !is_free(LOOPBACK, port))?;
+    let ports = allocation.all(&requests)?;
+    if allocation != before {
+        durable::write_json(&path, &allocation, Mode::Public)?;
     }
     let own = ports.into_iter().filter(|((of, _), _)| of == namespace);
     let listen = |node: &NodeName| {
@@ -55,15 +55,15 @@ fn endpoint(listen: IpAddr, ports: Ports) -> Endpoint {
 }
 
 /// The own nodes of all namespaces, and the ports their manifests name.
-fn wishes(all: &Manifests) -> Wishes {
+fn requests(all: &Manifests) -> PortRequests {
     let own = all.namespaces.values().flat_map(|manifests| {
         let nodes = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
-        nodes.map(|(name, node)| ((manifests.namespace.clone(), name.clone()), wish(node)))
+        nodes.map(|(name, node)| ((manifests.namespace.clone(), name.clone()), request(node)))
     });
     own.collect()
 }
 
-fn wish(node: &Node) -> PortWishes {
+fn request(node: &Node) -> PortRequest {
     let spec = &node.spec;
     let ports = [
         spec.p2p.as_ref().and_then(|p2p| p2p.port),
@@ -72,5 +72,5 @@ fn wish(node: &Node) -> PortWishes {
         spec.metrics.as_ref().and_then(|listener| listener.port),
     ];
     // The schema holds ports to 1 to 65535 already.
-    PortWishes(ports.map(|port| port.and_then(|number| u16::try_from(number).ok())))
+    PortRequest(ports.map(|port| port.and_then(|number| u16::try_from(number).ok())))
 }

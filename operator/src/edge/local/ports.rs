@@ -15,7 +15,7 @@ const STEPS_MAX: u16 = 900;
 /// names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(super) struct Placed {
+pub(super) struct PortAllocation {
     /// The ports of step 0; none until the first node is placed.
     pub first: Option<Ports>,
     /// The steps taken. A node that is gone keeps its step, because its folder stays as well.
@@ -24,34 +24,34 @@ pub(super) struct Placed {
 
 /// The ports that a node's manifest requests: p2p, channel, rpc, metrics.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct PortWishes(pub [Option<u16>; 4]);
+pub(super) struct PortRequest(pub [Option<u16>; 4]);
 
 /// The nodes of all namespaces and what their manifests ask for.
-pub(super) type Wishes = BTreeMap<(Namespace, NodeName), PortWishes>;
+pub(super) type PortRequests = BTreeMap<(Namespace, NodeName), PortRequest>;
 
-impl Placed {
+impl PortAllocation {
     /// Gives every node without a step the lowest one whose ports nobody else has. With an offset, ports that `is_in_use` are passed over too:
     /// the RPC ports of one offset are the metrics ports of another.
-    pub(super) fn take_steps(
+    pub(super) fn allocate(
         &mut self,
-        wishes: &Wishes,
+        requests: &PortRequests,
         first: Ports,
         is_in_use: impl Fn(u16) -> bool,
     ) -> Result<(), LocalError> {
         let first = *self.first.get_or_insert(first);
-        let named: BTreeSet<u16> = wishes.values().flat_map(|wish| wish.0).flatten().collect();
-        for ((namespace, node), wish) in wishes {
+        let named: BTreeSet<u16> = requests.values().flat_map(|request| request.0).flatten().collect();
+        for ((namespace, node), request) in requests {
             if self.step_of(namespace, node).is_some() {
                 continue;
             }
             let taken: BTreeSet<u16> = self.steps.values().flat_map(BTreeMap::values).copied().collect();
             let is_free = |step: &u16| {
-                let given = ports_at(first, *step, PortWishes::default()).map(|ports| ports.all());
+                let given = ports_at(first, *step, PortRequest::default()).map(|ports| ports.all());
                 let is_anothers = |port: &u16| named.contains(port) || (first != Ports::FIRST && is_in_use(*port));
-                let mut ports = given.iter().flatten().zip(wish.0);
+                let mut ports = given.iter().flatten().zip(request.0);
                 !taken.contains(step)
                     && given.is_some()
-                    && !ports.any(|(port, wished)| wished.is_none() && is_anothers(port))
+                    && !ports.any(|(port, requested)| requested.is_none() && is_anothers(port))
             };
             let step = (0..STEPS_MAX).find(is_free).ok_or_else(|| LocalError::NoPortsLeft {
                 namespace: namespace.clone(),
@@ -71,16 +71,16 @@ impl Placed {
     }
 
     /// The ports of a placed node.
-    pub(super) fn ports_of(&self, namespace: &Namespace, node: &NodeName, wish: PortWishes) -> Option<Ports> {
-        ports_at(self.first?, self.step_of(namespace, node)?, wish)
+    pub(super) fn ports_of(&self, namespace: &Namespace, node: &NodeName, request: PortRequest) -> Option<Ports> {
+        ports_at(self.first?, self.step_of(namespace, node)?, request)
     }
 
     /// The ports of all nodes; two that want the same are refused.
-    pub(super) fn all(&self, wishes: &Wishes) -> Result<BTreeMap<(Namespace, NodeName), Ports>, LocalError> {
+    pub(super) fn all(&self, requests: &PortRequests) -> Result<BTreeMap<(Namespace, NodeName), Ports>, LocalError> {
         let mut ports = BTreeMap::new();
         let mut owners: BTreeMap<u16, String> = BTreeMap::new();
-        for ((namespace, node), wish) in wishes {
-            let Some(found) = self.ports_of(namespace, node, *wish) else {
+        for ((namespace, node), request) in requests {
+            let Some(found) = self.ports_of(namespace, node, *request) else {
                 continue;
             };
             let name = format!("{namespace}/{node}");
@@ -99,9 +99,9 @@ impl Placed {
     }
 }
 
-fn ports_at(first: Ports, step: u16, wish: PortWishes) -> Option<Ports> {
-    let [p2p, channel, rpc, metrics] = wish.0;
-    let port = |wished: Option<u16>, first: u16| wished.or_else(|| first.checked_add(step));
+fn ports_at(first: Ports, step: u16, request: PortRequest) -> Option<Ports> {
+    let [p2p, channel, rpc, metrics] = request.0;
+    let port = |requested: Option<u16>, first: u16| requested.or_else(|| first.checked_add(step));
     Some(Ports {
         p2p: port(p2p, first.p2p)?,
         channel: port(channel, first.channel)?,
@@ -112,77 +112,85 @@ fn ports_at(first: Ports, step: u16, wish: PortWishes) -> Option<Ports> {
 
 /// The first ports of a machine, moved up; none beyond the last port.
 pub(super) fn first_ports(offset: u16) -> Option<Ports> {
-    ports_at(Ports::FIRST, offset, PortWishes::default())
+    ports_at(Ports::FIRST, offset, PortRequest::default())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn wishes(nodes: &[(&str, [Option<u16>; 4])]) -> Wishes {
+    fn requests(nodes: &[(&str, [Option<u16>; 4])]) -> PortRequests {
         let namespace = Namespace::new("trade").unwrap();
         let key = |name: &str| (namespace.clone(), NodeName::new(name).unwrap());
         nodes
             .iter()
-            .map(|(name, wish)| (key(name), PortWishes(*wish)))
+            .map(|(name, request)| (key(name), PortRequest(*request)))
             .collect()
     }
 
-    fn rpc_ports(placed: &mut Placed, wishes: &Wishes) -> Vec<u16> {
-        placed.take_steps(wishes, Ports::FIRST, |_| false).unwrap();
-        placed.all(wishes).unwrap().values().map(|ports| ports.rpc).collect()
+    fn rpc_ports(allocation: &mut PortAllocation, requests: &PortRequests) -> Vec<u16> {
+        allocation.allocate(requests, Ports::FIRST, |_| false).unwrap();
+        allocation
+            .all(requests)
+            .unwrap()
+            .values()
+            .map(|ports| ports.rpc)
+            .collect()
     }
 
     #[test]
     fn every_node_takes_one_port_more_and_a_place_taken_stays() {
-        let mut placed = Placed::default();
+        let mut allocation = PortAllocation::default();
         assert_eq!(
-            rpc_ports(&mut placed, &wishes(&[("b", [None; 4]), ("c", [None; 4])])),
+            rpc_ports(&mut allocation, &requests(&[("b", [None; 4]), ("c", [None; 4])])),
             [8545, 8546]
         );
         assert_eq!(
-            rpc_ports(&mut placed, &wishes(&[("a", [None; 4]), ("c", [None; 4])])),
+            rpc_ports(&mut allocation, &requests(&[("a", [None; 4]), ("c", [None; 4])])),
             [8547, 8546]
         );
     }
 
     #[test]
     fn a_port_a_manifest_names_is_left_to_it() {
-        let mut placed = Placed::default();
-        let wished = wishes(&[("a", [None; 4]), ("b", [None, None, Some(8545), None])]);
-        assert_eq!(rpc_ports(&mut placed, &wished), [8546, 8545]);
+        let mut allocation = PortAllocation::default();
+        let requested = requests(&[("a", [None; 4]), ("b", [None, None, Some(8545), None])]);
+        assert_eq!(rpc_ports(&mut allocation, &requested), [8546, 8545]);
     }
 
     #[test]
     fn two_nodes_that_name_one_port_are_refused_by_name() {
-        let mut placed = Placed::default();
-        let wished = wishes(&[
+        let mut allocation = PortAllocation::default();
+        let requested = requests(&[
             ("a", [None, None, Some(9000), None]),
             ("b", [None, None, Some(9000), None]),
         ]);
-        placed.take_steps(&wished, Ports::FIRST, |_| false).unwrap();
-        let error = placed.all(&wished).unwrap_err().to_string();
+        allocation.allocate(&requested, Ports::FIRST, |_| false).unwrap();
+        let error = allocation.all(&requested).unwrap_err().to_string();
         assert!(error.contains("trade/a and trade/b both ask for port 9000"), "{error}");
     }
 
     #[test]
     fn offset_passes_over_the_ports_of_another_consortium() {
-        let (mut placed, wished) = (Placed::default(), wishes(&[("a", [None; 4]), ("b", [None; 4])]));
+        let (mut allocation, requested) = (
+            PortAllocation::default(),
+            requests(&[("a", [None; 4]), ("b", [None; 4])]),
+        );
         let metrics_of_the_first = |port| (9545..9549).contains(&port);
-        placed
-            .take_steps(&wished, first_ports(1000).unwrap(), metrics_of_the_first)
+        allocation
+            .allocate(&requested, first_ports(1000).unwrap(), metrics_of_the_first)
             .unwrap();
-        assert_eq!(rpc_ports(&mut placed, &wished), [9549, 9550]);
+        assert_eq!(rpc_ports(&mut allocation, &requested), [9549, 9550]);
     }
 
     #[test]
     fn ports_end_at_the_last_port() {
         assert!(first_ports(40_000).is_none());
-        let mut placed = Placed::default();
+        let mut allocation = PortAllocation::default();
         let first = first_ports(35_234).unwrap();
-        let wished = wishes(&[("a", [None; 4]), ("b", [None; 4]), ("c", [None; 4])]);
+        let requested = requests(&[("a", [None; 4]), ("b", [None; 4]), ("c", [None; 4])]);
         assert!(matches!(
-            placed.take_steps(&wished, first, |_| false),
+            allocation.allocate(&requested, first, |_| false),
             Err(LocalError::NoPortsLeft { .. })
         ));
     }

@@ -16,7 +16,7 @@ use crate::plan::{ObservedProcess, Process, ProcessState};
 /// Lines of a node's output that an error repeats.
 const LAST_LINES: usize = 10;
 /// How often a starting node is looked at.
-const GLANCE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How nodes run.
 #[derive(Clone, Debug)]
@@ -25,9 +25,9 @@ pub(super) struct Supervisor {
     pub binary: PathBuf,
     pub listen: IpAddr,
     /// How long a start is watched for an early end.
-    pub start_patience: Duration,
+    pub start_timeout: Duration,
     /// How long a node may take to end before it is killed.
-    pub stop_patience: Duration,
+    pub stop_timeout: Duration,
 }
 
 /// The children of this run, so that the dead are waited for.
@@ -94,7 +94,7 @@ impl Supervisor {
             },
         );
         if let Err(error) = recorded {
-            stop::stop(&id, self.stop_patience);
+            stop::stop(&id, self.stop_timeout);
             return Err(error);
         }
         self.watch(process, child, children)
@@ -120,7 +120,7 @@ impl Supervisor {
     fn watch(&self, process: &Process, mut child: Child, children: &mut Children) -> Result<(), LocalError> {
         let started = Instant::now();
         let output = self.layout.output(&process.namespace, &process.node);
-        while started.elapsed() < self.start_patience {
+        while started.elapsed() < self.start_timeout {
             if let Ok(Some(status)) = child.try_wait() {
                 return Err(LocalError::EndedAtOnce {
                     node: process.node.clone(),
@@ -132,7 +132,7 @@ impl Supervisor {
             if health::is_listening(self.listen, process.ports.metrics) {
                 break;
             }
-            std::thread::sleep(GLANCE);
+            std::thread::sleep(POLL_INTERVAL);
         }
         children.push(child);
         Ok(())
@@ -169,7 +169,7 @@ impl Supervisor {
         };
         let process = self.live(&record);
         if let Some(id) = &process
-            && !stop::stop(id, self.stop_patience)
+            && !stop::stop(id, self.stop_timeout)
         {
             return Err(LocalError::WillNotEnd {
                 node: node.clone(),

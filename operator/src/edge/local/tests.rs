@@ -33,12 +33,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
 http.server.HTTPServer(("127.0.0.1", config.getint("metrics", "listen_port")), Handler).serve_forever()
 "#;
 
-struct House {
+struct Fixture {
     folder: tempfile::TempDir,
     namespace: Namespace,
 }
 
-impl House {
+impl Fixture {
     fn new() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let binary = folder.path().join(NODE_BINARY);
@@ -57,7 +57,7 @@ impl House {
     fn settings(&self) -> LocalSettings {
         LocalSettings {
             // Processes started by an earlier edge are children of the test, which never reaps them.
-            reap_patience: Duration::ZERO,
+            reap_timeout: Duration::ZERO,
             ..LocalSettings::new(self.state(), self.folder.path().join(NODE_BINARY))
         }
     }
@@ -107,7 +107,7 @@ impl House {
     }
 }
 
-impl Drop for House {
+impl Drop for Fixture {
     fn drop(&mut self) {
         if let Ok(mut edge) = LocalEdge::open(self.settings()) {
             let _ = edge.stop_all();
@@ -159,20 +159,20 @@ fn mode(path: &Path) -> u32 {
 
 #[test]
 fn rule_1_keys_are_made_once_and_observed_as_public_keys() {
-    let house = House::new();
-    let mut edge = house.edge();
-    house.apply(&mut edge, &key_step()).unwrap();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
+    fixture.apply(&mut edge, &key_step()).unwrap();
     let identity = Identity::Node(node());
-    let path = edge.layout().key(&house.namespace, &identity);
+    let path = edge.layout().key(&fixture.namespace, &identity);
     let pem = fs::read_to_string(&path).unwrap();
-    house.apply(&mut edge, &key_step()).unwrap();
+    fixture.apply(&mut edge, &key_step()).unwrap();
     assert_eq!(
         fs::read_to_string(&path).unwrap(),
         pem,
         "the second step leaves the first key"
     );
     assert_eq!(mode(&path), 0o600);
-    let observed = edge.observe(&house.namespace).unwrap();
+    let observed = edge.observe(&fixture.namespace).unwrap();
     let key = &observed.identities.get(&identity).unwrap().key;
     assert!(matches!(key, KeyState::Present(PublicKey::Identity(..))));
     assert!(
@@ -183,13 +183,13 @@ fn rule_1_keys_are_made_once_and_observed_as_public_keys() {
 
 #[test]
 fn a_broken_key_is_seen_and_never_replaced() {
-    let house = House::new();
-    let mut edge = house.edge();
-    house.apply(&mut edge, &key_step()).unwrap();
-    let path = edge.layout().key(&house.namespace, &Identity::Node(node()));
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
+    fixture.apply(&mut edge, &key_step()).unwrap();
+    let path = edge.layout().key(&fixture.namespace, &Identity::Node(node()));
     fs::write(&path, "damaged").unwrap();
-    house.apply(&mut edge, &key_step()).unwrap();
-    let observed = edge.observe(&house.namespace).unwrap();
+    fixture.apply(&mut edge, &key_step()).unwrap();
+    let observed = edge.observe(&fixture.namespace).unwrap();
     assert!(matches!(
         observed.identities.get(&Identity::Node(node())).unwrap().key,
         KeyState::Unreadable(_)
@@ -199,31 +199,31 @@ fn a_broken_key_is_seen_and_never_replaced() {
 
 #[test]
 fn files_are_observed_as_they_were_written() {
-    let house = House::new();
-    let mut edge = house.edge();
-    house.apply(&mut edge, &key_step()).unwrap();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
+    fixture.apply(&mut edge, &key_step()).unwrap();
     let text = file("conf/group.1.genesis", FileContent::Text("[group]\nid=1\n".to_owned()));
     let key = file("conf/node.key", FileContent::PrivateKey(Identity::Node(node())));
     for wanted in [&text, &key] {
-        house.apply(&mut edge, &Step::WriteFile((*wanted).clone())).unwrap();
+        fixture.apply(&mut edge, &Step::WriteFile((*wanted).clone())).unwrap();
     }
-    let observed = edge.observe(&house.namespace).unwrap();
+    let observed = edge.observe(&fixture.namespace).unwrap();
     assert!(text.is_at_rest(observed.files.get(&text.at)) && key.is_at_rest(observed.files.get(&key.at)));
-    let folder = edge.layout().node(&house.namespace, &node());
+    let folder = edge.layout().node(&fixture.namespace, &node());
     assert_eq!(mode(&folder.join("conf/node.key")), 0o600);
 
     // A key that others may read is written again, and so is an edited text.
     fs::set_permissions(folder.join("conf/node.key"), fs::Permissions::from_mode(0o644)).unwrap();
     fs::write(folder.join("conf/group.1.genesis"), "[group]\nid=2\n").unwrap();
-    let observed = edge.observe(&house.namespace).unwrap();
+    let observed = edge.observe(&fixture.namespace).unwrap();
     assert_eq!(observed.files.get(&key.at), Some(&ObservedFile::Other));
     assert!(!text.is_at_rest(observed.files.get(&text.at)));
 }
 
 #[test]
 fn a_recorded_genesis_never_changes() {
-    let house = House::new();
-    let mut edge = house.edge();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
     let record = |document: &str| {
         let (group, document) = (GroupName::new("group-1").unwrap(), document.to_owned());
         Step::RecordGenesis(GenesisRecord {
@@ -233,12 +233,12 @@ fn a_recorded_genesis_never_changes() {
             document,
         })
     };
-    house.apply(&mut edge, &record("{}")).unwrap();
-    house.apply(&mut edge, &record("{}")).unwrap();
-    let refused = house.apply(&mut edge, &record("{1}")).unwrap_err();
+    fixture.apply(&mut edge, &record("{}")).unwrap();
+    fixture.apply(&mut edge, &record("{}")).unwrap();
+    let refused = fixture.apply(&mut edge, &record("{1}")).unwrap_err();
     assert!(matches!(refused, LocalError::GenesisRecorded { .. }), "{refused}");
     assert_eq!(
-        edge.observe(&house.namespace)
+        edge.observe(&fixture.namespace)
             .unwrap()
             .genesis
             .into_values()
@@ -249,25 +249,25 @@ fn a_recorded_genesis_never_changes() {
 
 #[test]
 fn a_node_runs_detached_is_found_again_and_stops() {
-    let house = House::new();
-    let process = house.process();
-    let mut edge = house.edge();
-    house.start(&mut edge, &process).unwrap();
+    let fixture = Fixture::new();
+    let process = fixture.process();
+    let mut edge = fixture.edge();
+    fixture.start(&mut edge, &process).unwrap();
     until("ready", || {
-        state_of(&mut edge, &house.namespace) == Some(ProcessState::Ready)
+        state_of(&mut edge, &fixture.namespace) == Some(ProcessState::Ready)
     });
-    let pid = house.pid().unwrap();
+    let pid = fixture.pid().unwrap();
     drop(edge);
 
     // Another run finds it, and starting it again changes nothing.
-    let mut edge = house.edge();
-    house.apply(&mut edge, &Step::StartProcess(process.clone())).unwrap();
-    assert_eq!(house.pid(), Some(pid));
-    house.apply(&mut edge, &Step::RestartProcess(process)).unwrap();
-    assert!(house.pid().is_some_and(|now| now != pid), "restarted");
-    house.apply(&mut edge, &Step::StopProcess(node())).unwrap();
-    assert_eq!((house.pid(), state_of(&mut edge, &house.namespace)), (None, None));
-    let observed = edge.observe(&house.namespace).unwrap();
+    let mut edge = fixture.edge();
+    fixture.apply(&mut edge, &Step::StartProcess(process.clone())).unwrap();
+    assert_eq!(fixture.pid(), Some(pid));
+    fixture.apply(&mut edge, &Step::RestartProcess(process)).unwrap();
+    assert!(fixture.pid().is_some_and(|now| now != pid), "restarted");
+    fixture.apply(&mut edge, &Step::StopProcess(node())).unwrap();
+    assert_eq!((fixture.pid(), state_of(&mut edge, &fixture.namespace)), (None, None));
+    let observed = edge.observe(&fixture.namespace).unwrap();
     assert!(
         observed.data.contains(&node()),
         "rule 2: data outlives the process and its manifest"
@@ -276,11 +276,11 @@ fn a_node_runs_detached_is_found_again_and_stops() {
 
 #[test]
 fn a_killed_node_is_seen_as_stopped_and_started_again() {
-    let house = House::new();
-    let process = house.process();
-    let mut edge = house.edge();
-    house.start(&mut edge, &process).unwrap();
-    let pid = house.pid().unwrap();
+    let fixture = Fixture::new();
+    let process = fixture.process();
+    let mut edge = fixture.edge();
+    fixture.start(&mut edge, &process).unwrap();
+    let pid = fixture.pid().unwrap();
     let id = ProcessId::of(pid).unwrap();
     rustix::process::kill_process(
         rustix::process::Pid::from_raw(pid.cast_signed()).unwrap(),
@@ -288,36 +288,36 @@ fn a_killed_node_is_seen_as_stopped_and_started_again() {
     )
     .unwrap();
     until("dead", || !id.is_alive());
-    assert_eq!(state_of(&mut edge, &house.namespace), Some(ProcessState::Stopped));
-    house.apply(&mut edge, &Step::StartProcess(process)).unwrap();
-    assert!(house.pid().is_some_and(|now| now != pid));
+    assert_eq!(state_of(&mut edge, &fixture.namespace), Some(ProcessState::Stopped));
+    fixture.apply(&mut edge, &Step::StartProcess(process)).unwrap();
+    assert!(fixture.pid().is_some_and(|now| now != pid));
 }
 
 #[test]
 fn a_process_nobody_recorded_is_found_by_its_folder() {
-    let house = House::new();
-    let process = house.process();
-    let mut edge = house.edge();
-    house.start(&mut edge, &process).unwrap();
-    let pid = house.pid().unwrap();
+    let fixture = Fixture::new();
+    let process = fixture.process();
+    let mut edge = fixture.edge();
+    fixture.start(&mut edge, &process).unwrap();
+    let pid = fixture.pid().unwrap();
     // A run that died between the start and its record leaves a record without an id.
     let half = record::ProcessRecord {
         process: process.clone(),
         id: None,
     };
     record::write(edge.layout(), &half).unwrap();
-    assert_eq!(house.pid(), Some(pid));
-    house.apply(&mut edge, &Step::StartProcess(process)).unwrap();
-    assert_eq!(house.pid(), Some(pid), "no second one is started");
+    assert_eq!(fixture.pid(), Some(pid));
+    fixture.apply(&mut edge, &Step::StartProcess(process)).unwrap();
+    assert_eq!(fixture.pid(), Some(pid), "no second one is started");
 }
 
 #[test]
 fn a_taken_port_is_found_before_the_start() {
-    let house = House::new();
-    let mut process = house.process();
+    let fixture = Fixture::new();
+    let mut process = fixture.process();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     process.ports.rpc = listener.local_addr().unwrap().port();
-    let error = house.start(&mut house.edge(), &process).unwrap_err().to_string();
+    let error = fixture.start(&mut fixture.edge(), &process).unwrap_err().to_string();
     let expected = format!(
         "node-0: the rpc port {} is taken by process {} (",
         process.ports.rpc,
@@ -327,19 +327,19 @@ fn a_taken_port_is_found_before_the_start() {
         error.starts_with(&expected) && error.contains("spec.rpc.port"),
         "{error}"
     );
-    assert_eq!(house.pid(), None);
+    assert_eq!(fixture.pid(), None);
 }
 
 #[test]
 fn a_node_that_ends_at_once_is_reported_with_its_last_words() {
-    let house = House::new();
-    let mut edge = house.edge();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
     let text = FileContent::Text("[metrics]\nlisten_port=none\n".to_owned());
-    house
+    fixture
         .apply(&mut edge, &Step::WriteFile(file("config.ini", text)))
         .unwrap();
-    let error = house
-        .apply(&mut edge, &Step::StartProcess(house.process()))
+    let error = fixture
+        .apply(&mut edge, &Step::StartProcess(fixture.process()))
         .unwrap_err()
         .to_string();
     assert!(
@@ -351,10 +351,10 @@ fn a_node_that_ends_at_once_is_reported_with_its_last_words() {
 
 #[test]
 fn a_missing_binary_says_how_to_name_it() {
-    let house = House::new();
-    fs::remove_file(house.folder.path().join(NODE_BINARY)).unwrap();
-    let error = house
-        .start(&mut house.edge(), &house.process())
+    let fixture = Fixture::new();
+    fs::remove_file(fixture.folder.path().join(NODE_BINARY)).unwrap();
+    let error = fixture
+        .start(&mut fixture.edge(), &fixture.process())
         .unwrap_err()
         .to_string();
     assert!(error.contains("--node-binary"), "{error}");
@@ -362,38 +362,38 @@ fn a_missing_binary_says_how_to_name_it() {
 
 #[test]
 fn stop_all_leaves_no_process_and_every_file() {
-    let house = House::new();
-    let mut edge = house.edge();
-    house.start(&mut edge, &house.process()).unwrap();
-    let id = ProcessId::of(house.pid().unwrap()).unwrap();
-    assert_eq!(edge.stop_all().unwrap().nodes, [(house.namespace.clone(), node())]);
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
+    fixture.start(&mut edge, &fixture.process()).unwrap();
+    let id = ProcessId::of(fixture.pid().unwrap()).unwrap();
+    assert_eq!(edge.stop_all().unwrap().nodes, [(fixture.namespace.clone(), node())]);
     assert!(!id.is_alive());
     assert!(
         edge.layout()
-            .node(&house.namespace, &node())
+            .node(&fixture.namespace, &node())
             .join("config.ini")
             .is_file()
     );
-    assert_eq!(edge.stop_all().unwrap(), Stopped::default());
+    assert_eq!(edge.stop_all().unwrap(), StopReport::default());
 }
 
 #[test]
 fn stop_all_waits_for_reaping_or_names_unreaped_processes() {
-    let house = House::new();
+    let fixture = Fixture::new();
     let start = || {
         // Dropping the edge that started a node leaves the node a child of this test, which plays process 1.
-        house.start(&mut house.edge(), &house.process()).unwrap();
-        ProcessId::of(house.pid().unwrap()).unwrap()
+        fixture.start(&mut fixture.edge(), &fixture.process()).unwrap();
+        ProcessId::of(fixture.pid().unwrap()).unwrap()
     };
     let unnoticed = start();
-    assert_eq!(house.edge().stop_all().unwrap().unreaped, [unnoticed.pid]);
+    assert_eq!(fixture.edge().stop_all().unwrap().unreaped, [unnoticed.pid]);
 
     let id = start();
     let pid = rustix::process::Pid::from_raw(i32::try_from(id.pid).unwrap());
     let parent = std::thread::spawn(move || rustix::process::waitpid(pid, rustix::process::WaitOptions::empty()));
     let settings = LocalSettings {
-        reap_patience: Duration::from_secs(20),
-        ..house.settings()
+        reap_timeout: Duration::from_secs(20),
+        ..fixture.settings()
     };
     let stopped = LocalEdge::open(settings).unwrap().stop_all().unwrap();
     assert!(stopped.unreaped.is_empty() && !id.is_listed());
@@ -402,26 +402,26 @@ fn stop_all_waits_for_reaping_or_names_unreaped_processes() {
 
 #[test]
 fn leftovers_of_an_interrupted_run_are_cleared_and_not_observed() {
-    let house = House::new();
-    let edge = house.edge();
-    let folder = edge.layout().node(&house.namespace, &node()).join("conf");
+    let fixture = Fixture::new();
+    let edge = fixture.edge();
+    let folder = edge.layout().node(&fixture.namespace, &node()).join("conf");
     drop(edge);
     fs::create_dir_all(&folder).unwrap();
     fs::write(folder.join(".new-1-0"), "half").unwrap();
-    let mut edge = house.edge();
+    let mut edge = fixture.edge();
     assert!(!folder.join(".new-1-0").exists());
-    assert!(edge.observe(&house.namespace).unwrap().files.is_empty());
+    assert!(edge.observe(&fixture.namespace).unwrap().files.is_empty());
 }
 
 #[test]
 fn write_fails_cleanly_when_folder_is_unwritable() {
-    let house = House::new();
-    let mut edge = house.edge();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
     // A file stands where a folder should be: as good as a read-only folder, also for a superuser.
-    fs::create_dir_all(edge.layout().namespace(&house.namespace)).unwrap();
-    fs::write(edge.layout().nodes(&house.namespace), "").unwrap();
+    fs::create_dir_all(edge.layout().namespace(&fixture.namespace)).unwrap();
+    fs::write(edge.layout().nodes(&fixture.namespace), "").unwrap();
     let text = FileContent::Text(String::new());
-    let error = house
+    let error = fixture
         .apply(&mut edge, &Step::WriteFile(file("config.ini", text)))
         .unwrap_err()
         .to_string();
@@ -433,11 +433,11 @@ fn write_fails_cleanly_when_folder_is_unwritable() {
 
 #[test]
 fn statuses_are_written_only_when_they_differ() {
-    let house = House::new();
-    let mut edge = house.edge();
-    edge.write_statuses(&house.namespace, &[]).unwrap();
+    let fixture = Fixture::new();
+    let mut edge = fixture.edge();
+    edge.write_statuses(&fixture.namespace, &[]).unwrap();
     assert!(
-        !edge.layout().statuses(&house.namespace).exists(),
+        !edge.layout().statuses(&fixture.namespace).exists(),
         "nothing was said, nothing is written"
     );
 }

@@ -43,8 +43,8 @@ impl LocalView {
                 layout,
                 binary,
                 listen: LOOPBACK,
-                start_patience: none,
-                stop_patience: none,
+                start_timeout: none,
+                stop_timeout: none,
             },
         }
     }
@@ -82,7 +82,7 @@ impl LocalView {
     }
 
     /// The agencies of a namespace that have a governance key here.
-    pub fn voices(&self, namespace: &Namespace) -> Result<Vec<AgencyName>, LocalError> {
+    pub fn voters(&self, namespace: &Namespace) -> Result<Vec<AgencyName>, LocalError> {
         let folder = self
             .layout()
             .identities(namespace)
@@ -98,7 +98,7 @@ impl LocalView {
             GenesisDocument::recorded(&document).map_err(|hold| LocalError::Malformed {
                 path: path.clone(),
                 why: match hold {
-                    Hold::Pending(obstacle) | Hold::Wrong(obstacle) => obstacle.message,
+                    Hold::Pending(obstacle) | Hold::Stalled(obstacle) => obstacle.message,
                 },
             })
         };

@@ -56,7 +56,7 @@ pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Ve
     let write = |status: &ObjectStatus| {
         Some(StatusWrite {
             object: status.object.clone(),
-            body: status_body(status, Live::of(manifests, &status.object)?.generation),
+            body: status_body(status, LiveStatus::of(manifests, &status.object)?.generation),
         })
     };
     outdated.filter_map(write).collect()
@@ -64,7 +64,7 @@ pub fn outdated(manifests: &NamespaceManifests, statuses: &[ObjectStatus]) -> Ve
 
 /// Whether the object's status says this already, for the generation it has now.
 pub fn is_current(manifests: &NamespaceManifests, status: &ObjectStatus) -> bool {
-    let Some(live) = Live::of(manifests, &status.object) else {
+    let Some(live) = LiveStatus::of(manifests, &status.object) else {
         return true;
     };
     write::status(status, live.generation) == live.status
@@ -81,18 +81,18 @@ pub fn status_body(status: &ObjectStatus, generation: Option<i64>) -> Value {
 }
 
 /// An object's current status with normalised conditions, and the generation of its spec.
-struct Live {
+struct LiveStatus {
     generation: Option<i64>,
     status: Value,
 }
 
-impl Live {
+impl LiveStatus {
     fn of(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<Self> {
         macro_rules! live {
             ($objects:ident, $name:expr) => {{
                 let object = manifests.$objects.get($name)?;
                 let mut status = object.status.clone().unwrap_or_default();
-                settle(&mut status.conditions);
+                normalize(&mut status.conditions);
                 Self {
                     generation: object.metadata.generation,
                     status: value(&status),
@@ -109,7 +109,7 @@ impl Live {
 }
 
 /// Conditions of types this operator knows, in the order it writes them: others are somebody else's.
-fn settle(conditions: &mut Vec<Condition>) {
+fn normalize(conditions: &mut Vec<Condition>) {
     conditions.retain(|condition| read::condition_type(&condition.type_).is_some());
     conditions.sort_by_key(|condition| read::condition_type(&condition.type_));
 }

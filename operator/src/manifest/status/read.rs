@@ -12,18 +12,18 @@ use serde::de::value::{Error, StrDeserializer};
 
 use crate::governance::Change;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
-use crate::status::{Condition, ConditionType, Facts, ObjectRef, ObjectStatus, Reason, Truth};
+use crate::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 
 /// The status written last of a Consortium; none when it has none.
 pub fn read_consortium(object: &Consortium) -> Option<ObjectStatus> {
     let status = object.status.as_ref()?;
-    let facts = Facts {
+    let facts = StatusFacts {
         certificate: status.certificate.clone(),
         fingerprint: status.fingerprint.clone(),
         trusted: status.trusted.clone(),
         revocations: status.revocations.clone(),
         certificate_not_after: time(status.certificate_not_after.as_ref()),
-        ..Facts::default()
+        ..StatusFacts::default()
     };
     let name = ConsortiumName::new(object.metadata.name.as_deref()?).ok()?;
     Some(read(ObjectRef::Consortium(name), &status.conditions, facts))
@@ -32,7 +32,7 @@ pub fn read_consortium(object: &Consortium) -> Option<ObjectStatus> {
 /// The status written last of an Agency; none when it has none.
 pub fn read_agency(object: &Agency) -> Option<ObjectStatus> {
     let status = object.status.as_ref()?;
-    let facts = Facts {
+    let facts = StatusFacts {
         governance_account: parsed(status.governance_account.as_ref()),
         certificate: status.certificate.clone(),
         node_sequences: status.node_sequences.clone(),
@@ -42,7 +42,7 @@ pub fn read_agency(object: &Agency) -> Option<ObjectStatus> {
         csr_fingerprint: status.csr_fingerprint.clone(),
         trust: status.trust.clone(),
         attestation: status.attestation.clone(),
-        ..Facts::default()
+        ..StatusFacts::default()
     };
     let name = AgencyName::new(object.metadata.name.as_deref()?).ok()?;
     Some(read(ObjectRef::Agency(name), &status.conditions, facts))
@@ -52,7 +52,7 @@ pub fn read_agency(object: &Agency) -> Option<ObjectStatus> {
 pub fn read_group(object: &Group) -> Option<ObjectStatus> {
     let status = object.status.as_ref()?;
     let members = |ids: &[String]| ids.iter().filter_map(|id| id.parse().ok()).collect();
-    let facts = Facts {
+    let facts = StatusFacts {
         genesis_hash: parsed(status.genesis_hash.as_ref()),
         sealers: members(&status.sealers),
         observers: members(&status.observers),
@@ -65,8 +65,8 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
         faults_tolerable: status.faults_tolerable.and_then(|faults| u32::try_from(faults).ok()),
         changes: status.changes.iter().filter_map(change).collect(),
         attestations: status.attestations.iter().filter_map(signed).collect(),
-        wishes: status.wishes.iter().filter_map(wished).collect(),
-        ..Facts::default()
+        wishes: status.wishes.iter().filter_map(agency_wishes).collect(),
+        ..StatusFacts::default()
     };
     let name = GroupName::new(object.metadata.name.as_deref()?).ok()?;
     Some(read(ObjectRef::Group(name), &status.conditions, facts))
@@ -75,7 +75,7 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
 /// The status written last of a Node; none when it has none.
 pub fn read_node(object: &Node) -> Option<ObjectStatus> {
     let status = object.status.as_ref()?;
-    let facts = Facts {
+    let facts = StatusFacts {
         node_id: parsed(status.node_id.as_ref()),
         certificate_not_after: time(status.certificate_not_after.as_ref()),
         groups: status
@@ -87,13 +87,13 @@ pub fn read_node(object: &Node) -> Option<ObjectStatus> {
         blocked_by: status.blocked_by.clone(),
         certificate: status.certificate.clone(),
         attestation: status.attestation.clone(),
-        ..Facts::default()
+        ..StatusFacts::default()
     };
     let name = NodeName::new(object.metadata.name.as_deref()?).ok()?;
     Some(read(ObjectRef::Node(name), &status.conditions, facts))
 }
 
-fn read(object: ObjectRef, conditions: &[LiveCondition], facts: Facts) -> ObjectStatus {
+fn read(object: ObjectRef, conditions: &[LiveCondition], facts: StatusFacts) -> ObjectStatus {
     let mut conditions: Vec<Condition> = conditions.iter().filter_map(condition).collect();
     conditions.sort_by_key(|condition| condition.kind);
     conditions.dedup_by_key(|condition| condition.kind);
@@ -108,7 +108,7 @@ fn signed(live: &GenesisAttestation) -> Option<(AgencyName, Attestation)> {
     Some((AgencyName::new(live.agency.as_str()).ok()?, live.attestation.clone()))
 }
 
-fn wished(live: &AgencyWishes) -> Option<(AgencyName, SignedWishes)> {
+fn agency_wishes(live: &AgencyWishes) -> Option<(AgencyName, SignedWishes)> {
     Some((AgencyName::new(live.agency.as_str()).ok()?, live.wishes.clone()))
 }
 
@@ -131,7 +131,7 @@ fn change(live: &ChangeStatus) -> Option<Change> {
 fn condition(live: &LiveCondition) -> Option<Condition> {
     Some(Condition {
         kind: condition_type(&live.type_)?,
-        status: variant::<Truth>(&live.status)?,
+        status: variant::<ConditionStatus>(&live.status)?,
         reason: variant(&live.reason).unwrap_or(Reason::NotObserved),
         message: live.message.clone(),
         observed_generation: live.observed_generation,

@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::value;
 use crate::governance::Change;
 use crate::name::AgencyName;
-use crate::status::{Condition, Facts, ObjectRef, ObjectStatus, Truth};
+use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts};
 
 /// Characters of a message: enough for any sentence, little enough for a status.
 const MESSAGE_CHARACTERS_MAX: usize = 2048;
@@ -68,7 +68,7 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
             faults_tolerable: facts.faults_tolerable.and_then(|faults| i32::try_from(faults).ok()),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),
-            wishes: facts.wishes.iter().take(MEMBERS_MAX).map(wished).collect(),
+            wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),
         }),
         ObjectRef::Node(_) => value(&NodeStatus {
             observed_generation: generation,
@@ -91,7 +91,7 @@ fn signed((agency, attestation): (&AgencyName, &Attestation)) -> GenesisAttestat
     }
 }
 
-fn wished((agency, wishes): (&AgencyName, &SignedWishes)) -> AgencyWishes {
+fn agency_wishes((agency, wishes): (&AgencyName, &SignedWishes)) -> AgencyWishes {
     AgencyWishes {
         agency: agency.to_string(),
         wishes: wishes.clone(),
@@ -117,21 +117,21 @@ fn condition(condition: &Condition) -> LiveCondition {
         type_: format!("{:?}", condition.kind),
         status: truth(condition.status).to_owned(),
         reason: condition.reason.as_str().to_owned(),
-        message: clipped(&condition.message),
+        message: truncate(&condition.message),
         observed_generation: condition.observed_generation,
         last_transition_time: Time(seconds(condition.last_transition_time)),
     }
 }
 
-const fn truth(truth: Truth) -> &'static str {
+const fn truth(truth: ConditionStatus) -> &'static str {
     match truth {
-        Truth::True => "True",
-        Truth::False => "False",
-        Truth::Unknown => "Unknown",
+        ConditionStatus::True => "True",
+        ConditionStatus::False => "False",
+        ConditionStatus::Unknown => "Unknown",
     }
 }
 
-fn clipped(message: &str) -> String {
+fn truncate(message: &str) -> String {
     match message.char_indices().nth(MESSAGE_CHARACTERS_MAX) {
         None => message.to_owned(),
         Some(_) => message.chars().take(MESSAGE_CHARACTERS_MAX - 1).chain(['…']).collect(),
@@ -143,7 +143,7 @@ fn seconds(time: Timestamp) -> Timestamp {
     Timestamp::from_second(time.as_second()).unwrap_or(time)
 }
 
-fn not_after(facts: &Facts) -> Option<Time> {
+fn not_after(facts: &StatusFacts) -> Option<Time> {
     facts.certificate_not_after.map(|time| Time(seconds(time)))
 }
 

@@ -5,58 +5,64 @@ use std::iter;
 
 use althing_types::sealers::faults_tolerable;
 
-use super::{Report, voted_out};
+use super::{StatusContext, voted_out};
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
-use crate::governance::Agreement;
+use crate::governance::VotePlan;
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
-use crate::plan::disruption::{Apart, GroupScene, Sealer};
+use crate::plan::disruption::{GroupSnapshot, NonParticipants, Sealer};
 use crate::status::{
-    ConditionType, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason,
+    progress_conditions,
 };
 
-impl Report<'_> {
+impl StatusContext<'_> {
     pub(super) fn group(&self, name: &GroupName, group: &Outcome<GroupFacts>) -> ObjectStatus {
         let object = ObjectRef::Group(name.clone());
-        let mut facts = self.known(&object);
-        let scene = self.scene.groups.get(name);
-        let agreement = self.agreements.get(name);
-        let progress = self.group_progress(group, scene);
-        let [mut ready, mut reconciling, stalled] = progress_findings(&progress);
+        let mut facts = self.last_facts(&object);
+        let snapshot = self.snapshot.groups.get(name);
+        let vote_plan = self.vote_plans.get(name);
+        let progress = self.group_progress(group, snapshot);
+        let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
         // Clients can use a group while this namespace's votes are on their way.
-        if let (Progress::Ready, Some(act)) = (progress, agreement.and_then(|agreement| agreement.acts.first())) {
-            ready = Finding::new(ConditionType::Ready, Truth::True, Reason::Progressing, act.to_string());
-            reconciling = Finding {
+        if let (Progress::Ready, Some(act)) = (progress, vote_plan.and_then(|vote_plan| vote_plan.acts.first())) {
+            ready = ConditionUpdate::new(
+                ConditionType::Ready,
+                ConditionStatus::True,
+                Reason::Progressing,
+                act.to_string(),
+            );
+            reconciling = ConditionUpdate {
                 kind: ConditionType::Reconciling,
                 ..ready.clone()
             };
         }
         let mut found = vec![ready, reconciling, stalled];
-        if let (Ok(group), Some(scene)) = (group, scene) {
+        if let (Ok(group), Some(snapshot)) = (group, snapshot) {
             facts.genesis_hash = Some(group.genesis.hash);
             let signed = self.signed.groups.get(name);
             facts.attestations.extend(signed.cloned().unwrap_or_default());
             facts.wishes = self.signed.wishes.get(name).cloned().unwrap_or_default();
             // Only a chain that this manifest speaks of has an agreement.
-            let chain = agreement.and_then(|_| self.ctx.observed.chains.get(name));
+            let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             if let Some(chain) = chain {
                 // Asked after the reports, of the node with the most blocks: what it says is the newest.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
-            } else if scene.is_reported {
-                facts.sealers = scene.sealers.iter().filter_map(|sealer| sealer.id).collect();
-                facts.observers = scene.observers.clone();
+            } else if snapshot.is_reported {
+                facts.sealers = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
+                facts.observers = snapshot.observers.clone();
             } else if facts.sealers.is_empty() {
                 facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
             }
             facts.faults_tolerable = u32::try_from(faults_tolerable(facts.sealers.len())).ok();
-            if let Some(agreement) = agreement {
-                facts.changes = agreement.changes.clone();
+            if let Some(vote_plan) = vote_plan {
+                facts.changes = vote_plan.changes.clone();
             }
             found.extend([
-                group_in_sync(group, scene, agreement),
-                self.quorum_at_risk(&object, scene),
+                group_in_sync(group, snapshot, vote_plan),
+                self.quorum_at_risk(&object, snapshot),
             ]);
             facts.voted_out = self.voted_out(name, &facts);
             facts.voted_out_by = self.voted_out_by(name, &facts.voted_out);
@@ -65,41 +71,46 @@ impl Report<'_> {
         self.status(object, found, facts)
     }
 
-    fn quorum_at_risk(&self, object: &ObjectRef, scene: &GroupScene) -> Finding {
-        let (count, tolerable) = (scene.sealers.len(), faults_tolerable(scene.sealers.len()));
-        let up = up(scene);
-        if self.ctx.observed.asks && up < scene.quorum() && !self.had_quorum(object) {
+    fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {
+        let (count, tolerable) = (snapshot.sealers.len(), faults_tolerable(snapshot.sealers.len()));
+        let up = up(snapshot);
+        if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
             let text = format!("it has not been seen at work yet: {up} of {count} sealers are live");
-            return Finding::new(ConditionType::QuorumAtRisk, Truth::Unknown, Reason::NotObserved, text);
+            return ConditionUpdate::new(
+                ConditionType::QuorumAtRisk,
+                ConditionStatus::Unknown,
+                Reason::NotObserved,
+                text,
+            );
         }
-        let crowded = self.crowded(scene, tolerable);
-        let (truth, reason) = match up > scene.quorum() {
-            true if crowded.is_some() => (Truth::False, Reason::SealersShareMachine),
-            true => (Truth::False, Reason::FaultsTolerable),
-            false => (Truth::True, Reason::NoFaultTolerable),
+        let overloaded_machine = self.overloaded_machine(snapshot, tolerable);
+        let (truth, reason) = match up > snapshot.quorum() {
+            true if overloaded_machine.is_some() => (ConditionStatus::False, Reason::SealersShareMachine),
+            true => (ConditionStatus::False, Reason::FaultsTolerable),
+            false => (ConditionStatus::True, Reason::NoFaultTolerable),
         };
         let mut text = format!(
             "{tolerable} of {count} sealers may fail; {} are down and {} must be live",
             count - up,
-            scene.quorum()
+            snapshot.quorum()
         );
-        if let Some((machine, nodes)) = crowded {
+        if let Some((machine, nodes)) = overloaded_machine {
             text.push_str(&format!(
                 "; machine {machine} has {}: one machine lost stops the group",
                 nodes.join(", ")
             ));
         }
-        let down = self.names_with_agencies(down(scene));
+        let down = self.names_with_agencies(down(snapshot));
         if !down.is_empty() {
             text.push_str(&format!("; down: {down}"));
         }
-        if let Some(silent) = unheard_quorum(scene) {
-            text.push_str(&format!("; counted as down only for want of an answer: {silent}"));
+        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
+            text.push_str(&format!("; counted as down only for want of an answer: {unresponsive}"));
         }
-        if let Some(until) = scene.pause_until.filter(|_| scene.is_paused(self.ctx.now)) {
+        if let Some(until) = snapshot.pause_until.filter(|_| snapshot.is_paused(self.ctx.now)) {
             text.push_str(&format!("; its owner lets it stand still until {until}"));
         }
-        Finding::new(ConditionType::QuorumAtRisk, truth, reason, text)
+        ConditionUpdate::new(ConditionType::QuorumAtRisk, truth, reason, text)
     }
 
     /// As [`names`], with the agency to call for each sealer that runs elsewhere.
@@ -119,30 +130,38 @@ impl Report<'_> {
         let mut statuses = self.ctx.observed.statuses.iter();
         let before = statuses.find(|status| status.object == *object);
         let risk = before.and_then(|status| status.condition(ConditionType::QuorumAtRisk));
-        risk.is_some_and(|risk| risk.status != Truth::Unknown)
+        risk.is_some_and(|risk| risk.status != ConditionStatus::Unknown)
     }
 
     /// A machine that has more sealers of a group than may fail, and these.
-    fn crowded<'a>(&'a self, scene: &'a GroupScene, tolerable: usize) -> Option<(&'a str, Vec<&'a str>)> {
+    fn overloaded_machine<'a>(
+        &'a self,
+        snapshot: &'a GroupSnapshot,
+        tolerable: usize,
+    ) -> Option<(&'a str, Vec<&'a str>)> {
         let mut on_machines: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        let named: BTreeSet<_> = scene.sealers.iter().filter_map(|sealer| sealer.node.as_ref()).collect();
+        let named: BTreeSet<_> = snapshot
+            .sealers
+            .iter()
+            .filter_map(|sealer| sealer.node.as_ref())
+            .collect();
         for node in named {
             if let Some(machine) = self.ctx.observed.machines.get(node) {
                 on_machines.entry(machine).or_default().push(node.as_str());
             }
         }
         // Of a group that tolerates nothing every machine is one too many.
-        let is_crowded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerable.max(1);
-        on_machines.into_iter().find(is_crowded)
+        let is_overloaded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerable.max(1);
+        on_machines.into_iter().find(is_overloaded)
     }
 
     /// The advice for a group without a quorum. A new sealer that answers is not live before it has met a quorum.
-    fn remedy(&self, scene: &GroupScene) -> String {
+    fn remedy(&self, snapshot: &GroupSnapshot) -> String {
         let answer = |sealer: &Sealer| {
             let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
-            report.groups.get(&scene.id).filter(|group| group.halted.is_none())
+            report.groups.get(&snapshot.id).filter(|group| group.halted.is_none())
         };
-        let (waiting, absent): (Vec<_>, Vec<_>) = down(scene).partition(|sealer| answer(sealer).is_some());
+        let (waiting, absent): (Vec<_>, Vec<_>) = down(snapshot).partition(|sealer| answer(sealer).is_some());
         match (absent.is_empty(), waiting.is_empty()) {
             (_, true) => format!("bring back {}", self.names_with_agencies(absent)),
             (false, false) => format!(
@@ -158,43 +177,45 @@ impl Report<'_> {
     }
 
     /// Nodes are asked with their agency's credentials, so the silence of those whose Agency is gone proves nothing.
-    fn lack_of_quorum(&self, scene: &GroupScene) -> Obstacle {
+    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Obstacle {
         let manifests = self.ctx.manifests;
         let missing_agency = |sealer: &Sealer| {
             let node = sealer.node.as_ref()?;
-            let runs = self.scene.nodes.get(node)?.state != ProcessState::Stopped;
+            let runs = self.snapshot.nodes.get(node)?.state != ProcessState::Stopped;
             let agency = manifests.nodes.get(node)?.spec.agency.as_str();
             (runs && !manifests.agencies.contains_key(agency)).then_some(agency)
         };
-        let unasked: Vec<_> = down(scene).filter(|sealer| missing_agency(sealer).is_some()).collect();
-        if up(scene) + unasked.len() >= scene.quorum() {
-            let agencies: BTreeSet<_> = down(scene).filter_map(missing_agency).collect();
+        let unreachable: Vec<_> = down(snapshot)
+            .filter(|sealer| missing_agency(sealer).is_some())
+            .collect();
+        if up(snapshot) + unreachable.len() >= snapshot.quorum() {
+            let agencies: BTreeSet<_> = down(snapshot).filter_map(missing_agency).collect();
             let text = format!(
                 "it is not known whether blocks are made: {} cannot be asked without Agency {}",
-                names(unasked),
+                names(unreachable),
                 Vec::from_iter(agencies).join(", ")
             );
             return Obstacle::new(Reason::ReferenceMissing, text);
         }
-        if let Some(silent) = unheard_quorum(scene) {
+        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
             let text = format!(
-                "it is not known whether blocks are made: the operator gets no answer from {silent}; see to the machines, and to the network \
+                "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; see to the machines, and to the network \
                  between the operator's pod and the RPC ports"
             );
             return Obstacle::new(Reason::NotObserved, text);
         }
         let text = format!(
             "no block can be made: {} sealers must be live and {} are; {}",
-            scene.quorum(),
-            up(scene),
-            self.remedy(scene)
+            snapshot.quorum(),
+            up(snapshot),
+            self.remedy(snapshot)
         );
         Obstacle::new(Reason::NoQuorum, text)
     }
 
-    fn group_progress(&self, group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
-        let progress = group_progress(group, scene);
-        let lacking = scene.filter(|scene| self.ctx.observed.asks && up(scene) < scene.quorum());
+    fn group_progress(&self, group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
+        let progress = group_progress(group, snapshot);
+        let lacking = snapshot.filter(|snapshot| self.ctx.observed.queries_nodes && up(snapshot) < snapshot.quorum());
         let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
         match (progress, lacking) {
             // Ready means that clients can use the group.
@@ -204,11 +225,11 @@ impl Report<'_> {
                     reason: Reason::Progressing,
                     ..
                 }),
-                Some(scene),
-            ) if !is_new => Progress::Reconciling(self.lack_of_quorum(scene)),
-            (Progress::Ready, None) => match scene.and_then(|scene| scene.apart.as_ref()) {
-                Some(apart) if self.ctx.observed.asks => {
-                    let text = format!("no own node takes part in it: {}", apart.why);
+                Some(snapshot),
+            ) if !is_new => Progress::Reconciling(self.lack_of_quorum(snapshot)),
+            (Progress::Ready, None) => match snapshot.and_then(|snapshot| snapshot.non_participants.as_ref()) {
+                Some(non_participants) if self.ctx.observed.queries_nodes => {
+                    let text = format!("no own node takes part in it: {}", non_participants.why);
                     Progress::Reconciling(Obstacle::new(Reason::NotInSync, text))
                 }
                 _ => Progress::Ready,
@@ -220,29 +241,29 @@ impl Report<'_> {
 
 /// Whether a sealer is live, as own nodes that take part say, else as those say that do not. Without an own node that answers, nothing is held
 /// against other agencies' sealers.
-fn is_up(scene: &GroupScene, sealer: &Sealer) -> bool {
-    let is_seen = |apart: &Apart| sealer.id.is_some_and(|id| apart.live.contains(&id));
+fn is_up(snapshot: &GroupSnapshot, sealer: &Sealer) -> bool {
+    let is_seen = |non_participants: &NonParticipants| sealer.id.is_some_and(|id| non_participants.live.contains(&id));
     sealer.is_live
-        || scene
-            .apart
+        || snapshot
+            .non_participants
             .as_ref()
-            .map_or(!scene.is_reported && !sealer.is_own, is_seen)
+            .map_or(!snapshot.is_reported && !sealer.is_own, is_seen)
 }
 
-fn up(scene: &GroupScene) -> usize {
-    scene.sealers.iter().filter(|sealer| is_up(scene, sealer)).count()
+fn up(snapshot: &GroupSnapshot) -> usize {
+    snapshot.sealers.iter().filter(|sealer| is_up(snapshot, sealer)).count()
 }
 
-fn down(scene: &GroupScene) -> impl Iterator<Item = &Sealer> {
-    scene.sealers.iter().filter(|sealer| !is_up(scene, sealer))
+fn down(snapshot: &GroupSnapshot) -> impl Iterator<Item = &Sealer> {
+    snapshot.sealers.iter().filter(|sealer| !is_up(snapshot, sealer))
 }
 
 /// The silent sealers with another sign of life, if the group has its quorum only with them. The report of a node that misses its quorum
 /// outweighs such signs.
-fn unheard_quorum(scene: &GroupScene) -> Option<String> {
-    let silent: Vec<_> = down(scene).filter(|sealer| sealer.may_be_live).collect();
-    let is_short = (up(scene) + 1..=up(scene) + silent.len()).contains(&scene.quorum());
-    (scene.apart.is_none() && is_short).then(|| names(silent))
+fn unresponsive_quorum(snapshot: &GroupSnapshot) -> Option<String> {
+    let unresponsive: Vec<_> = down(snapshot).filter(|sealer| sealer.may_be_live).collect();
+    let is_short = (up(snapshot) + 1..=up(snapshot) + unresponsive.len()).contains(&snapshot.quorum());
+    (snapshot.non_participants.is_none() && is_short).then(|| names(unresponsive))
 }
 
 fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
@@ -266,12 +287,12 @@ fn name_of(sealer: &Sealer) -> String {
     }
 }
 
-fn group_progress(group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Progress {
+fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
     let Ok(facts) = group else {
         return progress(group);
     };
-    let stranger = scene.and_then(|scene| scene.strangers.first_key_value());
-    if let Some((node, hash)) = stranger {
+    let mismatch = snapshot.and_then(|snapshot| snapshot.genesis_mismatches.first_key_value());
+    if let Some((node, hash)) = mismatch {
         let text = format!(
             "Node {node} runs group {} with the genesis {hash}, the record has {}: it is another chain under the same number. The node is left as it is; find out which of the two is the group's, and give the other one another number or folder",
             facts.group.id, facts.genesis.hash
@@ -287,15 +308,18 @@ fn group_progress(group: &Outcome<GroupFacts>, scene: Option<&GroupScene>) -> Pr
     }
 }
 
-fn group_in_sync(group: &GroupFacts, scene: &GroupScene, agreement: Option<&Agreement>) -> Finding {
-    let in_sync = |truth, reason, text: String| Finding::new(ConditionType::InSync, truth, reason, text);
+fn group_in_sync(group: &GroupFacts, snapshot: &GroupSnapshot, vote_plan: Option<&VotePlan>) -> ConditionUpdate {
+    let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
     if let Some(difference) = &group.difference {
-        return in_sync(Truth::False, difference.reason, difference.message.clone());
+        return in_sync(ConditionStatus::False, difference.reason, difference.message.clone());
     }
-    let own = scene.sealers.iter().filter(|sealer| sealer.is_own && !sealer.is_live);
+    let own = snapshot
+        .sealers
+        .iter()
+        .filter(|sealer| sealer.is_own && !sealer.is_live);
     // Without a quorum no sealer is in sync: the absent ones are named then, not those that wait for them.
-    let is_short = up(scene) < scene.quorum() && own.clone().any(|sealer| !is_up(scene, sealer));
-    let own = own.filter(|sealer| !is_short || !is_up(scene, sealer));
+    let is_short = up(snapshot) < snapshot.quorum() && own.clone().any(|sealer| !is_up(snapshot, sealer));
+    let own = own.filter(|sealer| !is_short || !is_up(snapshot, sealer));
     let mut down: Vec<_> = own
         .filter_map(|sealer| sealer.node.as_ref())
         .map(NodeName::as_str)
@@ -303,24 +327,28 @@ fn group_in_sync(group: &GroupFacts, scene: &GroupScene, agreement: Option<&Agre
     down.sort_unstable();
     if !down.is_empty() {
         let text = format!("not in sync: {}", down.join(", "));
-        return in_sync(Truth::False, Reason::NotInSync, text);
+        return in_sync(ConditionStatus::False, Reason::NotInSync, text);
     }
     let differences = group
         .lacking
         .iter()
-        .chain(agreement.into_iter().flat_map(|it| &it.differences));
+        .chain(vote_plan.into_iter().flat_map(|it| &it.differences));
     let differences: Vec<_> = differences.map(String::as_str).collect();
     if !differences.is_empty() {
-        return in_sync(Truth::False, Reason::ChainDiffers, differences.join("; "));
+        return in_sync(ConditionStatus::False, Reason::ChainDiffers, differences.join("; "));
     }
-    if agreement.is_none() && !group.entries.is_empty() {
+    if vote_plan.is_none() && !group.entries.is_empty() {
         let text = "no own node that is in sync has said yet what holds on the chain".to_owned();
-        return in_sync(Truth::Unknown, Reason::NotObserved, text);
+        return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text);
     }
     let text = match group.entries.is_empty() {
         true => "every own sealer is in sync",
         false => "every own sealer is in sync, and the chain holds what is declared",
     };
     let text = iter::once(text).chain(group.gone.iter().map(String::as_str));
-    in_sync(Truth::True, Reason::InSync, text.collect::<Vec<_>>().join("; "))
+    in_sync(
+        ConditionStatus::True,
+        Reason::InSync,
+        text.collect::<Vec<_>>().join("; "),
+    )
 }

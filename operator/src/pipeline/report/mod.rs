@@ -13,31 +13,32 @@ use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RegistrarMode, RevocationList};
 use crate::controller::{Context, Hold, Outcome, progress};
-use crate::governance::Agreement;
+use crate::governance::VotePlan;
 use crate::name::{AgencyName, ConsortiumName, GroupName};
-use crate::pipeline::accepted::Refused;
+use crate::pipeline::accepted::Refusals;
 use crate::pipeline::cut_off::CutOffs;
-use crate::pipeline::findings::Findings;
-use crate::pipeline::runs::Runs;
-use crate::pipeline::signing::Signed;
+use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::runtimes::NodeRuntimes;
+use crate::pipeline::signing::Signatures;
 use crate::pki::{renewal, request};
-use crate::plan::disruption::Scene;
+use crate::plan::disruption::NamespaceSnapshot;
 use crate::plan::{Disruption, Identity, Step};
 use crate::status::{
-    ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Progress, Reason, Truth, conditions, progress_findings,
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts,
+    conditions, progress_conditions,
 };
 
 /// Everything statuses are made of.
-pub(crate) struct Report<'a> {
+pub(crate) struct StatusContext<'a> {
     pub(crate) ctx: &'a Context<'a>,
-    pub(crate) findings: &'a Findings,
-    pub(crate) signed: &'a Signed,
+    pub(crate) outcomes: &'a Outcomes,
+    pub(crate) signed: &'a Signatures,
     pub(crate) cut_offs: &'a CutOffs,
     /// The manifests that are not in force, with the reasons.
-    pub(crate) refused: &'a Refused,
-    pub(crate) runs: &'a Runs,
-    pub(crate) scene: &'a Scene,
-    pub(crate) agreements: &'a BTreeMap<GroupName, Agreement>,
+    pub(crate) refused: &'a Refusals,
+    pub(crate) runtimes: &'a NodeRuntimes,
+    pub(crate) snapshot: &'a NamespaceSnapshot,
+    pub(crate) vote_plans: &'a BTreeMap<GroupName, VotePlan>,
     pub(crate) disruptions: &'a [Disruption],
     pub(crate) steps: &'a [Step],
 }
@@ -45,23 +46,23 @@ pub(crate) struct Report<'a> {
 /// The bound of the schema.
 const NODE_SEQUENCES_MAX: usize = 256;
 
-impl Report<'_> {
+impl StatusContext<'_> {
     /// The statuses of all objects of the namespace.
     pub(crate) fn statuses(&self) -> Vec<ObjectStatus> {
-        let findings = self.findings;
-        let consortiums = findings.chains.iter().map(|(name, chain)| self.consortium(name, chain));
-        let nodes: Vec<_> = findings
+        let outcomes = self.outcomes;
+        let consortiums = outcomes.chains.iter().map(|(name, chain)| self.consortium(name, chain));
+        let nodes: Vec<_> = outcomes
             .nodes
             .iter()
             .map(|(name, node)| self.node(name, node))
             .collect();
-        let agencies = findings.agencies.iter().map(|(name, agency)| {
+        let agencies = outcomes.agencies.iter().map(|(name, agency)| {
             let mut status = self.agency(name, agency);
             status.facts.node_sequences = self.node_sequences(&status.object, &nodes);
             status
         });
         let agencies: Vec<_> = agencies.collect();
-        let groups = findings.groups.iter().map(|(name, group)| self.group(name, group));
+        let groups = outcomes.groups.iter().map(|(name, group)| self.group(name, group));
         consortiums.chain(agencies).chain(groups).chain(nodes).collect()
     }
 
@@ -74,18 +75,23 @@ impl Report<'_> {
                 status.facts.attestation.as_ref()?.sequence,
             ))
         });
-        let mut sequences = self.known(agency).node_sequences;
+        let mut sequences = self.last_facts(agency).node_sequences;
         sequences.extend(accepted);
         sequences.into_iter().take(NODE_SEQUENCES_MAX).collect()
     }
 
-    pub(super) fn status(&self, object: ObjectRef, mut found: Vec<Finding>, facts: Facts) -> ObjectStatus {
+    pub(super) fn status(
+        &self,
+        object: ObjectRef,
+        mut found: Vec<ConditionUpdate>,
+        facts: StatusFacts,
+    ) -> ObjectStatus {
         if let Some(hold) = self.refused.get(&object) {
-            let (Hold::Pending(mut obstacle) | Hold::Wrong(mut obstacle)) = hold.clone();
+            let (Hold::Pending(mut obstacle) | Hold::Stalled(mut obstacle)) = hold.clone();
             obstacle
                 .message
                 .push_str("; what was accepted before stays in force until it is corrected");
-            let refused = progress_findings(&Progress::Stalled(obstacle));
+            let refused = progress_conditions(&Progress::Stalled(obstacle));
             found.retain(|finding| refused.iter().all(|new| new.kind != finding.kind));
             found.extend(refused);
         }
@@ -109,31 +115,34 @@ impl Report<'_> {
     }
 
     /// The facts written last: what was known once is not forgotten when an object is held.
-    pub(super) fn known(&self, object: &ObjectRef) -> Facts {
+    pub(super) fn last_facts(&self, object: &ObjectRef) -> StatusFacts {
         self.ctx.facts(object).cloned().unwrap_or_default()
     }
 
     /// Whether all of an object's certificates hold, and the first end of them.
-    pub(super) fn certificates(&self, all: &[&Certificate]) -> (Finding, Option<Timestamp>) {
-        let expired = all.iter().find(|it| !it.facts.holds_at(self.ctx.now));
+    pub(super) fn certificates(&self, all: &[&Certificate]) -> (ConditionUpdate, Option<Timestamp>) {
+        let expired = all.iter().find(|it| !it.facts.is_valid_at(self.ctx.now));
         let first = all.iter().min_by_key(|it| it.facts.not_after);
         let (truth, reason) = match expired {
-            None => (Truth::True, Reason::CertificatesCurrent),
-            Some(_) => (Truth::False, Reason::CertificateExpired),
+            None => (ConditionStatus::True, Reason::CertificatesCurrent),
+            Some(_) => (ConditionStatus::False, Reason::CertificateExpired),
         };
-        let told = expired.or(first).map(|told| &told.facts);
-        let text = told.map_or_else(String::new, |facts| {
+        let described = expired.or(first).map(|described| &described.facts);
+        let text = described.map_or_else(String::new, |facts| {
             format!("the certificate holds from {} to {}", facts.not_before, facts.not_after)
         });
         let end = first.map(|first| first.facts.not_after);
-        (Finding::new(ConditionType::CertificatesValid, truth, reason, text), end)
+        (
+            ConditionUpdate::new(ConditionType::CertificatesValid, truth, reason, text),
+            end,
+        )
     }
 
-    pub(super) fn no_certificate() -> Finding {
+    pub(super) fn no_certificate() -> ConditionUpdate {
         let text = "there is no usable certificate yet";
-        Finding::new(
+        ConditionUpdate::new(
             ConditionType::CertificatesValid,
-            Truth::Unknown,
+            ConditionStatus::Unknown,
             Reason::NotObserved,
             text,
         )
@@ -141,8 +150,8 @@ impl Report<'_> {
 
     fn consortium(&self, name: &ConsortiumName, chain: &Outcome<ChainFacts>) -> ObjectStatus {
         let object = ObjectRef::Consortium(name.clone());
-        let mut found = progress_findings(&progress(chain)).to_vec();
-        let mut facts = self.known(&object);
+        let mut found = progress_conditions(&progress(chain)).to_vec();
+        let mut facts = self.last_facts(&object);
         match chain {
             Ok(chain) => {
                 let (valid, end) = self.certificates(&[&chain.issuing]);
@@ -161,13 +170,13 @@ impl Report<'_> {
     }
 
     /// A managed chain certificate is renewed as every other. One that was bought ends, and everything under it with it.
-    fn renewal_needed(&self, chain: &ChainFacts) -> Finding {
+    fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
         let is_managed = matches!(chain.consortium.registrar, Some(RegistrarMode::Managed { .. }));
         let facts = &chain.issuing.facts;
         if is_managed || !renewal::is_due(facts, self.ctx.now) {
-            return Finding::new(
+            return ConditionUpdate::new(
                 ConditionType::RenewalNeeded,
-                Truth::False,
+                ConditionStatus::False,
                 Reason::CertificatesCurrent,
                 "",
             );
@@ -176,31 +185,36 @@ impl Report<'_> {
             "the chain certificate holds to {} and nobody here renews it: every node is a stranger to all others when it ends. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/operations/rotate.md",
             facts.not_after
         );
-        Finding::new(ConditionType::RenewalNeeded, Truth::True, Reason::BoughtElsewhere, text)
+        ConditionUpdate::new(
+            ConditionType::RenewalNeeded,
+            ConditionStatus::True,
+            Reason::BoughtElsewhere,
+            text,
+        )
     }
 
     /// Whether the nodes follow what is trusted and what is no more.
-    fn trust_in_sync(&self, name: &ConsortiumName) -> Option<Finding> {
-        let chain = self.findings.chains.get(name)?.as_ref().ok()?;
+    fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
+        let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
         let revoked = &self.cut_offs.get(name)?.waiting;
         let (reason, waiting) = match chain.waiting.is_empty() {
             true => (Reason::RevocationWaits, revoked.clone()),
             false => (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat()),
         };
         let (truth, reason, text) = match waiting.is_empty() {
-            true => (Truth::True, Reason::InSync, trusted(chain)),
-            false => (Truth::False, reason, waiting.join("; ")),
+            true => (ConditionStatus::True, Reason::InSync, trusted(chain)),
+            false => (ConditionStatus::False, reason, waiting.join("; ")),
         };
-        Some(Finding::new(ConditionType::InSync, truth, reason, text))
+        Some(ConditionUpdate::new(ConditionType::InSync, truth, reason, text))
     }
 
     fn agency(&self, name: &AgencyName, agency: &Outcome<AgencyFacts>) -> ObjectStatus {
         let object = ObjectRef::Agency(name.clone());
         let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
         let progress = held.map_or_else(|| progress(agency), Hold::progress);
-        let mut found = progress_findings(&progress).to_vec();
-        let mut facts = self.known(&object);
-        if let Some(account) = self.findings.accounts.get(name) {
+        let mut found = progress_conditions(&progress).to_vec();
+        let mut facts = self.last_facts(&object);
+        if let Some(account) = self.outcomes.accounts.get(name) {
             facts.governance_account = Some(*account);
         }
         let observed = self.ctx.identity(&Identity::AgencyCa(name.clone()));

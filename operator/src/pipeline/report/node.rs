@@ -4,28 +4,29 @@ use std::iter;
 
 use althing_types::GroupId;
 
-use super::Report;
+use super::StatusContext;
 use crate::controller::group::inventory;
 use crate::controller::node::NodeFacts;
 use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
-use crate::plan::disruption::NodeScene;
+use crate::plan::disruption::NodeSnapshot;
 use crate::plan::report::GroupRole;
-use crate::plan::{Disruption, GroupReport, ObstructionKind, ProcessState, Step, Trouble, TroubleKind, Verdict};
+use crate::plan::{Disruption, GroupReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict};
 use crate::status::{
-    ConditionType, Facts, Finding, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, Truth, progress_findings,
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
+    progress_conditions,
 };
 
-impl Report<'_> {
+impl StatusContext<'_> {
     pub(super) fn node(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> ObjectStatus {
         let object = ObjectRef::Node(name.clone());
-        let mut facts = self.known(&object);
-        if let Some(id) = self.findings.node_ids.get(name) {
+        let mut facts = self.last_facts(&object);
+        if let Some(id) = self.outcomes.node_ids.get(name) {
             facts.node_id = Some(*id);
         }
-        let groups = self.findings.groups_of(self.ctx, name).into_iter();
+        let groups = self.outcomes.groups_of(self.ctx, name).into_iter();
         facts.groups = groups.chain(self.sealed_undeclared(name)).collect();
-        let mut found = progress_findings(&self.node_progress(name, node)).to_vec();
+        let mut found = progress_conditions(&self.node_progress(name, node)).to_vec();
         match node {
             Ok(NodeFacts { own: Some(own), .. }) => {
                 let listener = own.listener.as_ref().map(|listener| &listener.certificate);
@@ -46,7 +47,7 @@ impl Report<'_> {
         facts.blocked_by = rule.map(str::to_owned);
         found.extend([self.node_in_sync(name), Self::restart_pending(message)]);
         let mut status = self.status(object, found, facts);
-        if let Some(Ok(run)) = self.runs.get(name) {
+        if let Some(Ok(run)) = self.runtimes.get(name) {
             run.notes.iter().for_each(|note| status.add_note(note));
         }
         status
@@ -57,8 +58,9 @@ impl Report<'_> {
         let process = self.ctx.observed.processes.get(name);
         let report = self.ctx.observed.reports.get(name);
         let seals = move |id: &GroupId| {
-            let word = report.and_then(|report| report.groups.get(id));
-            word.and_then(|word| word.role)
+            let group_report = report.and_then(|report| report.groups.get(id));
+            group_report
+                .and_then(|group_report| group_report.role)
                 .is_none_or(|role| role == GroupRole::Sealer)
         };
         let ended = inventory::ended(self.ctx);
@@ -69,7 +71,7 @@ impl Report<'_> {
     }
 
     /// Fills in the current facts of a local node, or the accepted facts of an external one.
-    fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut Facts) {
+    fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut StatusFacts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
@@ -95,37 +97,37 @@ impl Report<'_> {
         if node.is_err() {
             return progress(node);
         }
-        if let Some(Err(hold)) = self.runs.get(name) {
+        if let Some(Err(hold)) = self.runtimes.get(name) {
             return hold.clone().progress();
         }
-        if let Some(refusal) = self.findings.refused_join(self.ctx, name) {
+        if let Some(refusal) = self.outcomes.refused_join(self.ctx, name) {
             return Progress::Stalled(refusal);
         }
         let obstruction = self.ctx.observed.obstructed.get(name);
         if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
             return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
         }
-        let found = self.scene.nodes.get(name);
+        let found = self.snapshot.nodes.get(name);
         let state = found.map(|node| node.state);
         match obstruction.filter(|_| state == Some(ProcessState::Stopped)) {
             Some(it) if it.kind == ObstructionKind::PodRefused => {
                 return Progress::Reconciling(Obstacle::new(Reason::PodRefused, it.message.clone()));
             }
             // The trouble of its present pod may have been corrected in the manifest.
-            Some(it) if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeScene::is_outdated) => {
+            Some(it) if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) => {
                 return Progress::Reconciling(Obstacle::new(Reason::Unschedulable, it.message.clone()));
             }
             _ => {}
         }
-        if let Some(trouble) = self.ctx.observed.troubles.get(name) {
-            return troubled(trouble);
+        if let Some(problem) = self.ctx.observed.problems.get(name) {
+            return problem_progress(problem);
         }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted on this node: {why}");
             return Progress::Reconciling(Obstacle::new(Reason::Halted, text));
         }
-        if state == Some(ProcessState::Running) && self.ctx.observed.silent.contains(name) {
-            return Progress::Reconciling(Obstacle::new(Reason::Progressing, self.silence(name)));
+        if state == Some(ProcessState::Running) && self.ctx.observed.unresponsive.contains(name) {
+            return Progress::Reconciling(Obstacle::new(Reason::Progressing, self.describe_unresponsive(name)));
         }
         let mine = |step: &&Step| match step {
             Step::WriteFile(file) => file.at.node == *name,
@@ -140,12 +142,12 @@ impl Report<'_> {
     }
 
     /// A restart or an eviction that waits for its turn. The node works meanwhile, so that it is Ready.
-    fn restart_pending(waiting: Option<String>) -> Finding {
+    fn restart_pending(waiting: Option<String>) -> ConditionUpdate {
         let (truth, reason) = match waiting {
-            Some(_) => (Truth::True, Reason::DisruptionBlocked),
-            None => (Truth::False, Reason::Done),
+            Some(_) => (ConditionStatus::True, Reason::DisruptionBlocked),
+            None => (ConditionStatus::False, Reason::Done),
         };
-        Finding::new(
+        ConditionUpdate::new(
             ConditionType::RestartPending,
             truth,
             reason,
@@ -155,7 +157,7 @@ impl Report<'_> {
 
     /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
     fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupReport)> {
-        let state = self.scene.nodes.get(name).map(|node| node.state);
+        let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
         let report = self.ctx.observed.reports.get(name).filter(|_| runs);
         let ended = inventory::ended(self.ctx);
@@ -169,38 +171,54 @@ impl Report<'_> {
     }
 
     /// Said of a node that does not answer.
-    fn silence(&self, name: &NodeName) -> String {
+    fn describe_unresponsive(&self, name: &NodeName) -> String {
         let machine = self.ctx.observed.machines.get(name);
         let place = machine.map(|machine| format!("; it is on machine {machine}"));
         format!("it does not answer{}", place.unwrap_or_default())
     }
 
-    fn node_in_sync(&self, name: &NodeName) -> Finding {
-        let in_sync = |truth, reason, text: &str| Finding::new(ConditionType::InSync, truth, reason, text);
+    fn node_in_sync(&self, name: &NodeName) -> ConditionUpdate {
+        let in_sync = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
         let object = self.ctx.manifests.nodes.get(name);
         if object.is_some_and(|object| object.spec.external.is_some()) {
-            return in_sync(Truth::Unknown, Reason::NotObserved, "somebody else's node");
+            return in_sync(ConditionStatus::Unknown, Reason::NotObserved, "somebody else's node");
         }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted: {why}");
-            return in_sync(Truth::False, Reason::Halted, &text);
+            return in_sync(ConditionStatus::False, Reason::Halted, &text);
         }
         if let Some((group, late)) = self.groups_reported(name).find(|(_, group)| !group.takes_part()) {
             let why = late.not_ready.as_deref().unwrap_or("it is not in sync yet");
-            return in_sync(Truth::False, Reason::NotInSync, &format!("group {group}: {why}"));
+            return in_sync(
+                ConditionStatus::False,
+                Reason::NotInSync,
+                &format!("group {group}: {why}"),
+            );
         }
-        let state = self.scene.nodes.get(name).map(|node| node.state);
-        if self.ctx.observed.silent.contains(name) && state != Some(ProcessState::Stopped) {
-            return in_sync(Truth::Unknown, Reason::NotObserved, &self.silence(name));
+        let state = self.snapshot.nodes.get(name).map(|node| node.state);
+        if self.ctx.observed.unresponsive.contains(name) && state != Some(ProcessState::Stopped) {
+            return in_sync(
+                ConditionStatus::Unknown,
+                Reason::NotObserved,
+                &self.describe_unresponsive(name),
+            );
         }
         match state {
-            Some(ProcessState::Ready) if self.ctx.observed.unconfirmed.contains(name) => {
-                in_sync(Truth::False, Reason::NotInSync, "its new pod has not answered yet")
-            }
-            Some(ProcessState::Ready) => in_sync(Truth::True, Reason::InSync, "in sync and connected"),
-            Some(ProcessState::Running) => in_sync(Truth::False, Reason::NotInSync, "it runs and is not in sync yet"),
+            Some(ProcessState::Ready) if self.ctx.observed.unconfirmed.contains(name) => in_sync(
+                ConditionStatus::False,
+                Reason::NotInSync,
+                "its new pod has not answered yet",
+            ),
+            Some(ProcessState::Ready) => in_sync(ConditionStatus::True, Reason::InSync, "in sync and connected"),
+            Some(ProcessState::Running) => in_sync(
+                ConditionStatus::False,
+                Reason::NotInSync,
+                "it runs and is not in sync yet",
+            ),
             // A pod that waits for its first start counts as stopped too.
-            Some(ProcessState::Stopped) | None => in_sync(Truth::False, Reason::NotRunning, "it does not run"),
+            Some(ProcessState::Stopped) | None => {
+                in_sync(ConditionStatus::False, Reason::NotRunning, "it does not run")
+            }
         }
     }
 }
@@ -217,43 +235,43 @@ fn waiting(disruption: &Disruption) -> Option<(&'static str, String)> {
 }
 
 /// A trouble ends by itself when its cause does.
-fn troubled(trouble: &Trouble) -> Progress {
-    let (reason, what, next) = match trouble.kind {
-        TroubleKind::ImageCannotBePulled => (
+fn problem_progress(problem: &PodProblem) -> Progress {
+    let (reason, what, next) = match problem.kind {
+        PodProblemKind::ImageCannotBePulled => (
             Reason::ImageCannotBePulled,
             "its image cannot be pulled",
             "correct spec.image (where that is unset, the operator's node image), or push the image and let the cluster read it",
         ),
-        TroubleKind::VolumeCannotBind => (
+        PodProblemKind::VolumeCannotBind => (
             Reason::VolumeCannotBind,
             "its volume finds no place",
             "look at the claim's events; make the storage class of spec.storage provide it",
         ),
-        TroubleKind::VolumeOutOfReach => (
+        PodProblemKind::VolumeOutOfReach => (
             Reason::VolumeCannotBind,
             "its volume is on a machine that takes no pod",
             "uncordon that machine or bring it back, and read docs/operations/lost.md before the claim is deleted",
         ),
-        TroubleKind::PodRefused => (
+        PodProblemKind::PodRefused => (
             Reason::PodRefused,
             "its pod was not admitted",
             "fit spec.resources to the namespace's quota, LimitRange and admission policies",
         ),
-        TroubleKind::PodCannotStart => (
+        PodProblemKind::PodCannotStart => (
             Reason::PodCannotStart,
             "its machine cannot start the pod",
             "see to the volume, the Secret or the network that is named",
         ),
-        TroubleKind::ContainerCrashes => (
+        PodProblemKind::ContainerCrashes => (
             Reason::ContainerCrashes,
             "its container ends again and again",
             "the last lines of its log say why",
         ),
-        TroubleKind::Unschedulable => (
+        PodProblemKind::Unschedulable => (
             Reason::Unschedulable,
             "no machine takes its pod",
             "uncordon a machine, make room, or lower spec.resources",
         ),
     };
-    Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", trouble.message)))
+    Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", problem.message)))
 }

@@ -6,15 +6,15 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::MemberRole;
 
-use super::Report;
+use super::StatusContext;
 use crate::name::{GroupName, NodeName};
-use crate::status::{ConditionType, Facts, Finding, ObjectRef, Reason, Truth};
+use crate::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, StatusFacts};
 
-impl Report<'_> {
+impl StatusContext<'_> {
     /// Compares the members in `facts` with those of the last status.
-    pub(super) fn voted_out(&self, group: &GroupName, facts: &Facts) -> Vec<NodeName> {
+    pub(super) fn voted_out(&self, group: &GroupName, facts: &StatusFacts) -> Vec<NodeName> {
         let manifests = self.ctx.manifests;
-        let before = self.known(&ObjectRef::Group(group.clone()));
+        let before = self.last_facts(&ObjectRef::Group(group.clone()));
         let agreed = manifests.groups.get(group).and_then(|group| group.spec.agreed.as_ref());
         // A node that has lost its ledger reports the founders until it has met a peer.
         let is_genesis = self
@@ -23,8 +23,8 @@ impl Report<'_> {
             .chains
             .get(group)
             .is_some_and(|chain| chain.now.height == 0);
-        let removed = self.findings.node_ids.iter().filter(|(node, id)| {
-            let is_member = |facts: &Facts| facts.sealers.contains(id) || facts.observers.contains(id);
+        let removed = self.outcomes.node_ids.iter().filter(|(node, id)| {
+            let is_member = |facts: &StatusFacts| facts.sealers.contains(id) || facts.observers.contains(id);
             let mut entries = agreed.iter().flat_map(|agreed| &agreed.members);
             let is_declared = entries.any(|entry| entry.node == node.as_str() && entry.role == MemberRole::Free);
             let is_own = manifests
@@ -39,7 +39,7 @@ impl Report<'_> {
 
     /// Empty whenever the removed nodes change, which makes the edge read the votes again.
     pub(super) fn voted_out_by(&self, group: &GroupName, removed: &[NodeName]) -> Vec<String> {
-        let before = self.known(&ObjectRef::Group(group.clone()));
+        let before = self.last_facts(&ObjectRef::Group(group.clone()));
         if before.voted_out != removed {
             return vec![];
         }
@@ -48,16 +48,16 @@ impl Report<'_> {
         };
         let voters = removed
             .iter()
-            .filter_map(|node| removals.get(self.findings.node_ids.get(node)?));
+            .filter_map(|node| removals.get(self.outcomes.node_ids.get(node)?));
         let names = voters.flatten().map(|voter| {
-            let agency = self.findings.accounts.iter().find(|(_, account)| *account == voter);
+            let agency = self.outcomes.accounts.iter().find(|(_, account)| *account == voter);
             agency.map_or_else(|| voter.to_string(), |(name, _)| name.to_string())
         });
         names.collect::<BTreeSet<_>>().into_iter().collect()
     }
 }
 
-pub(super) fn condition(removed: &[NodeName], voters: &[String]) -> Option<Finding> {
+pub(super) fn condition(removed: &[NodeName], voters: &[String]) -> Option<ConditionUpdate> {
     let names: Vec<_> = removed.iter().map(NodeName::as_str).collect();
     let votes = match voters {
         [] => String::new(),
@@ -67,5 +67,6 @@ pub(super) fn condition(removed: &[NodeName], voters: &[String]) -> Option<Findi
         "the committee has removed {}{votes}, and no entry here asks for that",
         names.join(", ")
     );
-    (!removed.is_empty()).then(|| Finding::new(ConditionType::VotedOut, Truth::True, Reason::VotedOut, text))
+    (!removed.is_empty())
+        .then(|| ConditionUpdate::new(ConditionType::VotedOut, ConditionStatus::True, Reason::VotedOut, text))
 }

@@ -13,18 +13,18 @@ use althing_types::config::PeerAddress;
 
 use crate::controller::Context;
 use crate::controller::agency::{AgencyFacts, Orders};
-use crate::controller::attestation::{Signing, Statement};
+use crate::controller::attestation::{AttestationPlanner, Statement};
 use crate::controller::consortium::{ChainFacts, revocations_message};
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{NodeFacts, OwnNode, OwnNodeSpec};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
-use crate::pipeline::findings::Findings;
+use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 use crate::status::ObjectRef;
 
 /// The attestations that are up to date; pending ones are absent.
 #[derive(Debug, Default)]
-pub(crate) struct Signed {
+pub(crate) struct Signatures {
     /// With what their nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, (Attestation, Option<AgencyTrust>)>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
@@ -39,7 +39,7 @@ pub(crate) struct Signed {
 
 /// The address of an own node inside its cluster or on its machine, with the port that its process listens on: that is another one than is
 /// wanted until its restart. Nodes of one namespace always use it, so that they do not depend on a load balancer.
-pub(crate) fn inside_address(ctx: &Context<'_>, node: &NodeName) -> Option<String> {
+pub(crate) fn internal_address(ctx: &Context<'_>, node: &NodeName) -> Option<String> {
     let endpoint = ctx.placement.get(node)?;
     let process = ctx.observed.processes.get(node);
     let running = process.filter(|found| found.state != ProcessState::Stopped);
@@ -48,7 +48,7 @@ pub(crate) fn inside_address(ctx: &Context<'_>, node: &NodeName) -> Option<Strin
 }
 
 /// Where others dial an own node. Behind a node port or a load balancer only its manifest knows.
-fn given_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) -> Option<String> {
+fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) -> Option<String> {
     let p2p = ctx
         .manifests
         .nodes
@@ -57,14 +57,14 @@ fn given_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) -> Opti
     let is_inside = matches!(p2p.and_then(|p2p| p2p.service), None | Some(ServiceType::ClusterIP));
     match &spec.advertise {
         Some(address) => Some(address.to_string()),
-        None => inside_address(ctx, node).filter(|_| is_inside),
+        None => internal_address(ctx, node).filter(|_| is_inside),
     }
 }
 
-impl Findings {
+impl Outcomes {
     /// Orders the signatures that are missing, and keeps those that are there.
-    pub(crate) fn sign(&self, ctx: &Context<'_>, orders: &mut Orders) -> Signed {
-        let mut signed = Signed::default();
+    pub(crate) fn sign(&self, ctx: &Context<'_>, orders: &mut Orders) -> Signatures {
+        let mut signed = Signatures::default();
         let own = self.agencies.values().flatten().filter(|agency| agency.is_own);
         for agency in own {
             let mut signing = signing_of(ctx, Identity::AgencyCa(agency.name.clone()));
@@ -116,12 +116,12 @@ impl Findings {
     }
 }
 
-fn signing_of(ctx: &Context<'_>, signer: Identity) -> Signing {
+fn signing_of(ctx: &Context<'_>, signer: Identity) -> AttestationPlanner {
     let record = ctx.identity(&signer).and_then(|found| found.attestations.as_deref());
-    Signing::new(signer, record)
+    AttestationPlanner::new(signer, record)
 }
 
-fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut Signing, signed: &mut Signed) {
+fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {
     let consortium = &chain.consortium;
     let object = ctx.manifests.consortiums.get(&consortium.name);
     let Some(list) = object.and_then(|object| object.spec.revocations.as_ref()) else {
@@ -138,7 +138,7 @@ fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut Signing
     }
 }
 
-fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Signing, signed: &mut Signed) {
+fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {
     let identity = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
     let mut external = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
@@ -158,10 +158,16 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Signing, s
         .extend(attestation.map(|it| (agency.name.clone(), (it, external.trust))));
 }
 
-fn sign_node(ctx: &Context<'_>, node: &NodeFacts, own: &OwnNode, signing: &mut Signing, signed: &mut Signed) {
+fn sign_node(
+    ctx: &Context<'_>,
+    node: &NodeFacts,
+    own: &OwnNode,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
+) {
     let external = ExternalNode {
         node_id: Some(node.node_id.to_string()),
-        address: given_address(ctx, &node.name, &own.spec),
+        address: advertised_address(ctx, &node.name, &own.spec),
         certificate: Some(own.certificate.pem.clone()),
         attestation: None,
     };
@@ -178,8 +184,8 @@ fn sign_genesis(
     ctx: &Context<'_>,
     agency: &AgencyFacts,
     group: &GroupFacts,
-    signing: &mut Signing,
-    signed: &mut Signed,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
 ) {
     let (name, hash) = (&group.group.name, group.genesis.hash.to_string());
     let known = ctx.facts(&ObjectRef::Group(name.clone()));

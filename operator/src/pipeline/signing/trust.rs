@@ -6,7 +6,7 @@ use althing_crds::v1alpha1::{AgencyTrust, ExternalAgency};
 
 use crate::controller::Context;
 use crate::controller::agency::AgencyFacts;
-use crate::controller::attestation::{self, Before, Signing, Statement};
+use crate::controller::attestation::{self, AttestationPlanner, Baseline, Statement};
 use crate::plan::ProcessState;
 use crate::plan::report::CertificateReport;
 
@@ -16,7 +16,7 @@ pub(super) fn trust(
     ctx: &Context<'_>,
     agency: &AgencyFacts,
     stated: &ExternalAgency,
-    signing: &Signing,
+    signing: &AttestationPlanner,
 ) -> Option<AgencyTrust> {
     let running = ctx
         .observed
@@ -24,18 +24,18 @@ pub(super) fn trust(
         .iter()
         .filter(|(_, found)| found.process.agency == agency.name && found.state != ProcessState::Stopped);
     let reports: Vec<_> = running
-        .map(|(node, _)| ctx.observed.shown.get(node).and_then(|shown| shown.certificates))
+        .map(|(node, _)| ctx.observed.tls.get(node).and_then(|tls| tls.certificates))
         .collect();
-    let said: BTreeSet<_> = reports.iter().flatten().map(|it| (it.trust, it.issuer)).collect();
+    let distinct: BTreeSet<_> = reports.iter().flatten().map(|it| (it.trust, it.issuer)).collect();
     let is_complete = !reports.is_empty() && reports.iter().all(Option::is_some);
-    match said.len() {
-        1 if is_complete => reports.first().copied().flatten().and_then(told),
-        0 | 1 => said_last(agency, stated, signing),
+    match distinct.len() {
+        1 if is_complete => reports.first().copied().flatten().and_then(agency_trust),
+        0 | 1 => last_signed(agency, stated, signing),
         _ => None,
     }
 }
 
-fn told(report: CertificateReport) -> Option<AgencyTrust> {
+fn agency_trust(report: CertificateReport) -> Option<AgencyTrust> {
     Some(AgencyTrust {
         certificates: report.trust.to_string(),
         issuer: report.issuer?.to_string(),
@@ -44,14 +44,14 @@ fn told(report: CertificateReport) -> Option<AgencyTrust> {
 
 /// The trust report in the attestation record, if the agency's key signed it together with the current facts. Write access to the record is
 /// thus not enough to forge a report.
-fn said_last(agency: &AgencyFacts, stated: &ExternalAgency, signing: &Signing) -> Option<AgencyTrust> {
+fn last_signed(agency: &AgencyFacts, stated: &ExternalAgency, signing: &AttestationPlanner) -> Option<AgencyTrust> {
     let of = |external| Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
     let signed = signing.last(&of(stated).object())?;
     let before = ExternalAgency {
         trust: signed.trust.clone(),
         ..stated.clone()
     };
-    let key = Before {
+    let key = Baseline {
         key: agency.certificate.facts.key(),
         newest: None,
     };

@@ -3,10 +3,10 @@
 use althing_crds::v1alpha1::{Agreed, AgreedMember, SignedWishes, WishedSeat};
 use althing_governance::Governance;
 
-use super::Signed;
+use super::Signatures;
 use crate::controller::Context;
 use crate::controller::agency::AgencyFacts;
-use crate::controller::attestation::{Signing, Statement, wishes_text};
+use crate::controller::attestation::{AttestationPlanner, Statement, wishes_text};
 use crate::controller::group::GroupFacts;
 use crate::governance::Entry;
 use crate::status::ObjectRef;
@@ -17,8 +17,8 @@ pub(super) fn sign(
     agency: &AgencyFacts,
     group: &GroupFacts,
     chain: Option<&Governance>,
-    signing: &mut Signing,
-    signed: &mut Signed,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
 ) {
     let name = &group.group.name;
     let Some(agreed) = ctx
@@ -32,7 +32,7 @@ pub(super) fn sign(
     if is_seated(ctx, agency, group, chain) {
         return;
     }
-    let (members, seat) = asked(ctx, agency, agreed, &group.entries, chain);
+    let (members, seat) = open_requests(ctx, agency, agreed, &group.entries, chain);
     if members.is_empty() && seat.is_none() {
         return;
     }
@@ -57,8 +57,8 @@ pub(super) fn sign(
 
 /// Whether it votes itself: as the chain says, else the genesis. Without a committee anybody acts, and nobody needs to ask.
 fn is_seated(ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts, chain: Option<&Governance>) -> bool {
-    if let Some(holds) = chain {
-        return holds.seats().is_empty() || holds.seats().contains_key(&agency.governance_account);
+    if let Some(state) = chain {
+        return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
     }
     let object = ctx.manifests.groups.get(&group.group.name);
     let committee = object.and_then(|object| object.spec.genesis.committee.as_ref());
@@ -66,7 +66,7 @@ fn is_seated(ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts, chain:
 }
 
 /// Its own nodes' roles and its own seat, as far as the chain is not known to have decided them.
-fn asked(
+fn open_requests(
     ctx: &Context<'_>,
     agency: &AgencyFacts,
     agreed: &Agreed,
@@ -76,9 +76,9 @@ fn asked(
     let is_open = |field: String| {
         let entry = entries.iter().find(|entry| entry.field == field);
         entry.is_some_and(|entry| {
-            chain.is_none_or(|holds| {
+            chain.is_none_or(|state| {
                 let subject = entry.wish.subject();
-                entry.number_on(holds) >= holds.next_number(&subject) && holds.target_value(&subject) != entry.wish.to()
+                entry.number_on(state) >= state.next_number(&subject) && state.target_value(&subject) != entry.wish.to()
             })
         })
     };

@@ -124,7 +124,9 @@ fn a_chain_is_issued_and_read_back() {
         );
         assert_eq!(facts.dns_names, ["node-0"]);
         assert!(
-            !facts.is_ca && facts.holds_at(now()) && !facts.holds_at(facts.not_after + SignedDuration::from_secs(1))
+            !facts.is_ca
+                && facts.is_valid_at(now())
+                && !facts.is_valid_at(facts.not_after + SignedDuration::from_secs(1))
         );
         assert_eq!(facts.fingerprint.len(), 64);
     }

@@ -2,19 +2,19 @@
 
 use jiff::Timestamp;
 
-use super::{Answer, DisruptionReason, GroupScene, Leases, Rule, Scene, Sealer};
+use super::{DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule, Sealer};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
 /// One shared budget for every reason.
 #[derive(Clone, Copy, Debug)]
 pub struct Budget<'a> {
-    scene: &'a Scene,
+    snapshot: &'a NamespaceSnapshot,
 }
 
 /// One question.
 #[derive(Clone, Copy)]
-struct Request<'a> {
+struct DisruptionRequest<'a> {
     node: &'a NodeName,
     reason: DisruptionReason,
     now: Timestamp,
@@ -22,28 +22,31 @@ struct Request<'a> {
 
 impl<'a> Budget<'a> {
     /// A budget over what was seen.
-    pub const fn new(scene: &'a Scene) -> Self {
-        Self { scene }
+    pub const fn new(snapshot: &'a NamespaceSnapshot) -> Self {
+        Self { snapshot }
     }
 
     /// The groups the node takes part in.
-    fn groups_of(&self, node: &'a NodeName) -> impl Iterator<Item = (&'a GroupName, &'a GroupScene)> + use<'a> {
-        let groups = self.scene.groups.iter();
+    fn groups_of(&self, node: &'a NodeName) -> impl Iterator<Item = (&'a GroupName, &'a GroupSnapshot)> + use<'a> {
+        let groups = self.snapshot.groups.iter();
         groups.filter(move |(_, group)| group.involves(node))
     }
 
     /// The groups that may miss the node. One that has halted on it, or for all, loses nothing by the restart that may end this.
-    fn groups_touched(&self, request: Request<'a>) -> impl Iterator<Item = (&'a GroupName, &'a GroupScene)> + use<'a> {
-        let Request { node, reason, .. } = request;
+    fn affected_groups(
+        &self,
+        request: DisruptionRequest<'a>,
+    ) -> impl Iterator<Item = (&'a GroupName, &'a GroupSnapshot)> + use<'a> {
+        let DisruptionRequest { node, reason, .. } = request;
         let groups = self.groups_of(node);
         groups.filter(move |(_, group)| reason != DisruptionReason::GroupHalted || group.in_sync.contains(node))
     }
 
     /// A group that tolerates no fault stands still while one of its sealers is away: only when its owner said so.
-    fn announced_pause_only(&self, request: Request<'a>) -> Option<(Rule, String)> {
-        let Request { node, now, .. } = request;
-        let tolerates_nothing = |group: &GroupScene| group.sealers.len() == group.quorum();
-        let mut groups = self.groups_touched(request);
+    fn announced_pause_only(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
+        let DisruptionRequest { node, now, .. } = request;
+        let tolerates_nothing = |group: &GroupSnapshot| group.sealers.len() == group.quorum();
+        let mut groups = self.affected_groups(request);
         let (name, group) =
             groups.find(|(_, group)| group.seals(node) && tolerates_nothing(group) && !group.is_paused(now))?;
         let count = group.sealers.len();
@@ -60,20 +63,20 @@ impl<'a> Budget<'a> {
 
     /// A disrupted or newly started node must be in sync and ready before the next node of its groups is disrupted. Nodes that are both
     /// stuck and outdated do not wait for each other.
-    fn in_sync_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
-        let Request { node, now, .. } = request;
-        self.groups_touched(request).find_map(|(name, group)| {
-            let stands_still = !group.in_sync.contains(node);
-            if stands_still && group.is_paused(now) {
+    fn in_sync_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
+        let DisruptionRequest { node, now, .. } = request;
+        self.affected_groups(request).find_map(|(name, group)| {
+            let is_stalled = !group.in_sync.contains(node);
+            if is_stalled && group.is_paused(now) {
                 return None;
             }
             let others = group.members.iter().filter(|other| *other != node);
             let mut late = others.filter(|other| {
-                !group.in_sync.contains(*other) || self.scene.unanswered.contains(*other) || self.is_coming_up(other)
+                !group.in_sync.contains(*other) || self.snapshot.unanswered.contains(*other) || self.awaits_readiness(other)
             });
-            let other = late.find(|other| self.holds_up(other, stands_still, request.reason))?;
+            let other = late.find(|other| self.blocks(other, is_stalled, request.reason))?;
             let lacks = match group.in_sync.contains(other) {
-                true if self.scene.unanswered.contains(other) => "answering the operator",
+                true if self.snapshot.unanswered.contains(other) => "answering the operator",
                 true => "ready",
                 false => "in sync",
             };
@@ -87,38 +90,38 @@ impl<'a> Budget<'a> {
     /// Whether it takes part in all its groups again and only has not been seen ready yet: it votes, but nobody who goes by
     /// readiness (clients behind a Service, a drain) counts on it, and two such nodes at once are one too many for them. A
     /// node that lacks something in one group is that group's business, and holds up no other.
-    fn is_coming_up(&self, node: &'a NodeName) -> bool {
-        let found = self.scene.nodes.get(node);
+    fn awaits_readiness(&self, node: &'a NodeName) -> bool {
+        let found = self.snapshot.nodes.get(node);
         let runs = found.is_some_and(|found| found.state == ProcessState::Running);
         runs && self.groups_of(node).all(|(_, group)| group.in_sync.contains(node))
     }
 
     /// Whether this node, which is not in sync or not ready, makes another of its groups wait.
-    fn holds_up(&self, other: &NodeName, candidate_stands_still: bool, reason: DisruptionReason) -> bool {
-        let Some(found) = self.scene.nodes.get(other) else {
-            return reason.is_change() && self.scene.missing.contains_key(other);
+    fn blocks(&self, other: &NodeName, is_candidate_stalled: bool, reason: DisruptionReason) -> bool {
+        let Some(found) = self.snapshot.nodes.get(other) else {
+            return reason.is_change() && self.snapshot.missing.contains_key(other);
         };
         match found.state {
             // It is being brought back, perhaps as what the candidate is about to become.
             ProcessState::Stopped => reason.is_change() && found.wanted.is_some(),
-            ProcessState::Running | ProcessState::Ready => !(candidate_stands_still && found.is_outdated()),
+            ProcessState::Running | ProcessState::Ready => !(is_candidate_stalled && found.is_outdated()),
         }
     }
 
     /// A container nobody runs well yet goes to one node first, whatever its groups. A node that stands still follows as soon as the first
     /// one runs: perhaps it only lacks the other.
-    fn new_image_proven_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
+    fn new_image_proven_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let node = request.node;
-        let found = self.scene.nodes.get(node)?;
+        let found = self.snapshot.nodes.get(node)?;
         let wanted = found.wanted.as_ref()?.container.as_ref()?;
         // The next pod has the wanted container, whatever the reason for which this one goes.
         if found.container.as_ref() == Some(wanted) || found.state == ProcessState::Stopped {
             return None;
         }
-        let other = self.scene.first_to_run(wanted, node)?;
-        let first = self.scene.nodes.get(other).map(|first| first.state);
-        let stands_still = found.state == ProcessState::Running || request.reason == DisruptionReason::GroupHalted;
-        if stands_still && first == Some(ProcessState::Running) {
+        let other = self.snapshot.first_to_run(wanted, node)?;
+        let first = self.snapshot.nodes.get(other).map(|first| first.state);
+        let is_stalled = found.state == ProcessState::Running || request.reason == DisruptionReason::GroupHalted;
+        if is_stalled && first == Some(ProcessState::Running) {
             return None;
         }
         let image = wanted.image.as_deref().unwrap_or("the new image");
@@ -130,16 +133,16 @@ impl<'a> Budget<'a> {
 
     /// The remaining live, in-sync sealers must reach quorum in every group of the node. A sealer of unknown liveness counts as down; the
     /// candidate itself is never counted.
-    fn quorum_first(&self, request: Request<'a>) -> Option<(Rule, String)> {
-        let Request { node, now, .. } = request;
+    fn quorum_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
+        let DisruptionRequest { node, now, .. } = request;
         let mut groups = self
-            .groups_touched(request)
+            .affected_groups(request)
             .filter(|(_, group)| group.seals(node) && !group.is_paused(now));
         let counts = |sealer: &Sealer| {
-            let is_doubtful = |name| name == node || self.scene.unanswered.contains(name);
-            sealer.is_live && !sealer.node.as_ref().is_some_and(is_doubtful)
+            let is_excluded = |name| name == node || self.snapshot.unanswered.contains(name);
+            sealer.is_live && !sealer.node.as_ref().is_some_and(is_excluded)
         };
-        let remaining = |group: &GroupScene| group.sealers.iter().filter(|sealer| counts(sealer)).count();
+        let remaining = |group: &GroupSnapshot| group.sealers.iter().filter(|sealer| counts(sealer)).count();
         let (name, group) = groups.find(|(_, group)| remaining(group) < group.quorum())?;
         let others = group
             .sealers
@@ -163,26 +166,28 @@ impl<'a> Budget<'a> {
 }
 
 impl Leases for Budget<'_> {
-    fn ask(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Answer {
-        let budget = Budget { scene: self.scene };
-        budget.answer(Request { node, reason, now })
+    fn request(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> LeaseDecision {
+        let budget = Budget {
+            snapshot: self.snapshot,
+        };
+        budget.decide(DisruptionRequest { node, reason, now })
     }
 }
 
 impl<'a> Budget<'a> {
     /// Refusals that need a user's action take precedence over those that resolve by themselves.
-    fn answer(self, request: Request<'a>) -> Answer {
+    fn decide(self, request: DisruptionRequest<'a>) -> LeaseDecision {
         let refusal = self
             .announced_pause_only(request)
             .or_else(|| self.in_sync_first(request))
             .or_else(|| self.new_image_proven_first(request))
             .or_else(|| self.quorum_first(request));
         match refusal {
-            None => Answer::Granted,
-            Some((rule, why)) => Answer::Refused {
+            None => LeaseDecision::Granted,
+            Some((rule, why)) => LeaseDecision::Refused {
                 rule,
                 why,
-                is_coming: false,
+                is_imminent: false,
             },
         }
     }

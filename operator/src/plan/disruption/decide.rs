@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::{Answer, Disruption, DisruptionReason, Leases, Rule, Scene, Verdict};
+use super::{Disruption, DisruptionReason, LeaseDecision, Leases, NamespaceSnapshot, Rule, Verdict};
 use crate::name::NodeName;
 use crate::plan::{Obstruction, ObstructionKind, ProcessState};
 
@@ -18,15 +18,15 @@ pub struct Candidate {
 /// Changes go before drains: a machine may stay cordoned for days, and nobody knows whether it will ever be drained. A change that could
 /// go now but for an eviction that is allowed takes the turn, so that the eviction is allowed no more and the change goes next.
 pub fn decide(
-    scene: &Scene,
+    snapshot: &NamespaceSnapshot,
     mut candidates: Vec<Candidate>,
     leases: &mut dyn Leases,
     now: Timestamp,
 ) -> Vec<Disruption> {
-    candidates.sort_by_cached_key(|candidate| place(scene, candidate));
+    candidates.sort_by_cached_key(|candidate| queue_position(snapshot, candidate));
     let mut turn = Turn::Free;
     let decided = candidates.into_iter().map(|candidate| {
-        let verdict = turn.judge(scene, &candidate, leases, now);
+        let verdict = turn.decide(snapshot, &candidate, leases, now);
         let Candidate { node, reason } = candidate;
         Disruption { node, reason, verdict }
     });
@@ -38,21 +38,27 @@ enum Turn {
     /// No node has taken the turn yet.
     Free,
     /// A change of this node waits for something that comes by itself: no drain goes before it.
-    Kept(NodeName),
+    Reserved(NodeName),
     /// This node may be disturbed, for this reason.
     Granted(NodeName, DisruptionReason),
 }
 
 impl Turn {
-    fn judge(&mut self, scene: &Scene, candidate: &Candidate, leases: &mut dyn Leases, now: Timestamp) -> Verdict {
+    fn decide(
+        &mut self,
+        snapshot: &NamespaceSnapshot,
+        candidate: &Candidate,
+        leases: &mut dyn Leases,
+        now: Timestamp,
+    ) -> Verdict {
         let Candidate { node, reason } = candidate;
         let is_drain = *reason == DisruptionReason::MachineDrained;
-        let found = scene.nodes.get(node);
+        let found = snapshot.nodes.get(node);
         let is_stopped = found.is_none_or(|found| found.state == ProcessState::Stopped);
         let blocked = |rule, why| Verdict::Blocked { rule, why };
         let obstruction = found.and_then(|found| found.obstruction.as_ref());
         // The pod of a stopped node still holds a claim that is being deleted: its eviction would destroy the ledger.
-        if let Some(obstruction) = obstruction.filter(|it| stands_against(it, *reason) && (is_drain || !is_stopped)) {
+        if let Some(obstruction) = obstruction.filter(|it| prevents(it, *reason) && (is_drain || !is_stopped)) {
             return blocked(Rule::SuccessorFirst, obstruction.message.clone());
         }
         // A node proven stopped disturbs nobody by being replaced or moved.
@@ -73,34 +79,34 @@ impl Turn {
                 let why = format!("it is the turn of {other}; {node} follows when {other} is in sync again");
                 return blocked(Rule::OneAtATime, why);
             }
-            Self::Kept(other) if is_drain => {
+            Self::Reserved(other) if is_drain => {
                 return blocked(Rule::OneAtATime, format!("{other} is changed first; {node} follows"));
             }
-            Self::Kept(_) | Self::Free => {}
+            Self::Reserved(_) | Self::Free => {}
         }
         // A node that does not run loses nothing by an eviction, and takes nobody's turn.
         let runs = |other: &NodeName| {
-            scene
+            snapshot
                 .nodes
                 .get(other)
                 .is_some_and(|it| it.state != ProcessState::Stopped)
         };
-        let opened = scene.opened.iter().find(|other| *other != node && runs(other));
-        if let Some(other) = opened.filter(|_| is_drain) {
+        let evictable = snapshot.evictable.iter().find(|other| *other != node && runs(other));
+        if let Some(other) = evictable.filter(|_| is_drain) {
             return blocked(Rule::OneAtATime, may_be_evicted(other));
         }
-        match (leases.ask(node, *reason, now), opened) {
-            (Answer::Granted, None) => {
+        match (leases.request(node, *reason, now), evictable) {
+            (LeaseDecision::Granted, None) => {
                 *self = Self::Granted(node.clone(), *reason);
                 Verdict::Allowed
             }
-            (Answer::Granted, Some(other)) => {
-                *self = Self::Kept(node.clone());
+            (LeaseDecision::Granted, Some(other)) => {
+                *self = Self::Reserved(node.clone());
                 blocked(Rule::OneAtATime, may_be_evicted(other))
             }
-            (Answer::Refused { rule, why, is_coming }, _) => {
-                if is_coming && !is_drain {
-                    *self = Self::Kept(node.clone());
+            (LeaseDecision::Refused { rule, why, is_imminent }, _) => {
+                if is_imminent && !is_drain {
+                    *self = Self::Reserved(node.clone());
                 }
                 blocked(rule, why)
             }
@@ -110,7 +116,7 @@ impl Turn {
 
 /// A drain moves the node to another machine, so that only a lost volume or a refused pod stands against it. A node
 /// whose manifest is gone is not to come back.
-const fn stands_against(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
+const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
         DisruptionReason::MachineDrained => matches!(
@@ -123,13 +129,22 @@ const fn stands_against(obstruction: &Obstruction, reason: DisruptionReason) -> 
 
 /// The place in the queue: changes, then drains; among them who seals nowhere, then sealers, then leaders; among these those that stand
 /// still already, then those whose turn is open already; then by name.
-fn place(scene: &Scene, candidate: &Candidate) -> (bool, u8, bool, bool, NodeName) {
+fn queue_position(snapshot: &NamespaceSnapshot, candidate: &Candidate) -> (bool, u8, bool, bool, NodeName) {
     let node = &candidate.node;
-    let mut groups = scene.groups.values().filter(|group| group.involves(node));
-    let leads = scene.groups.values().any(|group| group.leader.as_ref() == Some(node));
+    let mut groups = snapshot.groups.values().filter(|group| group.involves(node));
+    let leads = snapshot
+        .groups
+        .values()
+        .any(|group| group.leader.as_ref() == Some(node));
     let seals = groups.clone().any(|group| group.seals(node));
     let class = u8::from(seals) + u8::from(leads);
     let is_in_sync = groups.all(|group| group.in_sync.contains(node));
     let is_drain = candidate.reason == DisruptionReason::MachineDrained;
-    (is_drain, class, is_in_sync, !scene.opened.contains(node), node.clone())
+    (
+        is_drain,
+        class,
+        is_in_sync,
+        !snapshot.evictable.contains(node),
+        node.clone(),
+    )
 }

@@ -1,7 +1,7 @@
 //! Quorum first (spec/safety.md 4): which node is disturbed next, and what makes the others wait.
 //!
 //! ```text
-//! observed, manifests ─▶ survey ─▶ Scene ─┐
+//! observed, manifests ─▶ take_snapshot ─▶ NamespaceSnapshot ─┐
 //!                    candidates, in turn ─┼─▶ decide ─▶ at most one node that runs, and every node proven stopped
 //!          Leases (budget, then the chain) ─┘            what waits says which Rule blocks it and what would unblock it
 //! ```
@@ -12,18 +12,18 @@
 mod budget;
 mod decide;
 mod lease;
+mod reports;
 mod rule;
-mod scene;
-mod survey;
+mod snapshot;
 
 use serde::{Deserialize, Serialize};
 
 pub use budget::Budget;
 pub use decide::{Candidate, decide};
-pub use lease::{ChainLeases, Ground, GroupChain, HeldLease, OwnNode, Taken};
-pub use rule::{Answer, Leases, Rule};
-pub use scene::{Apart, GroupScene, NodeScene, Scene, Sealer, WantedScene};
-pub use survey::{DeclaredGroup, survey};
+pub use lease::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeaseNode, LeasePlan};
+pub use reports::{DeclaredGroup, take_snapshot};
+pub use rule::{LeaseDecision, Leases, Rule};
+pub use snapshot::{DesiredNode, GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
 
 use crate::name::NodeName;
 

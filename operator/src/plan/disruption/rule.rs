@@ -80,7 +80,7 @@ impl fmt::Display for Rule {
 
 /// The answer to a request for a lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Answer {
+pub enum LeaseDecision {
     /// The node may be disturbed now.
     Granted,
     /// It may not.
@@ -90,7 +90,7 @@ pub enum Answer {
         /// The finding and its remedy.
         why: String,
         /// Whether the grant is on its way: then drains, which may be forgotten, do not take the turn meanwhile.
-        is_coming: bool,
+        is_imminent: bool,
     },
 }
 
@@ -99,5 +99,5 @@ pub enum Answer {
 /// A node proven stopped needs no lease and is not asked for.
 pub trait Leases {
     /// Whether this node may be disturbed for this reason now. A grant holds for the plan that asked.
-    fn ask(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Answer;
+    fn request(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> LeaseDecision;
 }

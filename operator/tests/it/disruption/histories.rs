@@ -82,12 +82,12 @@ fn world(smallest: usize) -> impl Strategy<Value = World> {
     (members, groups).prop_map(|(members, groups)| World {
         members,
         groups,
-        opened: BTreeSet::new(),
+        evictable: BTreeSet::new(),
     })
 }
 
 impl World {
-    fn happen(&mut self, event: &Event) {
+    fn apply_event(&mut self, event: &Event) {
         match event {
             Event::Returns(i) => {
                 (self.members[*i].up, self.members[*i].in_sync, self.members[*i].answers) = (true, true, true)
@@ -146,7 +146,7 @@ impl World {
                 }
             );
             assert!(
-                !waits_for_the_leader || !self.members[chosen].in_sync || self.opened.contains(&chosen),
+                !waits_for_the_leader || !self.members[chosen].in_sync || self.evictable.contains(&chosen),
                 "{other:?} should go before the leader node-{chosen}"
             );
         }
@@ -183,7 +183,7 @@ proptest! {
             world.check(&decided);
             world.carry_out(&decided);
             for event in &events {
-                world.happen(event);
+                world.apply_event(event);
             }
         }
     }

@@ -5,7 +5,7 @@ mod world;
 
 use std::collections::BTreeSet;
 
-use althing_operator::plan::disruption::{Answer, Budget, Leases, Rule, Scene};
+use althing_operator::plan::disruption::{Budget, LeaseDecision, Leases, NamespaceSnapshot, Rule};
 use althing_operator::plan::{Disruption, DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
 use jiff::SignedDuration;
 
@@ -46,7 +46,7 @@ fn who_votes_again_and_is_not_ready_yet_makes_the_next_wait() {
     let mut world = World::rolling(4);
     world.carry_out(&world.decide());
     world.members[1].in_sync = true;
-    let waiting = world.decide_seeing(|scene| running(scene, 1));
+    let waiting = world.decide_seeing(|snapshot| running(snapshot, 1));
     assert_eq!(world.chosen(&waiting), None, "{waiting:#?}");
     let (rule, why) = blocked_by(&waiting, 2).unwrap();
     assert!(
@@ -65,9 +65,9 @@ fn node_trouble_in_one_group_blocks_no_other_group() {
         sealers: vec![1],
         ..other
     });
-    let decided = world.decide_seeing(|scene| {
-        running(scene, 1);
-        for group in scene.groups.values_mut().filter(|group| group.sealers.len() == 1) {
+    let decided = world.decide_seeing(|snapshot| {
+        running(snapshot, 1);
+        for group in snapshot.groups.values_mut().filter(|group| group.sealers.len() == 1) {
             group.in_sync.remove(&name(1));
         }
     });
@@ -75,8 +75,8 @@ fn node_trouble_in_one_group_blocks_no_other_group() {
 }
 
 /// The node runs, and nobody has seen it ready.
-fn running(scene: &mut Scene, i: usize) {
-    if let Some(node) = scene.nodes.get_mut(&name(i)) {
+fn running(snapshot: &mut NamespaceSnapshot, i: usize) {
+    if let Some(node) = snapshot.nodes.get_mut(&name(i)) {
         node.state = ProcessState::Running;
     }
 }
@@ -237,7 +237,7 @@ fn a_drain_that_was_let_go_keeps_its_turn_until_it_is_over() {
         (member.wanted, member.drained) = (1, true);
     }
     assert_eq!(world.chosen(&world.decide()), Some(1));
-    world.opened.insert(1);
+    world.evictable.insert(1);
     world.groups[0].leader = 1;
     let decided = world.decide();
     assert_eq!(
@@ -254,14 +254,14 @@ fn restart_for_halted_group_skips_checks_of_that_group() {
     for member in &mut world.members {
         member.in_sync = false;
     }
-    let mut scene = Scene::default();
-    world.decide_seeing(|seen| scene = seen.clone());
-    let mut budget = Budget::new(&scene);
-    let mut ask = |reason| budget.ask(&name(0), reason, now());
-    assert!(matches!(ask(DisruptionReason::GroupHalted), Answer::Granted));
+    let mut snapshot = NamespaceSnapshot::default();
+    world.decide_seeing(|seen| snapshot = seen.clone());
+    let mut budget = Budget::new(&snapshot);
+    let mut request = |reason| budget.request(&name(0), reason, now());
+    assert!(matches!(request(DisruptionReason::GroupHalted), LeaseDecision::Granted));
     assert!(matches!(
-        ask(DisruptionReason::RestartRequested),
-        Answer::Refused { .. }
+        request(DisruptionReason::RestartRequested),
+        LeaseDecision::Refused { .. }
     ));
 }
 
@@ -276,7 +276,7 @@ fn a_machine_that_stays_cordoned_holds_up_no_change_of_others() {
     let mut world = World::rolling(4);
     world.members[0].wanted = 1;
     world.members[0].drained = true;
-    world.opened.insert(0);
+    world.evictable.insert(0);
     let decided = world.decide();
     assert_eq!(
         world.chosen(&decided),
@@ -297,7 +297,7 @@ fn a_machine_that_stays_cordoned_holds_up_no_change_of_others() {
         "nobody waits for the eviction of a node that does not run"
     );
     world.members[0].up = true;
-    world.opened.clear();
+    world.evictable.clear();
     assert_eq!(world.chosen(&world.decide()), Some(1));
     for member in &mut world.members {
         member.image = member.wanted;
@@ -314,9 +314,9 @@ fn obstructed_node_is_not_disrupted_and_takes_no_turn() {
         (ObstructionKind::VolumeDeleted, false),
         (ObstructionKind::PodRefused, false),
     ] {
-        let obstruct = |scene: &mut Scene| {
+        let obstruct = |snapshot: &mut NamespaceSnapshot| {
             let message = "the cause".to_owned();
-            scene.nodes.get_mut(&name(1)).unwrap().obstruction = Some(Obstruction { kind, message });
+            snapshot.nodes.get_mut(&name(1)).unwrap().obstruction = Some(Obstruction { kind, message });
         };
         let decided = world.decide_seeing(obstruct);
         assert_eq!(blocked_by(&decided, 1), Some((Rule::SuccessorFirst, "the cause")));

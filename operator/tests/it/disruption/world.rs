@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_operator::plan::disruption::{Budget, Candidate, DeclaredGroup, Scene, WantedScene, decide, survey};
+use althing_operator::plan::disruption::{
+    Budget, Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, decide, take_snapshot,
+};
 use althing_operator::plan::{
     Container, Disruption, DisruptionReason, GroupReport, NodeReport, Observed, ObservedProcess, Ports, Process,
     ProcessState, Verdict,
@@ -47,7 +49,7 @@ pub(super) struct World {
     pub(super) members: Vec<Member>,
     pub(super) groups: Vec<Ledger>,
     /// Drains that an earlier plan let go.
-    pub(super) opened: BTreeSet<usize>,
+    pub(super) evictable: BTreeSet<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -106,7 +108,7 @@ impl World {
                 leader: 0,
                 paused: false,
             }],
-            opened: BTreeSet::new(),
+            evictable: BTreeSet::new(),
         }
     }
 
@@ -135,7 +137,7 @@ impl World {
             .iter()
             .enumerate()
             .filter(|(_, ledger)| Self::takes_part(ledger, i));
-        let word = |ledger: &Ledger| GroupReport {
+        let group_report = |ledger: &Ledger| GroupReport {
             height: 7,
             leader: Some(id(ledger.leader)),
             sealers: ledger.sealers.iter().map(|i| id(*i)).collect(),
@@ -150,8 +152,8 @@ impl World {
         };
         NodeReport {
             version: "1".into(),
-            shown: althing_operator::plan::report::Shown::default(),
-            groups: groups.map(|(g, ledger)| (group_id(g), word(ledger))).collect(),
+            tls: althing_operator::plan::report::TlsReport::default(),
+            groups: groups.map(|(g, ledger)| (group_id(g), group_report(ledger))).collect(),
         }
     }
 
@@ -168,7 +170,7 @@ impl World {
         }
     }
 
-    fn scene(&self) -> Scene {
+    fn snapshot(&self) -> NamespaceSnapshot {
         let mut observed = Observed::default();
         for (i, member) in self.members.iter().enumerate().filter(|(_, member)| member.own) {
             let state = match (member.up, member.in_sync) {
@@ -182,7 +184,7 @@ impl World {
                 observed.reports.insert(name(i), self.report(i));
             }
         }
-        observed.opened = self.opened.iter().map(|i| name(*i)).collect();
+        observed.evictable = self.evictable.iter().map(|i| name(*i)).collect();
         let all = || (0..self.members.len()).filter(|i| self.members[*i].own);
         let groups = self.groups.iter().enumerate().map(|(g, ledger)| DeclaredGroup {
             name: GroupName::new(format!("group-{}", g + 1)).unwrap(),
@@ -194,13 +196,13 @@ impl World {
         });
         let wanted = all().map(|i| {
             let member = &self.members[i];
-            let wanted = WantedScene {
+            let wanted = DesiredNode {
                 container: container(member.wanted),
                 is_met: member.image == member.wanted,
             };
             (name(i), wanted)
         });
-        survey(
+        take_snapshot(
             &observed,
             &all().map(name).collect(),
             &(0..self.members.len()).map(|i| (name(i), id(i))).collect(),
@@ -226,15 +228,15 @@ impl World {
     }
 
     /// As `decide`, when something is seen otherwise than it is.
-    pub(super) fn decide_seeing(&self, change: impl FnOnce(&mut Scene)) -> Vec<Disruption> {
-        let mut scene = self.scene();
-        change(&mut scene);
-        decide(&scene, self.candidates(), &mut Budget::new(&scene), now())
+    pub(super) fn decide_seeing(&self, change: impl FnOnce(&mut NamespaceSnapshot)) -> Vec<Disruption> {
+        let mut snapshot = self.snapshot();
+        change(&mut snapshot);
+        decide(&snapshot, self.candidates(), &mut Budget::new(&snapshot), now())
     }
 
     pub(super) fn decide_at(&self, now: Timestamp) -> Vec<Disruption> {
-        let scene = self.scene();
-        decide(&scene, self.candidates(), &mut Budget::new(&scene), now)
+        let snapshot = self.snapshot();
+        decide(&snapshot, self.candidates(), &mut Budget::new(&snapshot), now)
     }
 
     pub(super) fn decide(&self) -> Vec<Disruption> {
@@ -254,7 +256,7 @@ impl World {
 
     /// Applies a plan as an operator would: replaced nodes start out of sync, and allowed drains complete.
     pub(super) fn carry_out(&mut self, decided: &[Disruption]) {
-        self.opened.clear();
+        self.evictable.clear();
         for i in decided
             .iter()
             .filter(|it| it.verdict == Verdict::Allowed)

@@ -27,12 +27,12 @@ type Checked<T = ()> = Result<T, TestCaseError>;
 
 /// The values that an entry may declare. A limit of 0 transactions is invalid.
 #[derive(Clone, Copy, Debug)]
-enum Want {
+enum DeclaredValue {
     Role(u8, Role),
     Config(&'static str, &'static str),
 }
 
-impl Want {
+impl DeclaredValue {
     fn wish(self) -> ChangeRequest {
         match self {
             Self::Role(number, role) => ChangeRequest::Role(node(number), role),
@@ -43,7 +43,7 @@ impl Want {
 
 /// How current an operator's view of the chain is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sight {
+enum Freshness {
     /// Its newest block.
     Newest,
     /// The view from when the operator's node fell behind.
@@ -58,18 +58,18 @@ enum Step {
     /// These agencies commit the same entry; its number is the next one that each of them sees, and `ahead`.
     Edit {
         who: Vec<usize>,
-        want: Want,
+        want: DeclaredValue,
         ahead: i64,
         force: bool,
     },
     /// An agency goes so many commits back, or somebody applies a clone that is so old.
     Revert { who: usize, commits: usize },
     /// An entry goes.
-    Prune { who: usize, want: Want },
+    Prune { who: usize, want: DeclaredValue },
     /// The whole `agreed` goes.
     PruneAll { who: usize },
     /// An operator goes, comes back, or its node falls behind.
-    Turn { who: usize, sight: Sight },
+    Turn { who: usize, freshness: Freshness },
     /// A person votes for one of the changes that are open to it.
     Person { who: usize, choice: usize },
     /// Copies of all votes come late.
@@ -82,17 +82,17 @@ enum Step {
 
 /// An agency with its seat.
 #[derive(Clone, Copy, Debug)]
-struct Seated {
+struct SeatConfig {
     weight: u32,
     /// Its person votes, not its manifest.
     is_manual: bool,
     /// Its person approves in the end what its manifest declares.
-    assents: bool,
+    approves: bool,
 }
 
 #[derive(Clone)]
 struct History {
-    agencies: Vec<Seated>,
+    agencies: Vec<SeatConfig>,
     threshold: u32,
     steps: Vec<Step>,
 }
@@ -110,10 +110,10 @@ impl fmt::Debug for History {
 
 fn history() -> impl Strategy<Value = History> {
     let seated = (1..5_u32, prop::bool::weighted(0.25), any::<bool>());
-    let seated = seated.prop_map(|(weight, is_manual, assents)| Seated {
+    let seated = seated.prop_map(|(weight, is_manual, approves)| SeatConfig {
         weight,
         is_manual,
-        assents,
+        approves,
     });
     (
         prop::collection::vec(seated, 3..=AGENCIES),
@@ -127,7 +127,7 @@ fn history() -> impl Strategy<Value = History> {
         })
 }
 
-fn want() -> impl Strategy<Value = Want> {
+fn want() -> impl Strategy<Value = DeclaredValue> {
     let role = prop_oneof![Just(Role::Free), Just(Role::Observer), Just(Role::Sealer)];
     let setting = prop_oneof![
         Just(("tx_count_limit", "0")),
@@ -137,8 +137,8 @@ fn want() -> impl Strategy<Value = Want> {
         Just(("consensus_timeout", "9")),
     ];
     prop_oneof![
-        3 => (1..=NODES, role).prop_map(|(node, role)| Want::Role(node, role)),
-        2 => setting.prop_map(|(key, value)| Want::Config(key, value)),
+        3 => (1..=NODES, role).prop_map(|(node, role)| DeclaredValue::Role(node, role)),
+        2 => setting.prop_map(|(key, value)| DeclaredValue::Config(key, value)),
     ]
 }
 
@@ -146,7 +146,7 @@ fn step() -> impl Strategy<Value = Step> {
     let who = || 0..AGENCIES;
     let ahead = prop_oneof![12 => Just(0_i64), 1 => Just(-1), 1 => Just(1), 1 => Just(2)];
     let some = || prop::sample::subsequence((0..AGENCIES).collect::<Vec<_>>(), 1..=AGENCIES);
-    let sight = prop_oneof![3 => Just(Sight::Newest), 1 => Just(Sight::Stale), 1 => Just(Sight::Away)];
+    let freshness = prop_oneof![3 => Just(Freshness::Newest), 1 => Just(Freshness::Stale), 1 => Just(Freshness::Away)];
     let ms = prop_oneof![20 => 0..90_000_u64, 2 => Just(WAIT_MS_MAX + 1), 1 => Just(DAYS_8_MS)];
     prop_oneof![
         12 => (some(), want(), ahead, prop::bool::weighted(0.1))
@@ -154,7 +154,7 @@ fn step() -> impl Strategy<Value = Step> {
         3 => (who(), 1..6_usize).prop_map(|(who, commits)| Step::Revert { who, commits }),
         2 => (who(), want()).prop_map(|(who, want)| Step::Prune { who, want }),
         1 => who().prop_map(|who| Step::PruneAll { who }),
-        3 => (who(), sight).prop_map(|(who, sight)| Step::Turn { who, sight }),
+        3 => (who(), freshness).prop_map(|(who, freshness)| Step::Turn { who, freshness }),
         3 => (who(), 0..8_usize).prop_map(|(who, choice)| Step::Person { who, choice }),
         3 => Just(Step::Late),
         6 => prop::sample::subsequence((1..=NODES).collect::<Vec<_>>(), 0..=NODES as usize).prop_map(Step::Prove),
@@ -190,14 +190,14 @@ proptest! {
 /// An agency's acts account for its earlier ones: after removing one of two sealers, it does not vote out the second in the same block.
 #[test]
 fn acts_that_are_planned_together_are_played_together() {
-    let seated = |weight, is_manual| Seated {
+    let seated = |weight, is_manual| SeatConfig {
         weight,
         is_manual,
-        assents: false,
+        approves: false,
     };
     let edit = |who: &[usize], number, role| Step::Edit {
         who: who.to_vec(),
-        want: Want::Role(number, role),
+        want: DeclaredValue::Role(number, role),
         ahead: 0,
         force: false,
     };

@@ -6,9 +6,9 @@ use althing_governance::{Ballot, BlockTime, GovernanceRefusal, Subject, Value, W
 use althing_operator::governance::{Stage, open};
 use proptest::prelude::*;
 
-use super::agency::word;
+use super::agency::intent;
 use super::world::World;
-use super::{Checked, NODES, Sight, subjects};
+use super::{Checked, Freshness, NODES, subjects};
 
 /// More than the entries of all manifests, each of which makes at most a withdrawal, a vote and the steps of a role.
 const ROUNDS: u64 = 60;
@@ -29,18 +29,18 @@ impl World {
         for (who, agency) in self.agencies.iter().enumerate() {
             for entry in &agency.manifest {
                 let subject = entry.wish.subject();
-                let word = word(entry, &self.passed, &self.chain);
-                let is_next = word.0 == self.chain.next_number(&subject);
-                let is_willing = agency.seat.assents || !agency.needs_person(entry);
+                let intent = intent(entry, &self.passed, &self.chain);
+                let is_next = intent.0 == self.chain.next_number(&subject);
+                let is_willing = agency.seat.approves || !agency.needs_person(entry);
                 if !is_next || !is_willing || self.chain.target_value(&subject) == entry.wish.to() {
                     continue;
                 }
                 let ballot = Ballot {
                     request: entry.wish.clone(),
-                    number: word.0,
+                    number: intent.0,
                     force: entry.force,
                 };
-                let expected = by_wish.entry((subject.clone(), word)).or_insert(Expected {
+                let expected = by_wish.entry((subject.clone(), intent)).or_insert(Expected {
                     subject,
                     ballot,
                     who: vec![],
@@ -57,7 +57,7 @@ impl World {
     /// The manifests stay as they are, and everybody is there: soon nothing happens any more, and what a majority wants is so.
     pub(super) fn settle(&mut self) -> Checked {
         for agency in &mut self.agencies {
-            agency.sight = Sight::Newest;
+            agency.freshness = Freshness::Newest;
         }
         self.chain = self.newest().governance;
         let mut expected = self.expected();
@@ -76,7 +76,7 @@ impl World {
             let ms = if rounds % 4 == 0 { WAIT_MS_MAX + 1 } else { 1_000 };
             let made = self.block(0, ms)?;
             self.prove(1..=NODES)?;
-            let approved = self.people()?;
+            let approved = self.cast_manual_votes()?;
             quiet = if made + approved == 0 && self.facts() == before {
                 quiet + 1
             } else {
@@ -91,7 +91,7 @@ impl World {
                 expected.retain(|expected| !rival(expected));
             }
         }
-        self.look();
+        self.refresh_views();
         for expected in &expected {
             self.is_not_lost(expected)?;
         }
@@ -99,11 +99,11 @@ impl World {
     }
 
     /// People vote for what their manifests declare, where that needs them and they want it; how many votes the chain took.
-    fn people(&mut self) -> Checked<usize> {
+    fn cast_manual_votes(&mut self) -> Checked<usize> {
         let mut taken = 0;
         for who in 0..self.agencies.len() {
             let agency = &self.agencies[who];
-            if !agency.seat.assents {
+            if !agency.seat.approves {
                 continue;
             }
             let (view, account) = (self.newest(), agency.account);
@@ -111,7 +111,7 @@ impl World {
                 let subject = entry.wish.subject();
                 let vote = view.governance.vote_of(&subject, &account);
                 let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&entry.wish.to(), entry.force));
-                let number = word(entry, &self.passed, &view.governance).0;
+                let number = intent(entry, &self.passed, &view.governance).0;
                 agency.needs_person(entry) && number == view.governance.next_number(&subject) && !has_voted
             });
             let words: Vec<_> = mine.map(|entry| (entry.wish.clone(), entry.force)).collect();
@@ -156,7 +156,7 @@ impl World {
             // Given before the chain would have refused it; it counts again when others can vote too.
             let vote = self.chain.vote_of(subject, &agency.account);
             let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&ballot.request.to(), ballot.force));
-            let changes = agency.agreement().changes;
+            let changes = agency.vote_plan().changes;
             let is_shown = changes
                 .iter()
                 .any(|change| change.subject == name && change.stage == Stage::Refused);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_governance::{Ballot, BlockTime, Governance, Proof, Subject};
-use althing_operator::governance::{Call, ChainView, Entry, Voice, open};
+use althing_operator::governance::{Call, ChainView, Entry, Voter, open};
 use althing_operator::name::AgencyName;
 use althing_types::genesis::{Committee, Genesis, Seat};
 use althing_types::{Address, B256, GroupId, SealerSet};
@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
 
 use super::agency::{Agency, Passed};
-use super::{Checked, History, Seated, Sight, Step, Want, node, subjects};
+use super::{Checked, DeclaredValue, Freshness, History, SeatConfig, Step, node, subjects};
 
 /// Sealers are the first of the nodes.
 const SEALERS: u8 = 4;
@@ -44,23 +44,23 @@ impl World {
             height: 1_000,
             unix_ms: 1_000_000_000,
         };
-        let agency = |(account, seat): (Address, &Seated)| Agency {
+        let agency = |(account, seat): (Address, &SeatConfig)| Agency {
             seat: *seat,
             account,
-            voice: Voice {
+            voter: Voter {
                 agency: AgencyName::new(format!("agency-{}", account[0])).unwrap(),
                 account,
                 follows_manifests: !seat.is_manual,
             },
             manifest: vec![],
             commits: vec![vec![]],
-            sight: Sight::Newest,
+            freshness: Freshness::Newest,
             seen: ChainView {
                 now,
                 governance: chain.clone(),
             },
             voted: BTreeMap::new(),
-            means: BTreeMap::new(),
+            intents: BTreeMap::new(),
         };
         Self {
             agencies: seats.map(agency).collect(),
@@ -72,7 +72,7 @@ impl World {
     }
 
     pub(super) fn step(&mut self, step: &Step) -> Checked {
-        self.look();
+        self.refresh_views();
         let count = self.agencies.len();
         match step {
             Step::Edit {
@@ -90,7 +90,7 @@ impl World {
                     manifest.push(Entry {
                         field: format!("{want:?}"),
                         number: number.saturating_add_signed(*ahead).max(1),
-                        force: *force && matches!(want, Want::Role(..)),
+                        force: *force && matches!(want, DeclaredValue::Role(..)),
                         wish,
                     });
                     agency.commit(manifest);
@@ -108,7 +108,7 @@ impl World {
                 agency.commit(kept.cloned().collect());
             }
             Step::PruneAll { who } => self.agencies[who % count].commit(vec![]),
-            Step::Turn { who, sight } => self.agencies[who % count].sight = *sight,
+            Step::Turn { who, freshness } => self.agencies[who % count].freshness = *freshness,
             Step::Person { who, choice } => {
                 let who = who % count;
                 let open = open(&self.newest(), &self.agencies[who].manifest);
@@ -116,7 +116,7 @@ impl World {
                     self.by_hand(who, open.ballot.clone())?;
                 }
             }
-            Step::Late => self.late()?,
+            Step::Late => self.replay_votes()?,
             Step::Prove(nodes) => self.prove(nodes.iter().copied())?,
             Step::Block { first, ms } => drop(self.block(*first, *ms)?),
         }
@@ -131,9 +131,9 @@ impl World {
     }
 
     /// A leader has kept a signed copy of every vote, and now puts them into a block: what was said once is not said again.
-    fn late(&self) -> Checked {
+    fn replay_votes(&self) -> Checked {
         for (who, vote) in &self.taken {
-            let taken = vote.play(&mut self.chain.clone(), self.now, self.agencies[*who].account);
+            let taken = vote.simulate(&mut self.chain.clone(), self.now, self.agencies[*who].account);
             prop_assert!(taken.is_err(), "agency {who} votes a second time: {vote:?}");
         }
         Ok(())
@@ -147,19 +147,23 @@ impl World {
     }
 
     /// Gives the newest block to every agency with an up-to-date view.
-    pub(super) fn look(&mut self) {
+    pub(super) fn refresh_views(&mut self) {
         let newest = self.newest();
-        for agency in self.agencies.iter_mut().filter(|agency| agency.sight == Sight::Newest) {
+        for agency in self
+            .agencies
+            .iter_mut()
+            .filter(|agency| agency.freshness == Freshness::Newest)
+        {
             agency.seen = newest.clone();
         }
     }
 
     /// One block with what everybody does; how much that is.
     pub(super) fn block(&mut self, first: usize, ms: u64) -> Checked<usize> {
-        self.look();
+        self.refresh_views();
         let count = self.agencies.len();
         let turns = (first..first + count).map(|who| who % count);
-        let turns = turns.filter(|who| self.agencies[*who].sight != Sight::Away);
+        let turns = turns.filter(|who| self.agencies[*who].freshness != Freshness::Away);
         let turns = turns.map(|who| Ok((who, self.agencies[who].acts(&self.passed)?)));
         let turns = turns.collect::<Checked<Vec<_>>>()?;
         // Before the block, as everybody who sends a transaction sees it.
@@ -181,7 +185,7 @@ impl World {
                 }
             }
             let agency = &mut self.agencies[who];
-            if agency.sight == Sight::Newest {
+            if agency.freshness == Freshness::Newest {
                 agency.has_acted(&refused, &passed);
             }
         }
@@ -192,7 +196,7 @@ impl World {
     pub(super) fn call(&mut self, who: usize, what: &Call) -> Checked<bool> {
         let before = self.newest().governance;
         let account = self.agencies[who].account;
-        let is_taken = what.play(&mut self.chain, self.now, account).is_ok();
+        let is_taken = what.simulate(&mut self.chain, self.now, account).is_ok();
         if let (Call::Withdraw { subject, voted_in }, true) = (what, is_taken) {
             let vote = before.vote_of(subject, &account).map(|vote| vote.at.height);
             prop_assert_eq!(vote, Some(*voted_in), "a vote that was not seen is taken back");
@@ -200,10 +204,10 @@ impl World {
         let ballot = match what {
             Call::Vote { ballot, .. } if is_taken => {
                 self.taken.push((who, what.clone()));
-                let word = (ballot.number, ballot.request.to(), ballot.force);
+                let intent = (ballot.number, ballot.request.to(), ballot.force);
                 // A vote stands above what was meant before: a person's, and one of who sees an old chain.
-                self.agencies[who].means.remove(&ballot.request.subject());
-                self.agencies[who].voted.insert(ballot.request.subject(), word);
+                self.agencies[who].intents.remove(&ballot.request.subject());
+                self.agencies[who].voted.insert(ballot.request.subject(), intent);
                 Some(ballot)
             }
             _ => None,
@@ -237,25 +241,25 @@ impl World {
             }
             let vote = vote.filter(|(_, ballot)| ballot.request.subject() == subject);
             let (voter, ballot) = vote.ok_or_else(|| TestCaseError::fail(format!("{subject:?} moved by itself")))?;
-            let word = (number, ballot.request.to(), ballot.force);
+            let intent = (number, ballot.request.to(), ballot.force);
             prop_assert_eq!((ballot.number, next), (number, number + 1));
-            prop_assert_eq!(&after.target_value(&subject), &word.1);
+            prop_assert_eq!(&after.target_value(&subject), &intent.1);
             let agrees = |agency: &&Agency| {
                 let vote = before.vote_of(&subject, &agency.account);
-                agency.account == voter || vote.is_some_and(|vote| (&vote.to, vote.force) == (&word.1, word.2))
+                agency.account == voter || vote.is_some_and(|vote| (&vote.to, vote.force) == (&intent.1, intent.2))
             };
             let agreed: Vec<_> = self.agencies.iter().filter(agrees).collect();
             for agency in &agreed {
-                let voice = &agency.voice.agency;
-                prop_assert_eq!(agency.voted.get(&subject), Some(&word), "{} did not vote so", voice);
-                let means = agency.means.get(&subject).filter(|means| means.0 == number);
+                let voter = &agency.voter.agency;
+                prop_assert_eq!(agency.voted.get(&subject), Some(&intent), "{} did not vote so", voter);
+                let intents = agency.intents.get(&subject).filter(|intents| intents.0 == number);
                 prop_assert!(
-                    means.is_none_or(|means| *means == word),
-                    "{voice} means {means:?}, not {word:?}"
+                    intents.is_none_or(|intents| *intents == intent),
+                    "{voter} means {intents:?}, not {intent:?}"
                 );
             }
             prop_assert!(self.is_enough(agreed.iter().map(|agency| agency.seat.weight)));
-            let other = self.passed.insert((subject, number), (word.1, word.2));
+            let other = self.passed.insert((subject, number), (intent.1, intent.2));
             prop_assert_eq!(other, None, "once a number");
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 
-use super::world::{Is, World};
+use super::world::{MemberState, World};
 use crate::support::cases;
 
 const NODES: usize = 9;
@@ -57,15 +57,17 @@ fn world() -> impl Strategy<Value = World> {
 }
 
 impl World {
-    fn happen(&mut self, event: &Event) {
+    fn apply_event(&mut self, event: &Event) {
         let operators = self.operators.len();
         match event {
             Event::Wants(i) => self.members[*i].outdated = true,
             Event::WantsNothing(i) => (self.members[*i].outdated, self.members[*i].drained) = (false, false),
             Event::Drains(i) => self.members[*i].drained = true,
             Event::Evicts(i) => self.evict(*i, 3),
-            Event::Crashes(i) if self.members[*i].is == Is::InSync => self.members[*i].is = Is::Crashed,
-            Event::Returns(i) if self.members[*i].is == Is::Crashed => self.returns(*i),
+            Event::Crashes(i) if self.members[*i].is == MemberState::InSync => {
+                self.members[*i].is = MemberState::Crashed
+            }
+            Event::Returns(i) if self.members[*i].is == MemberState::Crashed => self.returns(*i),
             Event::Crashes(_) | Event::Returns(_) => {}
             Event::Turn { operator, lag } => drop(self.turn(operator % operators, *lag, 4)),
             Event::Block { seconds, takes } => self.block(seconds * 1_000, |at| takes >> (at % 8) & 1 == 1),
@@ -75,12 +77,12 @@ impl World {
     /// Restarts crashed nodes, then runs rounds without new requests until nothing waits and no lease remains.
     fn settle(&mut self) -> usize {
         for i in 0..NODES {
-            if self.members[i].is == Is::Crashed {
+            if self.members[i].is == MemberState::Crashed {
                 self.returns(i);
             }
         }
         for round in 0..ROUNDS_MAX {
-            if self.is_calm() {
+            if self.is_idle() {
                 return round;
             }
             for operator in 0..self.operators.len() {
@@ -105,7 +107,7 @@ proptest! {
     ) {
         let mut world = world;
         for event in &history {
-            world.happen(event);
+            world.apply_event(event);
         }
         let rounds = world.settle();
         prop_assert!(

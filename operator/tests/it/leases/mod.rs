@@ -4,12 +4,12 @@ mod histories;
 mod world;
 
 use althing_governance::{LEASE_MS_MAX, LeaseRequest};
-use althing_operator::governance::{Call, GIVEN_BACK};
-use althing_operator::plan::disruption::{Rule, Taken};
+use althing_operator::governance::{Call, RETURNING};
+use althing_operator::plan::disruption::{LeasePlan, Rule};
 use althing_operator::plan::{Disruption, Verdict};
 use jiff::{SignedDuration, Timestamp};
 
-use self::world::{FIRST_MS, Is, World, account, name};
+use self::world::{FIRST_MS, MemberState, World, account, name};
 
 /// Agency 0 runs nodes 0 and 1, agency 1 nodes 2 and 3, which seal one group.
 fn two_agencies() -> World {
@@ -32,7 +32,7 @@ fn waits(decided: &[Disruption], i: usize) -> String {
     why
 }
 
-fn sentences(taken: &Taken) -> Vec<String> {
+fn describe_acts(taken: &LeasePlan) -> Vec<String> {
     taken.acts.iter().map(ToString::to_string).collect()
 }
 
@@ -67,7 +67,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let why = waits(&decided, 0);
     assert!(why.contains("agency-0 asks for the lease of group group-1"), "{why}");
     assert_eq!(
-        sentences(&taken),
+        describe_acts(&taken),
         ["agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged"]
     );
     world.block(5_000, |_| true);
@@ -78,7 +78,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     world.blocks();
     let (decided, _) = world.turn(0, 0, 3);
     assert_eq!(verdict(&decided, 0), Ok(()));
-    assert_eq!(world.members[0].is, Is::Disturbed(3));
+    assert_eq!(world.members[0].is, MemberState::Disturbed(3));
 
     for _ in 0..4 {
         let (decided, taken) = world.turn(0, 0, 3);
@@ -88,18 +88,18 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     }
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
-        sentences(&taken),
+        describe_acts(&taken),
         ["agency-0 marks the lease of group-1 for node-0 as one it gives back"]
     );
     world.block(5_000, |_| true);
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
-        sentences(&taken),
+        describe_acts(&taken),
         ["agency-0 gives the lease of group-1 for node-0 back"]
     );
     world.block(5_000, |_| true);
-    assert!(world.is_calm());
-    assert_eq!(world.turn(0, 0, 3).1, Taken::default());
+    assert!(world.is_idle());
+    assert_eq!(world.turn(0, 0, 3).1, LeasePlan::default());
 }
 
 #[test]
@@ -123,16 +123,16 @@ fn second_agency_waits_and_names_holder_when_lease_is_contended() {
 fn within_one_operator_no_chain_is_asked() {
     let mut world = World::new(&[0, 0, 0, 0], &[&[0, 1, 2, 3]]);
     world.members[2].outdated = true;
-    world.operators[0].deaf = true;
+    world.operators[0].lacks_chain_view = true;
     let (decided, taken) = world.turn(0, 0, 3);
-    assert_eq!((verdict(&decided, 2), taken), (Ok(()), Taken::default()));
+    assert_eq!((verdict(&decided, 2), taken), (Ok(()), LeasePlan::default()));
 }
 
 #[test]
 fn non_voting_node_needs_no_lease() {
     let mut world = two_agencies();
-    (world.members[1].outdated, world.members[1].is) = (true, Is::Crashed);
-    world.operators[0].deaf = true;
+    (world.members[1].outdated, world.members[1].is) = (true, MemberState::Crashed);
+    world.operators[0].lacks_chain_view = true;
     let (decided, taken) = world.turn(0, 0, 3);
     assert_eq!((verdict(&decided, 1), taken.acts.len()), (Ok(()), 0));
 }
@@ -140,7 +140,7 @@ fn non_voting_node_needs_no_lease() {
 #[test]
 fn unresponsive_node_counts_as_voter_when_peers_report_it() {
     let mut world = two_agencies();
-    (world.members[1].outdated, world.members[1].is, world.members[1].answers) = (true, Is::Crashed, false);
+    (world.members[1].outdated, world.members[1].is, world.members[1].answers) = (true, MemberState::Crashed, false);
     waits(&world.turn(0, 0, 3).0, 1);
     // The node is no longer seen as live.
     world.block(5_000, |_| true);
@@ -151,7 +151,7 @@ fn unresponsive_node_counts_as_voter_when_peers_report_it() {
 fn live_node_is_blocked_when_chain_is_unreported() {
     let mut world = two_agencies();
     world.members[0].outdated = true;
-    world.operators[0].deaf = true;
+    world.operators[0].lacks_chain_view = true;
     let (decided, taken) = world.turn(0, 0, 3);
     assert!(taken.acts.is_empty());
     let why = waits(&decided, 0);
@@ -217,7 +217,7 @@ fn who_lacks_a_lower_group_keeps_no_lease_in_a_higher_one() {
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("node-2"));
     assert_eq!(
-        sentences(&taken),
+        describe_acts(&taken),
         ["agency-0 marks the lease of group-2 for node-0 as one it gives back"]
     );
 }
@@ -229,7 +229,7 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.members[0].outdated = false;
     let (_, taken) = world.turn(0, 0, 9);
     assert!(
-        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::AskLease(wish) if wish.reason == GIVEN_BACK)),
+        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::AskLease(wish) if wish.reason == RETURNING)),
         "{taken:?}"
     );
     world.block(5_000, |_| true);
@@ -274,7 +274,7 @@ fn what_a_person_took_by_hand_is_neither_used_nor_given_back() {
         asked_in: 0,
     };
     chain.ask_lease(now, account(0), &wish).unwrap();
-    assert_eq!(world.turn(0, 0, 9).1, Taken::default());
+    assert_eq!(world.turn(0, 0, 9).1, LeasePlan::default());
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("\"a new disk\""));
@@ -314,7 +314,7 @@ fn lease_is_kept_while_node_may_be_evicted() {
     world.blocks();
     world.blocks();
     assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));
-    assert!(world.operators[0].opened.contains(&0));
+    assert!(world.operators[0].evictable.contains(&0));
     world.members[0].drained = false;
     assert!(world.plan(0).1.acts.is_empty(), "the budget is still open");
     world.turn(0, 0, 9);

@@ -10,27 +10,27 @@ use althing_operator::governance::{Act, Call, ChainView, Stage};
 use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
 use althing_operator::plan::{GroupReport, Identity, NamespacePlan, NodeReport};
-use althing_operator::status::{ConditionType, ObjectStatus, Reason, Truth};
+use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::{Address, GroupId, NodeId};
 use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, node, now, running};
 
 /// Group 1 of the sample, its chain in memory.
-struct Scene {
+struct Fixture {
     all: Manifests,
     edge: MemoryEdge,
     chain: Governance,
     now: BlockTime,
 }
 
-impl Scene {
+impl Fixture {
     /// Agencies A and B have a seat each; both must vote.
     fn new() -> Self {
         let (all, edge) = running();
         let document = &edge.observed.genesis[&group()];
         let genesis = GenesisDocument::recorded(document).unwrap();
-        let mut scene = Self {
+        let mut fixture = Self {
             chain: Governance::new(&genesis.genesis, genesis.hash),
             now: BlockTime {
                 height: 1,
@@ -39,11 +39,11 @@ impl Scene {
             all,
             edge,
         };
-        scene.tell();
-        scene
+        fixture.publish_reports();
+        fixture
     }
 
-    fn tell(&mut self) {
+    fn publish_reports(&mut self) {
         let view = ChainView {
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
@@ -87,15 +87,15 @@ impl Scene {
             let account = self.account(act.agency.as_str());
             match &act.call {
                 Call::Vote { .. } | Call::Withdraw { .. } | Call::Advance(_) => {
-                    act.call.play(&mut self.chain, self.now, account).unwrap();
+                    act.call.simulate(&mut self.chain, self.now, account).unwrap();
                 }
                 Call::AskLease { .. } | Call::ReturnLease { .. } => panic!("{act}: nobody disturbs anything"),
             }
         }
-        self.tell();
+        self.publish_reports();
     }
 
-    fn everybody_lives(&mut self) {
+    fn prove_all_live(&mut self) {
         for name in ["node-0", "node-1", "node-2", "node-3"] {
             let proof = Proof {
                 node: self.id(name),
@@ -104,7 +104,7 @@ impl Scene {
             };
             drop(self.chain.alive(self.now, &proof));
         }
-        self.tell();
+        self.publish_reports();
     }
 
     fn role(&self, name: &str) -> Role {
@@ -128,7 +128,7 @@ fn status(plan: &NamespacePlan) -> &ObjectStatus {
 }
 
 /// Whether the group is in sync, and why not.
-fn in_sync(plan: &NamespacePlan) -> (Truth, Reason, String) {
+fn in_sync(plan: &NamespacePlan) -> (ConditionStatus, Reason, String) {
     let found = status(plan).condition(ConditionType::InSync).unwrap();
     (found.status, found.reason, found.message.clone())
 }
@@ -139,10 +139,10 @@ fn stages(plan: &NamespacePlan) -> Vec<Stage> {
 
 #[test]
 fn declared_role_gets_all_local_votes_and_is_applied() {
-    let mut scene = Scene::new();
-    assert!(scene.plan().acts.is_empty());
-    scene.declare(member("node-1", "Observer", 1));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    assert!(fixture.plan().acts.is_empty());
+    fixture.declare(member("node-1", "Observer", 1));
+    let plan = fixture.plan();
     let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
     let expected =
         ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Observer (change 1)"));
@@ -152,53 +152,53 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
         Reason::Progressing
     );
     assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::Reconciling));
-    scene.block(&plan.acts);
-    let plan = scene.plan();
+    fixture.block(&plan.acts);
+    let plan = fixture.plan();
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));
     let (truth, reason, why) = in_sync(&plan);
-    assert_eq!((truth, reason), (Truth::False, Reason::ChainDiffers));
+    assert_eq!((truth, reason), (ConditionStatus::False, Reason::ChainDiffers));
     assert!(
         why.contains("Sealer on the chain, Observer declared") && why.contains("of the sealers"),
         "{why}"
     );
-    scene.everybody_lives();
-    assert_eq!(scene.role("node-1"), Role::Observer);
+    fixture.prove_all_live();
+    assert_eq!(fixture.role("node-1"), Role::Observer);
     let before_the_block = GroupReport {
         sealers: ["node-0", "node-1", "node-2", "node-3"]
-            .map(|name| scene.id(name))
+            .map(|name| fixture.id(name))
             .to_vec(),
         in_sync: true,
         ..GroupReport::default()
     };
     let groups = BTreeMap::from([(GroupId::try_from(1).unwrap(), before_the_block)]);
-    scene.edge.observed.reports.insert(
+    fixture.edge.observed.reports.insert(
         node("node-0"),
         NodeReport {
             groups,
             ..NodeReport::default()
         },
     );
-    let plan = scene.plan();
+    let plan = fixture.plan();
     let risk = status(&plan).condition(ConditionType::QuorumAtRisk).unwrap();
     assert!(risk.message.starts_with("0 of 3 sealers"), "{risk:?}");
-    assert_eq!((in_sync(&plan).0, stages(&plan)), (Truth::True, vec![]));
+    assert_eq!((in_sync(&plan).0, stages(&plan)), (ConditionStatus::True, vec![]));
     // The nodes were asked before the block, the chain after it: one status tells one story.
     let facts = &status(&plan).facts;
     assert_eq!(
         (facts.sealers.len(), facts.observers.clone()),
-        (3, vec![scene.id("node-1")])
+        (3, vec![fixture.id("node-1")])
     );
 }
 
 #[test]
 fn a_seat_of_somebody_else_is_waited_for_and_said() {
-    let mut scene = Scene::new();
-    scene.set_approval("agency-b", "Manual");
-    scene.declare(member("node-2", "Free", 1));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.set_approval("agency-b", "Manual");
+    fixture.declare(member("node-2", "Free", 1));
+    let plan = fixture.plan();
     assert_eq!(plan.acts.len(), 1);
-    scene.block(&plan.acts);
-    let plan = scene.plan();
+    fixture.block(&plan.acts);
+    let plan = fixture.plan();
     assert!(plan.acts.is_empty());
     let change = &status(&plan).facts.changes[0];
     assert_eq!(
@@ -210,41 +210,45 @@ fn a_seat_of_somebody_else_is_waited_for_and_said() {
         (change.subject.as_str(), change.from.as_str(), change.to.as_str()),
         ("node-2", "Sealer", "Free")
     );
-    assert_eq!(scene.role("node-2"), Role::Sealer);
+    assert_eq!(fixture.role("node-2"), Role::Sealer);
 }
 
 #[test]
 fn rule_11_a_missing_entry_neither_votes_nor_withdraws() {
-    let mut scene = Scene::new();
-    scene.set_approval("agency-b", "Manual");
-    scene.declare(member("node-2", "Free", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    scene.declare(json!({}));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.set_approval("agency-b", "Manual");
+    fixture.declare(member("node-2", "Free", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    fixture.declare(json!({}));
+    let plan = fixture.plan();
     assert!(plan.acts.is_empty());
     assert_eq!(stages(&plan), [Stage::Voting], "it is still open on the chain");
-    assert_eq!(in_sync(&plan).0, Truth::True, "and nobody here wants anything else");
+    assert_eq!(
+        in_sync(&plan).0,
+        ConditionStatus::True,
+        "and nobody here wants anything else"
+    );
 }
 
 #[test]
 fn a_changed_entry_takes_its_vote_back_or_votes_anew() {
-    let mut scene = Scene::new();
-    scene.set_approval("agency-b", "Manual");
-    scene.declare(member("node-2", "Free", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    scene.declare(member("node-2", "Observer", 1));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.set_approval("agency-b", "Manual");
+    fixture.declare(member("node-2", "Free", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    fixture.declare(member("node-2", "Observer", 1));
+    let plan = fixture.plan();
     assert!(
         matches!(&plan.acts[..], [Act { call: Call::Vote { ballot, .. }, .. }] if ballot.number == 1),
         "{:?}",
         plan.acts
     );
-    scene.block(&plan.acts);
-    assert!(scene.plan().acts.is_empty());
-    scene.declare(member("node-2", "Sealer", 1));
-    let plan = scene.plan();
+    fixture.block(&plan.acts);
+    assert!(fixture.plan().acts.is_empty());
+    fixture.declare(member("node-2", "Sealer", 1));
+    let plan = fixture.plan();
     assert!(
         matches!(
             &plan.acts[..],
@@ -256,11 +260,11 @@ fn a_changed_entry_takes_its_vote_back_or_votes_anew() {
         "{:?}",
         plan.acts
     );
-    scene.block(&plan.acts);
-    let plan = scene.plan();
+    fixture.block(&plan.acts);
+    let plan = fixture.plan();
     assert_eq!(
         (plan.acts.len(), stages(&plan).len(), in_sync(&plan).0),
-        (0, 0, Truth::True)
+        (0, 0, ConditionStatus::True)
     );
 }
 
@@ -272,49 +276,49 @@ fn earlier_vote_is_withdrawn_when_entry_becomes_unvotable() {
         (member(false), member(true), Stage::AwaitingApproval),
         (setting("500"), setting("0"), Stage::Refused),
     ] {
-        let mut scene = Scene::new();
-        scene.set_approval("agency-b", "Manual");
-        scene.declare(before);
-        let plan = scene.plan();
+        let mut fixture = Fixture::new();
+        fixture.set_approval("agency-b", "Manual");
+        fixture.declare(before);
+        let plan = fixture.plan();
         assert_eq!(plan.acts.len(), 1);
-        scene.block(&plan.acts);
-        scene.declare(after);
-        let plan = scene.plan();
+        fixture.block(&plan.acts);
+        fixture.declare(after);
+        let plan = fixture.plan();
         let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
         assert!(
             matches!(&sentences[..], [only] if only.starts_with("agency-a takes its vote on")),
             "{sentences:?}"
         );
-        scene.block(&plan.acts);
-        let plan = scene.plan();
+        fixture.block(&plan.acts);
+        let plan = fixture.plan();
         assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![stage]));
-        assert!(scene.chain.votes().is_empty());
+        assert!(fixture.chain.votes().is_empty());
     }
 }
 
 #[test]
 fn an_older_number_is_inert_and_shown_as_a_stale_manifest() {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     for (role, change) in [("Observer", 1), ("Sealer", 2)] {
-        scene.declare(member("node-1", role, change));
-        let plan = scene.plan();
-        scene.block(&plan.acts);
-        scene.everybody_lives();
+        fixture.declare(member("node-1", role, change));
+        let plan = fixture.plan();
+        fixture.block(&plan.acts);
+        fixture.prove_all_live();
     }
     // Somebody reverts to the commit before, or works on an old clone.
-    scene.declare(member("node-1", "Observer", 1));
-    let plan = scene.plan();
+    fixture.declare(member("node-1", "Observer", 1));
+    let plan = fixture.plan();
     assert!(plan.acts.is_empty());
     assert_eq!(stages(&plan)[0], Stage::StaleManifest);
     let (truth, _, why) = in_sync(&plan);
-    assert!(truth == Truth::False && why.contains("number 3"), "{why}");
+    assert!(truth == ConditionStatus::False && why.contains("number 3"), "{why}");
 }
 
 #[test]
 fn a_number_that_comes_too_early_votes_for_nothing() {
-    let mut scene = Scene::new();
-    scene.declare(member("node-1", "Observer", 2));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.declare(member("node-1", "Observer", 2));
+    let plan = fixture.plan();
     assert!(plan.acts.is_empty());
     assert_eq!(stages(&plan), [Stage::TooEarly]);
     assert!(in_sync(&plan).2.contains("after change 1"), "{}", in_sync(&plan).2);
@@ -322,21 +326,21 @@ fn a_number_that_comes_too_early_votes_for_nothing() {
 
 #[test]
 fn who_decides_and_what_is_forced_is_for_people_alone() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"committee": [{"agency": "agency-d", "weight": 1, "change": 1}]}));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"committee": [{"agency": "agency-d", "weight": 1, "change": 1}]}));
+    let plan = fixture.plan();
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::AwaitingApproval]));
-    scene.declare(json!({"members": [{"node": "node-1", "role": "Free", "change": 1, "force": true}]}));
-    let plan = scene.plan();
+    fixture.declare(json!({"members": [{"node": "node-1", "role": "Free", "change": 1, "force": true}]}));
+    let plan = fixture.plan();
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::AwaitingApproval]));
     assert!(in_sync(&plan).2.contains("althing vote"), "{}", in_sync(&plan).2);
 }
 
 #[test]
 fn what_the_chain_would_refuse_is_not_sent_but_said() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"systemConfig": [{"key": "tx_count_limit", "value": "0", "change": 1}]}));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"systemConfig": [{"key": "tx_count_limit", "value": "0", "change": 1}]}));
+    let plan = fixture.plan();
     assert_eq!(
         (plan.acts.len(), stages(&plan)),
         (0, vec![Stage::Refused]),
@@ -348,47 +352,51 @@ fn what_the_chain_would_refuse_is_not_sent_but_said() {
 
 #[test]
 fn another_chain_under_the_same_number_moves_nobody_to_vote() {
-    let mut scene = Scene::new();
-    scene.declare(member("node-1", "Observer", 1));
-    let document = GenesisDocument::recorded(&scene.edge.observed.genesis[&group()]).unwrap();
-    scene.chain = Governance::new(&document.genesis, althing_types::B256::repeat_byte(7));
-    scene.tell();
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.declare(member("node-1", "Observer", 1));
+    let document = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    fixture.chain = Governance::new(&document.genesis, althing_types::B256::repeat_byte(7));
+    fixture.publish_reports();
+    let plan = fixture.plan();
     assert!(plan.acts.is_empty());
-    assert_eq!(in_sync(&plan).0, Truth::Unknown);
-    scene.edge.observed.chains = BTreeMap::new();
-    assert_eq!(in_sync(&scene.plan()).0, Truth::Unknown, "nobody told anything");
+    assert_eq!(in_sync(&plan).0, ConditionStatus::Unknown);
+    fixture.edge.observed.chains = BTreeMap::new();
+    assert_eq!(
+        in_sync(&fixture.plan()).0,
+        ConditionStatus::Unknown,
+        "nobody told anything"
+    );
 }
 
 #[test]
 fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
-    let mut scene = Scene::new();
-    scene.declare(member("node-1", "Observer", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    scene.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
-    scene.now.height += 10;
+    let mut fixture = Fixture::new();
+    fixture.declare(member("node-1", "Observer", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    fixture.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
+    fixture.now.height += 10;
     // Only one sealer proves that it lives, which is a look at what waits.
     let proof = Proof {
-        node: scene.id("node-0"),
-        height: scene.now.height - 1,
-        unix_ms: scene.now.unix_ms - 1,
+        node: fixture.id("node-0"),
+        height: fixture.now.height - 1,
+        unix_ms: fixture.now.unix_ms - 1,
     };
     for _ in 0..2 {
-        drop(scene.chain.alive(scene.now, &proof));
-        scene.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
-        scene.now.height += 1;
+        drop(fixture.chain.alive(fixture.now, &proof));
+        fixture.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
+        fixture.now.height += 1;
     }
-    scene.tell();
-    let plan = scene.plan();
+    fixture.publish_reports();
+    let plan = fixture.plan();
     assert_eq!(
         (plan.acts.len(), stages(&plan)),
         (0, vec![Stage::GaveWay]),
         "{:?}",
-        scene.chain
+        fixture.chain
     );
-    scene.everybody_lives();
-    let plan = scene.plan();
+    fixture.prove_all_live();
+    let plan = fixture.plan();
     assert!(
         matches!(
             &plan.acts[..],
@@ -400,86 +408,91 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
         "{:?}",
         plan.acts
     );
-    scene.block(&plan.acts);
-    assert_eq!(scene.role("node-1"), Role::Observer);
+    fixture.block(&plan.acts);
+    assert_eq!(fixture.role("node-1"), Role::Observer);
 }
 
 #[test]
 fn lapsed_entry_is_voted_for_again_unless_outdated() {
-    let mut scene = Scene::new();
-    scene.declare(member("node-1", "Observer", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
+    let mut fixture = Fixture::new();
+    fixture.declare(member("node-1", "Observer", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
     // A week passes without liveness proofs.
-    scene.now.unix_ms += VOTE_MS;
-    scene.block(&[]);
-    let plan = scene.plan();
+    fixture.now.unix_ms += VOTE_MS;
+    fixture.block(&[]);
+    let plan = fixture.plan();
     let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
     let expected =
         ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Observer (change 2)"));
     assert_eq!((sentences, stages(&plan)), (expected.to_vec(), vec![Stage::Voting]));
-    scene.block(&plan.acts);
-    scene.everybody_lives();
-    assert_eq!(scene.role("node-1"), Role::Observer);
-    assert_eq!(in_sync(&scene.plan()).0, Truth::True);
+    fixture.block(&plan.acts);
+    fixture.prove_all_live();
+    assert_eq!(fixture.role("node-1"), Role::Observer);
+    assert_eq!(in_sync(&fixture.plan()).0, ConditionStatus::True);
     // Another change is decided, and the entry is an older one from then on.
-    scene.declare(member("node-1", "Sealer", 3));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    scene.everybody_lives();
-    scene.declare(member("node-1", "Observer", 1));
-    let plan = scene.plan();
+    fixture.declare(member("node-1", "Sealer", 3));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    fixture.prove_all_live();
+    fixture.declare(member("node-1", "Observer", 1));
+    let plan = fixture.plan();
     assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::StaleManifest]));
 }
 
 #[test]
 fn manual_vote_is_not_withdrawn_when_view_is_stale() {
-    let mut scene = Scene::new();
-    scene.set_approval("agency-b", "Manual");
-    scene.declare(member("node-2", "Free", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    scene.declare(json!({"members": [{"node": "node-2", "role": "Free", "change": 1, "force": true}]}));
-    let plan = scene.plan();
+    let mut fixture = Fixture::new();
+    fixture.set_approval("agency-b", "Manual");
+    fixture.declare(member("node-2", "Free", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    fixture.declare(json!({"members": [{"node": "node-2", "role": "Free", "change": 1, "force": true}]}));
+    let plan = fixture.plan();
     let [withdrawal] = &plan.acts[..] else {
         panic!("{:?}", plan.acts);
     };
-    let account = scene.account("agency-a");
+    let account = fixture.account("agency-a");
     let ballot = Ballot {
-        request: ChangeRequest::Role(scene.id("node-2"), Role::Free),
+        request: ChangeRequest::Role(fixture.id("node-2"), Role::Free),
         number: 1,
         force: true,
     };
-    scene.now.height += 1;
-    scene.chain.vote(scene.now, account, &ballot, scene.now.height).unwrap();
-    scene.tell();
-    let late = withdrawal.call.play(&mut scene.chain.clone(), scene.now, account);
+    fixture.now.height += 1;
+    fixture
+        .chain
+        .vote(fixture.now, account, &ballot, fixture.now.height)
+        .unwrap();
+    fixture.publish_reports();
+    let late = withdrawal
+        .call
+        .simulate(&mut fixture.chain.clone(), fixture.now, account);
     assert!(matches!(late, Err(GovernanceRefusal::Changed { .. })), "{late:?}");
-    assert!(scene.plan().acts.is_empty(), "and the newest view asks for none");
+    assert!(fixture.plan().acts.is_empty(), "and the newest view asks for none");
 }
 
 #[test]
 fn rule_11_undeclared_group_neither_votes_nor_withdraws() {
-    let mut scene = Scene::new();
-    scene.set_approval("agency-b", "Manual");
-    scene.declare(member("node-2", "Free", 1));
-    let plan = scene.plan();
-    scene.block(&plan.acts);
-    let votes = scene.chain.votes().clone();
-    scene.all = changed(&scene.all, "trade", |namespace| {
+    let mut fixture = Fixture::new();
+    fixture.set_approval("agency-b", "Manual");
+    fixture.declare(member("node-2", "Free", 1));
+    let plan = fixture.plan();
+    fixture.block(&plan.acts);
+    let votes = fixture.chain.votes().clone();
+    fixture.all = changed(&fixture.all, "trade", |namespace| {
         namespace.groups.remove(&group());
     });
-    assert!(scene.plan().acts.is_empty());
-    assert_eq!((votes.len(), scene.chain.votes()), (1, &votes));
+    assert!(fixture.plan().acts.is_empty());
+    assert_eq!((votes.len(), fixture.chain.votes()), (1, &votes));
 }
 
 #[test]
 fn entry_for_missing_node_waits_without_blocking_others() {
-    let mut scene = Scene::new();
-    scene.declare(json!({"members": [
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"members": [
         {"node": "node-77", "role": "Observer", "change": 1}, {"node": "node-2", "role": "Free", "change": 1},
     ]}));
-    let plan = scene.plan();
+    let plan = fixture.plan();
     let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
     assert!(
         sentences.len() == 2 && sentences.iter().all(|said| said.contains("node-2 is to be Free")),
@@ -496,7 +509,7 @@ fn entry_for_missing_node_waits_without_blocking_others() {
 
 #[test]
 fn entry_gets_no_vote_when_node_facts_are_unsigned() {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     let facts = json!({"nodeId": "07".repeat(64), "address": "node-x.example:30300"});
     let object = |kind: &str, name: &str, spec: Value| {
         json!({
@@ -509,7 +522,7 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
         json!({"consortium": "trade", "external": {"governanceAccount": format!("0x{}", "07".repeat(20))}}),
     );
     let node_x = object("Node", "node-x", json!({"agency": "agency-x", "external": facts}));
-    scene.all = changed(&scene.all, "trade", |namespace| {
+    fixture.all = changed(&fixture.all, "trade", |namespace| {
         let agency = serde_json::from_value(agency).unwrap();
         namespace
             .agencies
@@ -518,11 +531,11 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
             .nodes
             .insert(node("node-x"), serde_json::from_value(node_x).unwrap());
     });
-    scene.declare(json!({
+    fixture.declare(json!({
         "members": [{"node": "node-x", "role": "Sealer", "change": 1}],
         "committee": [{"agency": "agency-x", "weight": 1, "change": 1}],
     }));
-    let plan = scene.plan();
+    let plan = fixture.plan();
     assert_eq!((plan.acts.len(), stages(&plan).len()), (0, 0), "{:?}", plan.acts);
     let why = in_sync(&plan).2;
     assert!(

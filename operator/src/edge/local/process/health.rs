@@ -7,18 +7,18 @@ use std::time::Duration;
 use crate::plan::ProcessGroup;
 
 /// How long one answer may take: a node that is busy counts as running, not as ready.
-const PATIENCE: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Whether `/readyz` answers 200 for these groups. Others that the node runs are not the plan's, and hold nothing up.
 pub(in crate::edge::local) fn is_ready(address: IpAddr, port: u16, groups: &[ProcessGroup]) -> bool {
     let ids: Vec<String> = groups.iter().map(|group| group.id.to_string()).collect();
-    ask(SocketAddr::new(address, port), &ids.join(",")).unwrap_or(false)
+    probe(SocketAddr::new(address, port), &ids.join(",")).unwrap_or(false)
 }
 
-fn ask(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
-    let mut stream = TcpStream::connect_timeout(&address, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    stream.set_write_timeout(Some(PATIENCE))?;
+fn probe(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
+    let mut stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
     let request = format!("GET /readyz?among={ids} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes())?;
     let mut status = [0; 12];
@@ -29,7 +29,7 @@ fn ask(address: SocketAddr, ids: &str) -> std::io::Result<bool> {
 
 /// Whether anybody listens there. Asked by connecting: binding would take the port away from a node that is about to.
 pub(in crate::edge::local) fn is_listening(address: IpAddr, port: u16) -> bool {
-    TcpStream::connect_timeout(&SocketAddr::new(address, port), PATIENCE).is_ok()
+    TcpStream::connect_timeout(&SocketAddr::new(address, port), TIMEOUT).is_ok()
 }
 
 #[cfg(test)]

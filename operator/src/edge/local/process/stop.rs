@@ -8,18 +8,18 @@ use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use super::pid::ProcessId;
 
 /// How often a stopping process is looked at.
-const GLANCE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the kernel may take to end a killed process.
-const KILL_PATIENCE: Duration = Duration::from_secs(10);
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Ends a process: SIGTERM, and SIGKILL when it has not ended within `patience`. False when it would not even then.
-pub(in crate::edge::local) fn stop(id: &ProcessId, patience: Duration) -> bool {
+/// Ends a process: SIGTERM, and SIGKILL when it has not ended within `timeout`. False when it would not even then.
+pub(in crate::edge::local) fn stop(id: &ProcessId, timeout: Duration) -> bool {
     signal(id, Signal::TERM);
-    if ends_within(id, patience) {
+    if ends_within(id, timeout) {
         return true;
     }
     signal(id, Signal::KILL);
-    ends_within(id, KILL_PATIENCE)
+    ends_within(id, KILL_TIMEOUT)
 }
 
 /// Signals this very process: the file descriptor is taken first and the identity compared after, so that no recycled pid is
@@ -35,13 +35,13 @@ fn signal(id: &ProcessId, signal: Signal) {
     }
 }
 
-fn ends_within(id: &ProcessId, patience: Duration) -> bool {
+fn ends_within(id: &ProcessId, timeout: Duration) -> bool {
     let started = Instant::now();
     while id.is_alive() {
-        if started.elapsed() >= patience {
+        if started.elapsed() >= timeout {
             return false;
         }
-        thread::sleep(GLANCE);
+        thread::sleep(POLL_INTERVAL);
     }
     true
 }

@@ -16,7 +16,7 @@ const STEPS_OF_A_PAUSE: u64 = LEASE_MS_MAX / STEP_MS;
 
 /// The lease to request, and the shortest one that suffices.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Terms {
+pub(super) struct LeaseTerms {
     /// The end to ask for, milliseconds since 1970.
     pub(super) until_ms: u64,
     /// Whether the group is to stand still.
@@ -25,14 +25,14 @@ pub(super) struct Terms {
     enough_ms: u64,
 }
 
-impl Terms {
+impl LeaseTerms {
     /// As the chain stands, and the pause that is announced and not over.
     pub(super) fn of(view: &ChainView, paused_until: Option<Timestamp>) -> Self {
         let now = view.now.unix_ms;
         let end = |steps: u64| (now / STEP_MS + steps) * STEP_MS;
         let enough_ms = now + LEFT_MS_MIN;
-        let stands_still = view.governance.sealers().faults_tolerable() == 0;
-        let pause = paused_until.filter(|_| stands_still);
+        let tolerates_no_fault = view.governance.sealers().faults_tolerable() == 0;
+        let pause = paused_until.filter(|_| tolerates_no_fault);
         let pause_ms = pause.map(|until| u64::try_from(until.as_millisecond()).unwrap_or_default());
         match pause_ms {
             None => Self {
@@ -73,7 +73,7 @@ mod tests {
     #[test]
     fn lease_end_is_stable_for_ten_minutes_and_allows_catch_up() {
         for minute in 0..60 {
-            let at = |minute: u64| Terms::of(&view(4, minute * 60_000), None);
+            let at = |minute: u64| LeaseTerms::of(&view(4, minute * 60_000), None);
             let terms = at(minute);
             assert!((30..=40).contains(&(terms.until_ms / 60_000 - minute)), "{minute}");
             assert_eq!(terms.until_ms, at(minute - minute % 10).until_ms);
@@ -88,14 +88,14 @@ mod tests {
             let at = i64::try_from(now).unwrap() + minutes * 60_000;
             Some(Timestamp::from_millisecond(at).unwrap())
         };
-        let short = Terms::of(&view(2, now), pause(5));
+        let short = LeaseTerms::of(&view(2, now), pause(5));
         assert_eq!(
             (short.until_ms, short.enough_ms, short.pause),
             (now + 300_000, now + 300_000, true)
         );
-        let long = Terms::of(&view(2, now), pause(600));
+        let long = LeaseTerms::of(&view(2, now), pause(600));
         assert_eq!((long.until_ms, long.enough_ms), (13 * STEP_MS, now + LEFT_MS_MIN));
         assert!(long.until_ms <= now + LEASE_MS_MAX);
-        assert!(!Terms::of(&view(4, now), pause(5)).pause);
+        assert!(!LeaseTerms::of(&view(4, now), pause(5)).pause);
     }
 }

@@ -1,16 +1,16 @@
 //! Operators that share nothing but chains: real governance, made block by block; nodes that go and come back; and what each operator
 //! sees of it, which may be some blocks old.
 
-mod sight;
+mod observe;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_governance::{BlockTime, Governance, Proof};
 use althing_operator::governance::{Act, Call, ChainView};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::plan::disruption::Taken;
+use althing_operator::plan::disruption::LeasePlan;
 use althing_operator::plan::{Disruption, DisruptionReason, Verdict};
-use althing_operator::transaction::WAITS_BLOCKS;
+use althing_operator::transaction::VALID_BLOCKS;
 use althing_types::genesis::{Committee, Genesis, Seat};
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet, quorum};
 use jiff::Timestamp;
@@ -22,7 +22,7 @@ pub(super) const FIRST_MS: u64 = 1_780_000_000_000;
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) operator: usize,
-    pub(super) is: Is,
+    pub(super) is: MemberState,
     /// It should run as something else than it does.
     pub(super) outdated: bool,
     /// Its machine is to be emptied.
@@ -32,7 +32,7 @@ pub(super) struct Member {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Is {
+pub(super) enum MemberState {
     InSync,
     /// Taken away on purpose, and back after so many blocks' times.
     Disturbed(u32),
@@ -55,14 +55,14 @@ pub(super) struct Group {
     pub(super) sealers: Vec<usize>,
     pub(super) blocks: Vec<Block>,
     pub(super) pause_until: Option<Timestamp>,
-    pool: Vec<Sent>,
+    pool: Vec<Transaction>,
     /// The transactions already included in a block; none is included twice.
-    used: Vec<Sent>,
+    used: Vec<Transaction>,
 }
 
 /// A transaction: whose, planned on which block, and what it calls. The same again is the same transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Sent {
+struct Transaction {
     operator: usize,
     height: u64,
     call: Call,
@@ -73,9 +73,9 @@ pub(super) struct Operator {
     /// The number of the block it has seen, of each group.
     seen: Vec<usize>,
     /// Drains that it let go, as whoever drains sees it.
-    pub(super) opened: BTreeSet<usize>,
+    pub(super) evictable: BTreeSet<usize>,
     /// No own node tells it what holds.
-    pub(super) deaf: bool,
+    pub(super) lacks_chain_view: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -173,7 +173,7 @@ impl World {
                 .iter()
                 .map(|operator| Member {
                     operator: *operator,
-                    is: Is::InSync,
+                    is: MemberState::InSync,
                     outdated: false,
                     drained: false,
                     answers: true,
@@ -187,15 +187,15 @@ impl World {
 
     fn live(&self, group: &Group) -> BTreeSet<usize> {
         let sealers = group.sealers.iter().copied();
-        sealers.filter(|i| self.members[*i].is == Is::InSync).collect()
+        sealers.filter(|i| self.members[*i].is == MemberState::InSync).collect()
     }
 
     /// Whether all nodes are in sync, no disruption is pending and no lease is held.
-    pub(super) fn is_calm(&self) -> bool {
+    pub(super) fn is_idle(&self) -> bool {
         let nobody_waits = self
             .members
             .iter()
-            .all(|it| !it.outdated && !it.drained && it.is == Is::InSync);
+            .all(|it| !it.outdated && !it.drained && it.is == MemberState::InSync);
         nobody_waits && self.groups.iter().all(|group| group.chain().lease().is_none())
     }
 
@@ -213,11 +213,11 @@ impl World {
             block.live = live.clone();
             let (now, chain) = (block.view.now, &mut block.view.governance);
             let pool = std::mem::take(&mut group.pool);
-            let waits = |sent: &Sent| now.height <= sent.height + WAITS_BLOCKS;
+            let waits = |sent: &Transaction| now.height <= sent.height + VALID_BLOCKS;
             for (at, sent) in pool.into_iter().filter(waits).enumerate() {
                 if takes(at) {
                     // A refused call changes nothing.
-                    drop(sent.call.play(chain, now, account(sent.operator)));
+                    drop(sent.call.simulate(chain, now, account(sent.operator)));
                     group.used.push(sent);
                 } else {
                     group.pool.push(sent);
@@ -240,15 +240,15 @@ impl World {
         }
         for i in 0..self.members.len() {
             match self.members[i].is {
-                Is::Disturbed(left) if left > 0 => self.members[i].is = Is::Disturbed(left - 1),
-                Is::Healing(left) if left > 0 => self.members[i].is = Is::Healing(left - 1),
-                Is::Disturbed(_) | Is::Healing(_) => self.returns(i),
-                Is::InSync | Is::Crashed => {}
+                MemberState::Disturbed(left) if left > 0 => self.members[i].is = MemberState::Disturbed(left - 1),
+                MemberState::Healing(left) if left > 0 => self.members[i].is = MemberState::Healing(left - 1),
+                MemberState::Disturbed(_) | MemberState::Healing(_) => self.returns(i),
+                MemberState::InSync | MemberState::Crashed => {}
             }
         }
         let members = &self.members;
         self.under
-            .retain(|(i, _), _| matches!(members[*i].is, Is::Disturbed(_)));
+            .retain(|(i, _), _| matches!(members[*i].is, MemberState::Disturbed(_)));
         for ((i, g), until_ms) in &self.under {
             self.check_lease(*i, *g, *until_ms);
         }
@@ -257,8 +257,8 @@ impl World {
     /// A node is in sync again: its operator looks at once, and closes what it let go while the node did not vote.
     pub(super) fn returns(&mut self, i: usize) {
         let operator = self.members[i].operator;
-        self.members[i].is = Is::InSync;
-        self.operators[operator].opened.remove(&i);
+        self.members[i].is = MemberState::InSync;
+        self.operators[operator].evictable.remove(&i);
     }
 
     /// Checks that a node disrupted under a lease keeps it until the node is back or the lease expires.
@@ -272,17 +272,17 @@ impl World {
     }
 
     /// Runs one reconciliation and applies its decisions. The operator's view is at most `lag` blocks old and never moves backwards.
-    pub(super) fn turn(&mut self, operator: usize, lag: usize, away_for: u32) -> (Vec<Disruption>, Taken) {
+    pub(super) fn turn(&mut self, operator: usize, lag: usize, away_for: u32) -> (Vec<Disruption>, LeasePlan) {
         for (g, group) in self.groups.iter().enumerate() {
             let seen = &mut self.operators[operator].seen[g];
             *seen = (group.blocks.len() - 1).saturating_sub(lag).max(*seen);
         }
         let (decided, taken) = self.plan(operator);
-        self.operators[operator].opened.clear();
+        self.operators[operator].evictable.clear();
         for disruption in decided.iter().filter(|it| it.verdict == Verdict::Allowed) {
             let i = index(&disruption.node);
             match disruption.reason {
-                DisruptionReason::MachineDrained => drop(self.operators[operator].opened.insert(i)),
+                DisruptionReason::MachineDrained => drop(self.operators[operator].evictable.insert(i)),
                 _ => self.disturb(i, away_for),
             }
         }
@@ -295,7 +295,7 @@ impl World {
     /// A drain evicts the node as soon as that is allowed.
     pub(super) fn evict(&mut self, i: usize, away_for: u32) {
         let operator = self.members[i].operator;
-        if self.operators[operator].opened.contains(&i) && self.members[i].drained {
+        if self.operators[operator].evictable.contains(&i) && self.members[i].drained {
             self.members[i].drained = false;
             self.disturb(i, away_for);
         }
@@ -303,11 +303,11 @@ impl World {
 
     /// The node goes on purpose; what is away on purpose never is what a quorum lacks.
     fn disturb(&mut self, i: usize, away_for: u32) {
-        let (was_live, operator) = (self.members[i].is == Is::InSync, self.members[i].operator);
+        let (was_live, operator) = (self.members[i].is == MemberState::InSync, self.members[i].operator);
         self.members[i].outdated = false;
         self.members[i].is = match self.members[i].is {
-            Is::InSync | Is::Disturbed(_) => Is::Disturbed(away_for),
-            Is::Crashed | Is::Healing(_) => Is::Healing(away_for),
+            MemberState::InSync | MemberState::Disturbed(_) => MemberState::Disturbed(away_for),
+            MemberState::Crashed | MemberState::Healing(_) => MemberState::Healing(away_for),
         };
         let sealed = self
             .groups
@@ -315,7 +315,7 @@ impl World {
             .enumerate()
             .filter(|(_, group)| group.sealers.contains(&i));
         for (g, group) in sealed.filter(|_| was_live) {
-            let away = |i: &&usize| matches!(self.members[**i].is, Is::Disturbed(_));
+            let away = |i: &&usize| matches!(self.members[**i].is, MemberState::Disturbed(_));
             let away: Vec<_> = group.sealers.iter().filter(away).collect();
             let is_paused = group.pause_until.is_some();
             assert!(
@@ -336,7 +336,7 @@ impl World {
     fn send(&mut self, operator: usize, act: &Act) {
         let g = (0..self.groups.len()).find(|g| group_name(*g) == act.group).unwrap();
         let group = &mut self.groups[g];
-        let sent = Sent {
+        let sent = Transaction {
             operator,
             height: act.chain.height,
             call: act.call.clone(),

@@ -1,4 +1,4 @@
-//! Observed → [`Scene`]: who seals, who is live, who leads.
+//! Observed → [`NamespaceSnapshot`]: who seals, who is live, who leads.
 //!
 //! Of own nodes their own word counts, else whether their process is ready. Of other agencies' sealers counts whom own nodes
 //! that are in sync heard of. Everybody else is down.
@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::{B256, GroupId, NodeId};
 use jiff::Timestamp;
 
-use super::scene::WantedScene;
-use super::{Apart, GroupScene, NodeScene, Scene, Sealer};
+use super::snapshot::DesiredNode;
+use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GroupReport, GroupRole, Identity, NodeReport, Observed, ProcessState};
 use crate::status::ObjectRef;
@@ -32,16 +32,16 @@ pub struct DeclaredGroup {
 
 /// Sees where everything stands. `own` are the nodes this namespace runs by its manifests, `ids` the identities of all nodes
 /// it knows, `wanted` what is wanted of each.
-pub fn survey(
+pub fn take_snapshot(
     observed: &Observed,
     own: &BTreeSet<NodeName>,
     ids: &BTreeMap<NodeName, NodeId>,
     groups: &[DeclaredGroup],
-    mut wanted: BTreeMap<NodeName, WantedScene>,
-) -> Scene {
-    let eye = Eye::new(observed, own, ids);
+    mut wanted: BTreeMap<NodeName, DesiredNode>,
+) -> NamespaceSnapshot {
+    let index = ReportIndex::new(observed, own, ids);
     let nodes = observed.processes.iter().map(|(name, found)| {
-        let node = NodeScene {
+        let node = NodeSnapshot {
             state: found.state,
             container: found.process.container.clone(),
             wanted: wanted.remove(name),
@@ -53,8 +53,8 @@ pub fn survey(
     let unanswered = observed
         .processes
         .keys()
-        .filter(|node| observed.asks && !observed.reports.contains_key(*node));
-    Scene {
+        .filter(|node| observed.queries_nodes && !observed.reports.contains_key(*node));
+    NamespaceSnapshot {
         nodes,
         missing: wanted
             .into_iter()
@@ -62,14 +62,14 @@ pub fn survey(
             .collect(),
         groups: groups
             .iter()
-            .map(|group| (group.name.clone(), eye.group(group)))
+            .map(|group| (group.name.clone(), index.group(group)))
             .collect(),
-        opened: observed.opened.clone(),
+        evictable: observed.evictable.clone(),
         unanswered: unanswered.chain(&observed.unconfirmed).cloned().collect(),
     }
 }
 
-struct Eye<'a> {
+struct ReportIndex<'a> {
     observed: &'a Observed,
     /// Identities whose keys are or were this namespace's, also of nodes whose manifest is gone.
     own_ids: BTreeMap<NodeId, NodeName>,
@@ -79,12 +79,12 @@ struct Eye<'a> {
 }
 
 /// One own node's word about one group.
-struct Word<'a> {
+struct MemberReport<'a> {
     node: &'a NodeName,
     report: &'a GroupReport,
 }
 
-impl<'a> Eye<'a> {
+impl<'a> ReportIndex<'a> {
     fn new(observed: &'a Observed, own: &'a BTreeSet<NodeName>, ids: &'a BTreeMap<NodeName, NodeId>) -> Self {
         let kept = observed
             .identities
@@ -120,11 +120,11 @@ impl<'a> Eye<'a> {
         self.observed.reports.get(node).filter(|_| runs(node))
     }
 
-    fn words(&self, id: GroupId) -> impl Iterator<Item = Word<'a>> {
+    fn reports_of(&self, id: GroupId) -> impl Iterator<Item = MemberReport<'a>> {
         let nodes = self.observed.reports.keys();
         nodes.filter_map(move |node| {
             let report = self.report(node)?.groups.get(&id)?;
-            Some(Word { node, report })
+            Some(MemberReport { node, report })
         })
     }
 
@@ -141,36 +141,36 @@ impl<'a> Eye<'a> {
         match (state, self.report(node)) {
             (None | Some(ProcessState::Stopped), _) => false,
             // The state of a node that does not answer queries is unknown.
-            (Some(state), None) => state == ProcessState::Ready && !self.observed.silent.contains(node),
+            (Some(state), None) => state == ProcessState::Ready && !self.observed.unresponsive.contains(node),
             (Some(_), Some(report)) => {
-                let word = report.groups.get(&group.id);
-                word.is_some_and(|word| word.takes_part() && Self::is_same_chain(group, word))
+                let member = report.groups.get(&group.id);
+                member.is_some_and(|member| member.takes_part() && Self::is_same_chain(group, member))
             }
         }
     }
 
-    /// Whether an own node that does not answer may still vote: own nodes have `heard` it, or none takes part and its process is ready.
-    fn may_vote_unasked(&self, sealer: &Sealer, heard: Option<&BTreeSet<NodeId>>) -> bool {
-        let silent = sealer.node.as_ref().filter(|node| self.report(node).is_none());
-        let state = silent.and_then(|node| Some(self.observed.processes.get(node)?.state));
-        match (state, heard) {
+    /// Whether an own node that does not answer may still vote: own nodes have `live_peers` it, or none takes part and its process is ready.
+    fn may_vote_without_report(&self, sealer: &Sealer, live_peers: Option<&BTreeSet<NodeId>>) -> bool {
+        let unresponsive = sealer.node.as_ref().filter(|node| self.report(node).is_none());
+        let state = unresponsive.and_then(|node| Some(self.observed.processes.get(node)?.state));
+        match (state, live_peers) {
             (None | Some(ProcessState::Stopped), _) => false,
-            (Some(_), Some(heard)) => sealer.id.is_some_and(|id| heard.contains(&id)),
+            (Some(_), Some(live_peers)) => sealer.id.is_some_and(|id| live_peers.contains(&id)),
             (Some(state), None) => state == ProcessState::Ready,
         }
     }
 
-    fn group(&self, group: &DeclaredGroup) -> GroupScene {
-        let words = || {
-            self.words(group.id)
-                .filter(|word| Self::is_same_chain(group, word.report))
+    fn group(&self, group: &DeclaredGroup) -> GroupSnapshot {
+        let reports_of = || {
+            self.reports_of(group.id)
+                .filter(|member| Self::is_same_chain(group, member.report))
         };
-        let newest = words()
-            .filter(|word| !word.report.sealers.is_empty())
-            .max_by_key(|word| (word.report.takes_part(), word.report.height, word.report.view));
-        let heard: BTreeSet<NodeId> = words()
-            .filter(|word| word.report.takes_part())
-            .flat_map(|word| word.report.live.iter().copied())
+        let newest = reports_of()
+            .filter(|member| !member.report.sealers.is_empty())
+            .max_by_key(|member| (member.report.takes_part(), member.report.height, member.report.view));
+        let live_peers: BTreeSet<NodeId> = reports_of()
+            .filter(|member| member.report.takes_part())
+            .flat_map(|member| member.report.live.iter().copied())
             .collect();
         let running = self.observed.processes.iter().filter(|(_, found)| {
             found.state != ProcessState::Stopped && found.process.groups.iter().any(|it| it.id == group.id)
@@ -178,17 +178,17 @@ impl<'a> Eye<'a> {
         let members = group.members.iter().cloned();
         let members = members.chain(running.map(|(name, _)| name.clone()));
         let members: BTreeSet<NodeName> = members
-            .chain(self.words(group.id).map(|word| word.node.clone()))
+            .chain(self.reports_of(group.id).map(|member| member.node.clone()))
             .collect();
         let in_sync: BTreeSet<_> = members
             .iter()
             .filter(|node| self.is_in_sync(group, node))
             .cloned()
             .collect();
-        let told = newest.as_ref().map(|word| self.sealers(group, word));
-        let sealers = match told.or_else(|| self.last_sealers(group)) {
-            Some(ids) => self.seats(ids.iter().map(|id| (self.name_of(id), Some(*id)))),
-            None => self.seats(
+        let reported = newest.as_ref().map(|member| self.sealers(group, member));
+        let sealers = match reported.or_else(|| self.last_sealers(group)) {
+            Some(ids) => self.identify_sealers(ids.iter().map(|id| (self.name_of(id), Some(*id)))),
+            None => self.identify_sealers(
                 group
                     .sealers
                     .iter()
@@ -197,47 +197,55 @@ impl<'a> Eye<'a> {
         };
         let is_live = |sealer: &Sealer| match &sealer.node {
             Some(node) if sealer.is_own => self.is_in_sync(group, node),
-            _ => sealer.id.is_some_and(|id| heard.contains(&id)),
+            _ => sealer.id.is_some_and(|id| live_peers.contains(&id)),
         };
-        let strangers = self
-            .words(group.id)
-            .filter(|word| !Self::is_same_chain(group, word.report));
-        let is_reported = newest.as_ref().is_some_and(|word| word.report.takes_part());
-        GroupScene {
-            apart: words().next().filter(|_| !is_reported).map(|first| Apart {
-                live: words().flat_map(|word| word.report.live.iter().copied()).collect(),
-                why: format!(
-                    "{} {}",
-                    first.node,
-                    first.report.not_ready.as_deref().unwrap_or("is not in sync")
-                ),
-            }),
+        let genesis_mismatches = self
+            .reports_of(group.id)
+            .filter(|member| !Self::is_same_chain(group, member.report));
+        let is_reported = newest.as_ref().is_some_and(|member| member.report.takes_part());
+        GroupSnapshot {
+            non_participants: reports_of()
+                .next()
+                .filter(|_| !is_reported)
+                .map(|first| NonParticipants {
+                    live: reports_of()
+                        .flat_map(|member| member.report.live.iter().copied())
+                        .collect(),
+                    why: format!(
+                        "{} {}",
+                        first.node,
+                        first.report.not_ready.as_deref().unwrap_or("is not in sync")
+                    ),
+                }),
             id: group.id,
             is_reported,
             leader: newest
-                .and_then(|word| word.report.leader)
+                .and_then(|member| member.report.leader)
                 .and_then(|id| self.name_of(&id)),
-            observers: self.observers(words()),
+            observers: self.observers(reports_of()),
             sealers: sealers
                 .into_iter()
                 .map(|sealer| Sealer {
                     is_live: is_live(&sealer),
-                    may_be_live: is_live(&sealer) || self.may_vote_unasked(&sealer, is_reported.then_some(&heard)),
+                    may_be_live: is_live(&sealer)
+                        || self.may_vote_without_report(&sealer, is_reported.then_some(&live_peers)),
                     ..sealer
                 })
                 .collect(),
             members,
             in_sync,
-            strangers: strangers
-                .filter_map(|word| Some((word.node.clone(), word.report.genesis_hash?)))
+            genesis_mismatches: genesis_mismatches
+                .filter_map(|member| Some((member.node.clone(), member.report.genesis_hash?)))
                 .collect(),
             pause_until: group.pause_until,
         }
     }
 
     /// The chain is read after the reports, and a block between the two may have changed the sealers.
-    fn sealers(&self, group: &DeclaredGroup, newest: &Word<'a>) -> Vec<NodeId> {
-        let is_one_chain = self.words(group.id).all(|word| Self::is_same_chain(group, word.report));
+    fn sealers(&self, group: &DeclaredGroup, newest: &MemberReport<'a>) -> Vec<NodeId> {
+        let is_one_chain = self
+            .reports_of(group.id)
+            .all(|member| Self::is_same_chain(group, member.report));
         match self.observed.chains.get(&group.name) {
             Some(chain) if is_one_chain && chain.now.height > newest.report.height => {
                 chain.governance.sealers().as_slice().to_vec()
@@ -253,9 +261,9 @@ impl<'a> Eye<'a> {
         Some(status.facts.sealers.clone()).filter(|sealers| !sealers.is_empty())
     }
 
-    fn observers(&self, words: impl Iterator<Item = Word<'a>>) -> Vec<NodeId> {
-        let observers = words.filter(|word| word.report.role == Some(GroupRole::Observer));
-        observers.filter_map(|word| self.id_of(word.node)).collect()
+    fn observers(&self, reports_of: impl Iterator<Item = MemberReport<'a>>) -> Vec<NodeId> {
+        let observers = reports_of.filter(|member| member.report.role == Some(GroupRole::Observer));
+        observers.filter_map(|member| self.id_of(member.node)).collect()
     }
 
     fn id_of(&self, node: &NodeName) -> Option<NodeId> {
@@ -269,8 +277,8 @@ impl<'a> Eye<'a> {
     }
 
     /// Sealers of whom it is not said yet whether they are live.
-    fn seats(&self, sealers: impl Iterator<Item = (Option<NodeName>, Option<NodeId>)>) -> Vec<Sealer> {
-        let seat = |(node, id): (Option<NodeName>, Option<NodeId>)| Sealer {
+    fn identify_sealers(&self, sealers: impl Iterator<Item = (Option<NodeName>, Option<NodeId>)>) -> Vec<Sealer> {
+        let identify = |(node, id): (Option<NodeName>, Option<NodeId>)| Sealer {
             is_own: id.is_some_and(|id| self.own_ids.contains_key(&id))
                 || node
                     .as_ref()
@@ -280,6 +288,6 @@ impl<'a> Eye<'a> {
             node,
             id,
         };
-        sealers.map(seat).collect()
+        sealers.map(identify).collect()
     }
 }

@@ -45,7 +45,7 @@ impl Folder {
 }
 
 /// Files in PEM.
-pub(crate) struct Made {
+pub(crate) struct PkiFiles {
     pub(crate) folder: Folder,
     pub(crate) chain: PathBuf,
     pub(crate) agency: PathBuf,
@@ -63,9 +63,9 @@ pub(crate) struct Made {
 }
 
 /// Draws that repeat, for one after the other.
-struct Draws(u64);
+struct FixedEntropy(u64);
 
-impl Draws {
+impl FixedEntropy {
     fn next(&mut self) -> impl FnMut(&mut [u8]) + use<> {
         self.0 += 1;
         let (seed, mut counter) = (self.0, 0_u64);
@@ -79,10 +79,10 @@ impl Draws {
     }
 }
 
-impl Made {
+impl PkiFiles {
     /// In this edition. The same names whatever the seed, and other keys.
     pub(crate) fn new(edition: Cryptography, seed: u64) -> Self {
-        let mut draws = Draws(seed);
+        let mut draws = FixedEntropy(seed);
         let agency_name = AgencyName::new("agency-a").unwrap();
         let node_name = NodeName::new("node-0").unwrap();
         let chain_id = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());

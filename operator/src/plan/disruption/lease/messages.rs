@@ -5,11 +5,11 @@ use althing_governance::Lease;
 use althing_types::NodeId;
 use jiff::Timestamp;
 
-use super::{Ground, Shared};
+use super::{LeaseContext, SharedGroup};
 use crate::name::{AgencyName, GroupName, NodeName};
 
 /// No own node tells what holds on the chain.
-pub(super) fn untold(group: &GroupName, node: &NodeName) -> String {
+pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
         "other agencies seal in group {group} as well, and no own node that is in sync there tells whether {node} has its lease; \
          bring an own node of the group back in sync and let the operator reach it, or agree with the other agencies and restart {node} by hand"
@@ -26,14 +26,14 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
 }
 
 /// It is asked for now.
-pub(super) fn asks(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
+pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
     format!(
         "{agency} asks for the lease of group {group}, in which other agencies seal as well; {node} follows when the chain has granted it"
     )
 }
 
 /// The operator asks for another node's at this moment.
-pub(super) fn asked_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
+pub(super) fn requested_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
     format!(
         "group {group} lets one node be disturbed at a time, and its lease is asked for {other}; {node} follows when it is given back"
     )
@@ -45,9 +45,9 @@ pub(super) fn refused(group: &GroupName, refusal: &str) -> String {
 }
 
 /// Somebody else's turn.
-pub(super) fn held(ground: &Ground<'_>, group: &GroupName, node: &NodeName, lease: &Lease) -> String {
-    let other = name_of(ground, &lease.node);
-    let holder = ground.names.agency(&lease.holder);
+pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName, lease: &Lease) -> String {
+    let other = name_of(context, &lease.node);
+    let holder = context.names.agency(&lease.holder);
     let until = instant(lease.until_ms);
     let what = match lease.granted {
         true => "has",
@@ -61,14 +61,19 @@ pub(super) fn held(ground: &Ground<'_>, group: &GroupName, node: &NodeName, leas
 }
 
 /// The lease is requested and the chain is waiting for liveness proofs. Missing sealers are named only after all have had time to send one.
-pub(super) fn not_granted(ground: &Ground<'_>, shared: Shared<'_>, node: &NodeName, lease: &Lease) -> String {
+pub(super) fn not_granted(
+    context: &LeaseContext<'_>,
+    shared: SharedGroup<'_>,
+    node: &NodeName,
+    lease: &Lease,
+) -> String {
     let view = shared.chain.view;
     let sealers = view.governance.sealers();
     let live = view.governance.live(view.now);
     let others = sealers.as_slice().iter().filter(|id| **id != lease.node || lease.pause);
     let missing = others.filter(|id| !live.contains(*id));
-    let missing: Vec<_> = missing.map(|id| name_of(ground, id)).collect();
-    let what_helps = match shared.had_time(lease) && !missing.is_empty() {
+    let missing: Vec<_> = missing.map(|id| name_of(context, id)).collect();
+    let remedy = match shared.proofs_are_due(lease) && !missing.is_empty() {
         true => format!(
             "bring back {}, of whom no proof came within a minute",
             missing.join(", ")
@@ -80,15 +85,19 @@ pub(super) fn not_granted(ground: &Ground<'_>, shared: Shared<'_>, node: &NodeNa
         false => "other sealers of it",
     };
     format!(
-        "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved to live; {what_helps}",
+        "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved to live; {remedy}",
         shared.name,
         sealers.quorum()
     )
 }
 
-fn name_of(ground: &Ground<'_>, id: &NodeId) -> String {
-    let own = ground.nodes.iter().find(|(_, own)| own.id == *id).map(|(name, _)| name);
-    let known = ground.names.nodes.iter().find(|(_, known)| *known == id);
+fn name_of(context: &LeaseContext<'_>, id: &NodeId) -> String {
+    let own = context
+        .nodes
+        .iter()
+        .find(|(_, own)| own.id == *id)
+        .map(|(name, _)| name);
+    let known = context.names.nodes.iter().find(|(_, known)| *known == id);
     let name = own.or_else(|| known.map(|(name, _)| name));
     name.map_or_else(|| format!("{}…", id.short()), ToString::to_string)
 }

@@ -10,7 +10,7 @@ use althing_operator::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName}
 use althing_operator::pki::{IssuerMaterial, Profile, Role, inspect, issue, trust_hash};
 use althing_operator::plan::report::CertificateReport;
 use althing_operator::plan::{CertificateOrder, FileContent, FileRef, Identity, IssueReason, NamespacePlan};
-use althing_operator::status::{ConditionType, Reason, Truth};
+use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
 use jiff::SignedDuration;
 use serde_json::json;
@@ -19,12 +19,12 @@ use crate::support::{MemoryEdge, changed, identity_file, node, now, running_in_c
 
 /// The chain certificates a node trusts and the certificates it shows, as its files said when it read them last.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct TakenUp {
+pub(super) struct LoadedCertificates {
     pub(super) trusted: Vec<String>,
     pub(super) agency: String,
 }
 
-impl TakenUp {
+impl LoadedCertificates {
     pub(super) fn report(&self) -> CertificateReport {
         CertificateReport {
             trust: trust_hash(self.trusted.iter().map(String::as_str)),
@@ -32,7 +32,7 @@ impl TakenUp {
         }
     }
 
-    pub(super) fn lets_in(&self, other: &Self) -> bool {
+    pub(super) fn admits(&self, other: &Self) -> bool {
         thread_local! {
             /// Every pair of nodes is checked after every event, with the same few certificates.
             static VERIFIED: RefCell<BTreeMap<(String, String), bool>> = RefCell::default();
@@ -46,12 +46,12 @@ impl TakenUp {
     }
 }
 
-pub(super) struct Scene {
+pub(super) struct Fixture {
     pub(super) all: Manifests,
     pub(super) edge: MemoryEdge,
-    pub(super) taken_up: BTreeMap<NodeName, TakenUp>,
+    pub(super) loaded: BTreeMap<NodeName, LoadedCertificates>,
     /// How many bundles agency E gave.
-    pub(super) told: i64,
+    pub(super) reported: i64,
 }
 
 pub(super) fn blocks(text: &str) -> Vec<String> {
@@ -66,19 +66,19 @@ pub(super) fn blocks(text: &str) -> Vec<String> {
     .collect()
 }
 
-impl Scene {
+impl Fixture {
     /// The four agencies of the sample, all of them here.
     pub(super) fn new() -> Self {
         let (all, edge) = running_in_cluster();
-        let mut scene = Self {
+        let mut fixture = Self {
             all,
             edge,
-            taken_up: BTreeMap::new(),
-            told: 0,
+            loaded: BTreeMap::new(),
+            reported: 0,
         };
-        scene.everybody_takes_up();
-        scene.converge();
-        scene
+        fixture.reload_all();
+        fixture.converge();
+        fixture
     }
 
     pub(super) fn nodes(&self) -> Vec<NodeName> {
@@ -95,21 +95,21 @@ impl Scene {
     }
 
     /// A running node reads its files, and every other node hears what it says from now on.
-    pub(super) fn take_up(&mut self, node: &NodeName) {
-        let taken = TakenUp {
+    pub(super) fn reload(&mut self, node: &NodeName) {
+        let taken = LoadedCertificates {
             trusted: blocks(&self.file(node, &identity_file("ca.crt"))),
             agency: blocks(&self.file(node, &identity_file("node.crt")))[1].clone(),
         };
-        self.taken_up.insert(node.clone(), taken);
-        self.tell();
-        for (name, one) in &self.taken_up {
-            for (other_name, other) in &self.taken_up {
-                assert!(one.lets_in(other), "{other_name} is a stranger to {name}");
+        self.loaded.insert(node.clone(), taken);
+        self.publish_reports();
+        for (name, one) in &self.loaded {
+            for (other_name, other) in &self.loaded {
+                assert!(one.admits(other), "{other_name} is a stranger to {name}");
             }
         }
     }
 
-    pub(super) fn tell(&mut self) {
+    pub(super) fn publish_reports(&mut self) {
         let ids: BTreeMap<_, _> = self
             .edge
             .observed
@@ -118,26 +118,26 @@ impl Scene {
             .map(|(name, it)| (name, it.process.node_id))
             .collect();
         let mut shown = BTreeMap::new();
-        for (name, taken) in &self.taken_up {
-            let others = self.taken_up.iter().filter(|(other, _)| *other != name);
+        for (name, taken) in &self.loaded {
+            let others = self.loaded.iter().filter(|(other, _)| *other != name);
             let peers = others.map(|(other, taken)| (ids[other], taken.report()));
-            let before = self.edge.observed.shown.get(name).cloned().unwrap_or_default();
+            let before = self.edge.observed.tls.get(name).cloned().unwrap_or_default();
             let strangers = before
                 .peers
                 .into_iter()
                 .filter(|(id, _)| !ids.values().any(|own| own == id));
-            let word = althing_operator::plan::report::Shown {
+            let group_report = althing_operator::plan::report::TlsReport {
                 certificates: Some(taken.report()),
                 peers: peers.chain(strangers).collect(),
             };
-            shown.insert(name.clone(), word);
+            shown.insert(name.clone(), group_report);
         }
-        self.edge.observed.shown = shown;
+        self.edge.observed.tls = shown;
     }
 
-    pub(super) fn everybody_takes_up(&mut self) {
+    pub(super) fn reload_all(&mut self) {
         for node in self.nodes() {
-            self.take_up(&node);
+            self.reload(&node);
         }
     }
 
@@ -148,10 +148,10 @@ impl Scene {
     /// Rounds of planning and taking up until nothing changes.
     pub(super) fn settle(&mut self) -> NamespacePlan {
         for _ in 0..12 {
-            let before = self.taken_up.clone();
+            let before = self.loaded.clone();
             self.converge();
-            self.everybody_takes_up();
-            if self.taken_up == before {
+            self.reload_all();
+            if self.loaded == before {
                 return self.converge();
             }
         }
@@ -218,15 +218,15 @@ impl Scene {
     }
 
     /// Agency E's bundle says this of all its nodes; its key is agency A's here.
-    pub(super) fn e_tells(&mut self, number: u16, trusted: &[&str], shown: &str) {
+    pub(super) fn set_bundle_trust_of_e(&mut self, number: u16, trusted: &[&str], shown: &str) {
         self.agency_e(number);
-        let word = TakenUp {
+        let group_report = LoadedCertificates {
             trusted: trusted.iter().map(|&pem| pem.to_owned()).collect(),
             agency: shown.to_owned(),
         };
-        let report = word.report();
-        self.told += 1;
-        let (edge, sequence) = (&self.edge, self.told);
+        let report = group_report.report();
+        self.reported += 1;
+        let (edge, sequence) = (&self.edge, self.reported);
         self.all = changed(&self.all, "trade", |namespace| {
             let agency = namespace.agencies.get_mut("agency-e").unwrap();
             let external = agency.spec.external.as_mut().unwrap();
@@ -241,27 +241,27 @@ impl Scene {
 
     /// A registrar and nothing else: no own node hears anybody.
     pub(super) fn without_own_nodes() -> Self {
-        let mut scene = Self::new();
-        scene.all = changed(&scene.all, "trade", |namespace| {
+        let mut fixture = Self::new();
+        fixture.all = changed(&fixture.all, "trade", |namespace| {
             namespace.groups.clear();
             namespace.nodes.clear();
             namespace.agencies.clear();
         });
-        scene.edge.observed.processes.clear();
-        scene.edge.observed.shown.clear();
-        scene.edge.observed.statuses.clear();
-        scene.taken_up.clear();
-        scene
+        fixture.edge.observed.processes.clear();
+        fixture.edge.observed.tls.clear();
+        fixture.edge.observed.statuses.clear();
+        fixture.loaded.clear();
+        fixture
     }
 
     /// Every own node hears this from agency E's node.
-    pub(super) fn e_says(&mut self, trusted: &[&str], shown: &str) {
-        let word = TakenUp {
+    pub(super) fn set_peer_report_of_e(&mut self, trusted: &[&str], shown: &str) {
+        let group_report = LoadedCertificates {
             trusted: trusted.iter().map(|&pem| pem.to_owned()).collect(),
             agency: shown.to_owned(),
         };
-        for shown in self.edge.observed.shown.values_mut() {
-            shown.peers.insert(e_id(), word.report());
+        for shown in self.edge.observed.tls.values_mut() {
+            shown.peers.insert(e_id(), group_report.report());
         }
     }
 }
@@ -281,7 +281,7 @@ pub(super) fn consortium(plan: &NamespacePlan) -> &althing_operator::status::Obj
 
 pub(super) fn waits_for(plan: &NamespacePlan) -> Option<String> {
     let condition = consortium(plan).condition(ConditionType::InSync)?;
-    (condition.status == Truth::False).then(|| {
+    (condition.status == ConditionStatus::False).then(|| {
         assert_eq!(condition.reason, Reason::RolloverWaits);
         condition.message.clone()
     })

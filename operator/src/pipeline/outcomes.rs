@@ -8,14 +8,14 @@ use althing_types::{Address, NodeId};
 use crate::controller::agency::{self, AgencyFacts, Orders};
 use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
-use crate::controller::node::{self, Accepted, NodeFacts, ValidatedNode};
+use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
 use crate::controller::{Context, Hold, Outcome};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
 /// The outcome of every object.
 #[derive(Debug)]
-pub(crate) struct Findings {
+pub(crate) struct Outcomes {
     pub(crate) chains: BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
     pub(crate) agencies: BTreeMap<AgencyName, Outcome<AgencyFacts>>,
     pub(crate) accounts: BTreeMap<AgencyName, Address>,
@@ -25,9 +25,9 @@ pub(crate) struct Findings {
     pub(crate) groups: BTreeMap<GroupName, Outcome<GroupFacts>>,
 }
 
-impl Findings {
+impl Outcomes {
     /// Validates and plans every object; missing keys and certificates are added to `orders`.
-    pub(crate) fn gather(ctx: &Context<'_>, orders: &mut Orders) -> Self {
+    pub(crate) fn evaluate(ctx: &Context<'_>, orders: &mut Orders) -> Self {
         let manifests = ctx.manifests;
         let chains = each(&manifests.consortiums, |name, object| {
             let valid = consortium::validate(name, object)?;
@@ -37,14 +37,14 @@ impl Findings {
         let agencies = each(&manifests.agencies, |name, object| {
             agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
         });
-        let mut roster = Roster::default();
+        let mut index = NodeIndex::default();
         let nodes = each(&manifests.nodes, |name, object| {
-            roster.plan(ctx, name, object, &agencies, orders)
+            index.plan(ctx, name, object, &agencies, orders)
         });
-        let known = group::Known {
+        let known = group::GroupDependencies {
             chains: &chains,
             agencies: &agencies,
-            nodes: &roster.ids,
+            nodes: &index.ids,
             accounts: &accounts,
         };
         let groups = each(&manifests.groups, |name, object| {
@@ -54,8 +54,8 @@ impl Findings {
             chains,
             agencies,
             accounts,
-            validated_nodes: roster.validated,
-            node_ids: roster.ids,
+            validated_nodes: index.validated,
+            node_ids: index.ids,
             nodes,
             groups,
         }
@@ -74,12 +74,12 @@ fn each<N: Clone + Ord, O, F>(
 
 /// The facts of nodes that other objects use even while the node itself is held.
 #[derive(Default)]
-struct Roster {
+struct NodeIndex {
     validated: BTreeMap<NodeName, ValidatedNode>,
     ids: BTreeMap<NodeName, NodeId>,
 }
 
-impl Roster {
+impl NodeIndex {
     fn plan(
         &mut self,
         ctx: &Context<'_>,
@@ -89,15 +89,15 @@ impl Roster {
         orders: &mut Orders,
     ) -> Outcome<NodeFacts> {
         let (valid, refused) = match node::accept(ctx, node::validate(name, object)?, agencies) {
-            Accepted::AsWritten(valid) => (valid, None),
-            Accepted::AsKnown(valid, hold) => (valid, Some(hold)),
-            Accepted::No(hold) => return Err(hold),
+            Acceptance::AsWritten(valid) => (valid, None),
+            Acceptance::AsLastAccepted(valid, hold) => (valid, Some(hold)),
+            Acceptance::Rejected(hold) => return Err(hold),
         };
         self.validated.insert(name.clone(), valid.clone());
         let id = node::identity(ctx, &valid, orders)?;
         if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {
             let text = format!("its nodeID is that of Node {other}: an identity runs at most once");
-            return Err(Hold::wrong(Reason::KeyMismatch, text));
+            return Err(Hold::stalled(Reason::KeyMismatch, text));
         }
         self.ids.insert(name.clone(), id);
         match refused {

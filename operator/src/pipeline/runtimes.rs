@@ -14,21 +14,21 @@ use crate::controller::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::cut_off::{self, CutOffs};
-use crate::pipeline::findings::Findings;
 use crate::pipeline::membership;
-use crate::pipeline::signing::inside_address;
+use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::signing::internal_address;
 use crate::plan::{NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
 /// How long a node that does not run yet waits for a group that lacks something.
-const YOUNG: SignedDuration = SignedDuration::from_secs(30);
+const NEW_GROUP_GRACE: SignedDuration = SignedDuration::from_secs(30);
 
 /// A node that can run, or why it cannot.
-pub(crate) type Runs = BTreeMap<NodeName, Outcome<Run>>;
+pub(crate) type NodeRuntimes = BTreeMap<NodeName, Outcome<NodeRuntime>>;
 
 /// Everything a node runs with.
 #[derive(Clone, Debug)]
-pub(crate) struct Run {
+pub(crate) struct NodeRuntime {
     pub(crate) files: NodeFiles,
     pub(crate) process: Process,
     pub(crate) network: NodeNetwork,
@@ -52,9 +52,9 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
     Ok(ended.map(note).collect())
 }
 
-impl Findings {
+impl Outcomes {
     /// Every own node with what it runs with.
-    pub(crate) fn runs(&self, ctx: &Context<'_>, cut_offs: &CutOffs) -> Runs {
+    pub(crate) fn runtimes(&self, ctx: &Context<'_>, cut_offs: &CutOffs) -> NodeRuntimes {
         let own = self.nodes.iter().filter_map(|(name, facts)| match facts {
             Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
             Err(_) => None,
@@ -70,7 +70,7 @@ impl Findings {
         name: &NodeName,
         facts: &NodeFacts,
         own: &node::OwnNode,
-    ) -> Outcome<Run> {
+    ) -> Outcome<NodeRuntime> {
         let not_ready = |text: String| Hold::pending(Reason::DependencyNotReady, text);
         let agency = self.agencies.get(&facts.agency).and_then(|agency| agency.as_ref().ok());
         let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", facts.agency)))?;
@@ -85,7 +85,7 @@ impl Findings {
         }
         let peers = self.peers(ctx, name, agency);
         let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();
-        let own = &self.with_sealers_let_in(ctx, own, &groups, &mut notes);
+        let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let files = node_files(facts, own, (chain, &cut_off.list), &groups, &peers)?;
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
@@ -113,7 +113,7 @@ impl Findings {
             endpoint: own.endpoint.clone(),
             peers,
         };
-        Ok(Run {
+        Ok(NodeRuntime {
             files,
             process,
             network,
@@ -136,7 +136,7 @@ impl Findings {
                     }
                     Some(obstacle) => obstacle,
                 },
-                Some(Err(Hold::Pending(obstacle) | Hold::Wrong(obstacle))) => obstacle,
+                Some(Err(Hold::Pending(obstacle) | Hold::Stalled(obstacle))) => obstacle,
                 None => continue,
             };
             let object = ctx.manifests.groups.get(&name);
@@ -146,8 +146,8 @@ impl Findings {
                 // It runs: its files stay as they are, and nothing is known to replace them with.
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }
-            let is_young = object.is_some_and(|it| is_young(it, ctx.now));
-            left_out.push((Obstacle::new(obstacle.reason, text), is_young));
+            let is_recent = object.is_some_and(|it| is_recent(it, ctx.now));
+            left_out.push((Obstacle::new(obstacle.reason, text), is_recent));
         }
         let is_up = ctx
             .observed
@@ -156,7 +156,7 @@ impl Findings {
             .is_some_and(|found| found.state != ProcessState::Stopped);
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
         // A node that is not there yet starts with its groups at once, rather than take them up one by one.
-        if let Some((obstacle, _)) = left_out.iter().find(|(_, is_young)| !is_up && (is_new || *is_young)) {
+        if let Some((obstacle, _)) = left_out.iter().find(|(_, is_recent)| !is_up && (is_new || *is_recent)) {
             return Err(Hold::Pending(obstacle.clone()));
         }
         groups.sort_by_key(|group| group.group.id);
@@ -179,7 +179,7 @@ impl Findings {
     }
 
     /// The node with lists that keep no sealer of its groups out: a list that does would cost a group its quorum, and nobody voted on it.
-    fn with_sealers_let_in<'a>(
+    fn with_sealers_admitted<'a>(
         &self,
         ctx: &Context<'_>,
         own: &'a node::OwnNode,
@@ -228,7 +228,7 @@ impl Findings {
         let peer = |other: &ValidatedNode| {
             let address = match &other.form {
                 NodeForm::External { address, .. } => address.as_ref()?.to_string(),
-                NodeForm::Own(_) => inside_address(ctx, &other.name)?,
+                NodeForm::Own(_) => internal_address(ctx, &other.name)?,
                 NodeForm::Unreadable(_) => return None,
             };
             Some(Peer {
@@ -249,7 +249,7 @@ fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &GroupF
 }
 
 /// Whether a group was made a moment ago: what it names is about to come.
-fn is_young(group: &Group, now: Timestamp) -> bool {
+fn is_recent(group: &Group, now: Timestamp) -> bool {
     let made = group.metadata.creation_timestamp.as_ref();
-    made.is_some_and(|made| now.duration_since(made.0) < YOUNG)
+    made.is_some_and(|made| now.duration_since(made.0) < NEW_GROUP_GRACE)
 }

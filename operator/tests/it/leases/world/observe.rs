@@ -2,18 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use althing_operator::governance::{Names, Voice};
+use althing_operator::governance::{Names, Voter};
 use althing_operator::name::Namespace;
 use althing_operator::plan::disruption::{
-    Candidate, ChainLeases, DeclaredGroup, Ground, GroupChain, OwnNode, Taken, WantedScene, decide, survey,
+    Candidate, ChainLeases, DeclaredGroup, DesiredNode, GroupChain, LeaseContext, LeaseNode, LeasePlan, decide,
+    take_snapshot,
 };
 use althing_operator::plan::{
     Disruption, DisruptionReason, GroupReport, NodeReport, Observed, ObservedProcess, Ports, Process, ProcessState,
 };
-use althing_operator::transaction::Chain;
+use althing_operator::transaction::ChainTarget;
 use althing_types::B256;
 
-use super::{Group, Is, World, account, agency, group_id, group_name, id, instant, name};
+use super::{Group, MemberState, World, account, agency, group_id, group_name, id, instant, name};
 
 impl World {
     fn observed(&self, operator: usize) -> Observed {
@@ -25,8 +26,8 @@ impl World {
             .filter(|(_, it)| it.operator == operator);
         for (i, member) in own {
             let state = match member.is {
-                Is::InSync => ProcessState::Ready,
-                Is::Disturbed(_) | Is::Healing(_) | Is::Crashed => ProcessState::Running,
+                MemberState::InSync => ProcessState::Ready,
+                MemberState::Disturbed(_) | MemberState::Healing(_) | MemberState::Crashed => ProcessState::Running,
             };
             let process = process(i, operator);
             observed.processes.insert(name(i), ObservedProcess { process, state });
@@ -34,7 +35,7 @@ impl World {
                 observed.reports.insert(name(i), self.report(operator, i));
             }
         }
-        observed.opened = self.operators[operator].opened.iter().map(|i| name(*i)).collect();
+        observed.evictable = self.operators[operator].evictable.iter().map(|i| name(*i)).collect();
         observed
     }
 
@@ -44,26 +45,26 @@ impl World {
             .iter()
             .enumerate()
             .filter(|(_, group)| group.sealers.contains(&i));
-        let word = |(g, group): (usize, &Group)| {
+        let group_report = |(g, group): (usize, &Group)| {
             let block = &group.blocks[self.operators[operator].seen[g]];
-            let word = GroupReport {
+            let group_report = GroupReport {
                 height: block.view.now.height,
                 sealers: group.sealers.iter().map(|i| id(*i)).collect(),
-                in_sync: self.members[i].is == Is::InSync,
+                in_sync: self.members[i].is == MemberState::InSync,
                 live: block.live.iter().map(|i| id(*i)).collect(),
                 ..GroupReport::default()
             };
-            (group_id(g), word)
+            (group_id(g), group_report)
         };
         NodeReport {
             version: "1".into(),
-            shown: althing_operator::plan::report::Shown::default(),
-            groups: groups.map(word).collect(),
+            tls: althing_operator::plan::report::TlsReport::default(),
+            groups: groups.map(group_report).collect(),
         }
     }
 
     /// Plans from the operator's own view of the chains.
-    pub(crate) fn plan(&self, operator: usize) -> (Vec<Disruption>, Taken) {
+    pub(crate) fn plan(&self, operator: usize) -> (Vec<Disruption>, LeasePlan) {
         let own = || {
             let all = self.members.iter().enumerate();
             all.filter(move |(_, it)| it.operator == operator)
@@ -82,14 +83,14 @@ impl World {
             pause_until: group.pause_until,
         });
         let wanted = own().map(|(i, member)| {
-            let wanted = WantedScene {
+            let wanted = DesiredNode {
                 container: None,
                 is_met: !member.outdated,
             };
             (name(i), wanted)
         });
         let ids: BTreeMap<_, _> = (0..self.members.len()).map(|i| (name(i), id(i))).collect();
-        let scene = survey(
+        let snapshot = take_snapshot(
             &self.observed(operator),
             &own().map(|(i, _)| name(i)).collect(),
             &ids,
@@ -97,7 +98,7 @@ impl World {
             wanted.collect(),
         );
         let chains = self.groups.iter().enumerate().map(|(g, group)| {
-            let chain = Chain {
+            let chain = ChainTarget {
                 chain_id: 20_260,
                 group: group_id(g),
                 height: group.blocks[sees.seen[g]].view.now.height,
@@ -105,21 +106,21 @@ impl World {
             let view = &group.blocks[sees.seen[g]].view;
             (group_name(g), GroupChain { chain, view })
         });
-        let tells = !sees.deaf;
+        let has_chain_view = !sees.lacks_chain_view;
         let accounts = (0..self.operators.len()).map(|it| (agency(it), account(it))).collect();
-        let ground = Ground {
-            scene: &scene,
-            chains: chains.filter(|_| tells).collect(),
+        let context = LeaseContext {
+            snapshot: &snapshot,
+            chains: chains.filter(|_| has_chain_view).collect(),
             nodes: own()
                 .map(|(i, _)| {
-                    let own = OwnNode {
+                    let own = LeaseNode {
                         id: id(i),
                         agency: agency(operator),
                     };
                     (name(i), own)
                 })
                 .collect(),
-            voices: &[Voice {
+            voters: &[Voter {
                 agency: agency(operator),
                 account: account(operator),
                 follows_manifests: true,
@@ -144,8 +145,8 @@ impl World {
             .map(|(group, seen)| group.blocks[*seen].view.now.unix_ms)
             .max()
             .unwrap();
-        let mut leases = ChainLeases::new(&ground);
-        let decided = decide(&scene, candidates, &mut leases, instant(newest));
+        let mut leases = ChainLeases::new(&context);
+        let decided = decide(&snapshot, candidates, &mut leases, instant(newest));
         (decided, leases.finish())
     }
 }

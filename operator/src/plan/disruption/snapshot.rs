@@ -10,42 +10,42 @@ use crate::plan::{Container, Obstruction, ProcessState};
 
 /// Everything a verdict depends on, the clock apart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Scene {
+pub struct NamespaceSnapshot {
     /// The own nodes that run or ran.
-    pub nodes: BTreeMap<NodeName, NodeScene>,
+    pub nodes: BTreeMap<NodeName, NodeSnapshot>,
     /// Own nodes that should run and have no process, each with what it is to run in: they are on their way, or refused.
     pub missing: BTreeMap<NodeName, Option<Container>>,
     /// The declared groups, by name.
-    pub groups: BTreeMap<GroupName, GroupScene>,
+    pub groups: BTreeMap<GroupName, GroupSnapshot>,
     /// Nodes that somebody else may disturb at this moment, because an earlier plan allowed it.
-    pub opened: BTreeSet<NodeName>,
+    pub evictable: BTreeSet<NodeName>,
     /// Nodes without a present answer of their own. Statuses overlook one lost answer; a disruption does not.
     pub unanswered: BTreeSet<NodeName>,
 }
 
 /// One own node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeScene {
+pub struct NodeSnapshot {
     /// Whether it runs.
     pub state: ProcessState,
     /// The node's current container.
     pub container: Option<Container>,
     /// The desired state; `None` while it cannot be determined, or when the node is no longer desired.
-    pub wanted: Option<WantedScene>,
+    pub wanted: Option<DesiredNode>,
     /// Why it could not come back if it were taken away now.
     pub obstruction: Option<Obstruction>,
 }
 
 /// The desired state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WantedScene {
+pub struct DesiredNode {
     pub container: Option<Container>,
     /// Whether it runs as wanted already.
     pub is_met: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupScene {
+pub struct GroupSnapshot {
     /// Its number.
     pub id: GroupId,
     /// Its sealers: as the chain has them when a node told, else those known last, else those of its genesis.
@@ -61,16 +61,16 @@ pub struct GroupScene {
     /// Those of them that are in sync.
     pub in_sync: BTreeSet<NodeName>,
     /// Own nodes that run another chain under this number, and its genesis.
-    pub strangers: BTreeMap<NodeName, B256>,
+    pub genesis_mismatches: BTreeMap<NodeName, B256>,
     /// The reports of local nodes that run the group without participating. Set only while no local node participates.
-    pub apart: Option<Apart>,
+    pub non_participants: Option<NonParticipants>,
     /// Until when its owner announced that it may stand still.
     pub pause_until: Option<Timestamp>,
 }
 
 /// The word of own nodes that do not take part in a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Apart {
+pub struct NonParticipants {
     /// The sealers that they see connected and in sync, themselves included where they are.
     pub live: BTreeSet<NodeId>,
     /// The first of them, and why it takes no part.
@@ -92,7 +92,7 @@ pub struct Sealer {
     pub may_be_live: bool,
 }
 
-impl Scene {
+impl NamespaceSnapshot {
     /// Another node that runs this container, or is to, while nobody runs it well.
     pub fn first_to_run(&self, container: &Container, node: &NodeName) -> Option<&NodeName> {
         let is_it = |found: &Option<Container>| found.as_ref() == Some(container);
@@ -106,14 +106,14 @@ impl Scene {
     }
 }
 
-impl NodeScene {
+impl NodeSnapshot {
     /// Whether it should run as something else than it does.
     pub fn is_outdated(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| !wanted.is_met)
     }
 }
 
-impl GroupScene {
+impl GroupSnapshot {
     /// Whether the node seals in it.
     pub fn seals(&self, node: &NodeName) -> bool {
         self.sealers.iter().any(|sealer| sealer.node.as_ref() == Some(node))

@@ -1,0 +1,104 @@
+//! Leases that nothing needs any more.
+
+use althing_governance::{Lease, LeaseRequest};
+
+use super::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeasePlan, LeaseState};
+use crate::governance::{Act, Call, RETURNING, Voter};
+use crate::name::{GroupName, NodeName};
+use crate::plan::ProcessState;
+
+/// The acts that ask, and those that give back what no candidate of the plan goes by.
+pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
+    let ChainLeases {
+        context,
+        mut acts,
+        needed,
+    } = leases;
+    let mut held = vec![];
+    // One lost answer holds a disruption until the next round: its lease is kept for that.
+    let has_unanswered_node = context
+        .snapshot
+        .groups
+        .values()
+        .any(|group| !group.in_sync.is_disjoint(&context.snapshot.unanswered));
+    for (name, chain) in &context.chains {
+        let Some(found) = own_lease(context, *chain) else {
+            continue;
+        };
+        held.push(HeldLease {
+            group: name.clone(),
+            node: found.node.clone(),
+            granted: found.lease.granted,
+        });
+        let is_needed = needed.contains(&(name.clone(), found.node.clone()));
+        if !is_needed && !has_unanswered_node && !acts.contains_key(name) && has_recovered(context, name, found.node) {
+            acts.insert(name.clone(), release(context, name, *chain, &found));
+        }
+    }
+    LeasePlan {
+        acts: acts.into_values().collect(),
+        held,
+    }
+}
+
+struct OwnLease<'a> {
+    node: &'a NodeName,
+    lease: &'a Lease,
+    holder: &'a Voter,
+    is_marked: bool,
+}
+
+/// The lease of a group, when an operator took it for an own node.
+fn own_lease<'a>(context: &'a LeaseContext<'a>, chain: GroupChain<'a>) -> Option<OwnLease<'a>> {
+    let id = chain.view.governance.lease()?.node;
+    let (node, _) = context.nodes.iter().find(|(_, own)| own.id == id)?;
+    let (lease, is_marked) = match context.lease_state(chain, id) {
+        LeaseState::Own(lease) => (lease, false),
+        LeaseState::Returning(lease) => (lease, true),
+        LeaseState::Free | LeaseState::Other(_) => return None,
+    };
+    Some(OwnLease {
+        node,
+        lease,
+        holder: context.holder(lease)?,
+        is_marked,
+    })
+}
+
+/// Whether the node is there and takes part in the group, and nobody may take it away at this moment.
+fn has_recovered(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName) -> bool {
+    let snapshot = context.snapshot;
+    let is_ready = snapshot
+        .nodes
+        .get(node)
+        .is_some_and(|found| found.state == ProcessState::Ready);
+    let in_sync = |name| {
+        snapshot
+            .groups
+            .get(name)
+            .is_some_and(|group| group.in_sync.contains(node))
+    };
+    is_ready && in_sync(group) && !snapshot.evictable.contains(node)
+}
+
+fn release(context: &LeaseContext<'_>, group: &GroupName, chain: GroupChain<'_>, found: &OwnLease<'_>) -> Act {
+    let Lease {
+        node,
+        until_ms,
+        pause,
+        asked,
+        ..
+    } = *found.lease;
+    let asked_in = asked.height;
+    let call = match found.is_marked {
+        true => Call::ReturnLease { node, asked_in },
+        false => Call::AskLease(LeaseRequest {
+            node,
+            reason: RETURNING.to_owned(),
+            until_ms,
+            pause,
+            asked_in,
+        }),
+    };
+    context.act(group, chain, found.holder, found.node, call)
+}
