@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use althing_cli::vote::Known;
 use althing_crds::v1alpha1::SignedWishes;
 use althing_operator::controller::attestation::check_wishes;
-use althing_operator::governance::{ChangeRequest, requested_entries};
+use althing_operator::governance::{AgencyRequest, requested_entries};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::inspect::first;
@@ -51,8 +51,8 @@ fn asks(
     manifests: &NamespaceManifests,
     nodes: &BTreeMap<NodeName, NodeId>,
     accounts: &BTreeMap<AgencyName, Address>,
-) -> BTreeMap<GroupName, Vec<ChangeRequest>> {
-    let mut all: BTreeMap<GroupName, Vec<ChangeRequest>> = BTreeMap::new();
+) -> BTreeMap<GroupName, Vec<AgencyRequest>> {
+    let mut all: BTreeMap<GroupName, Vec<AgencyRequest>> = BTreeMap::new();
     for (name, agency) in &manifests.agencies {
         let wishes = agency.spec.external.iter().flat_map(|external| &external.wishes);
         // The certificate that the operator accepted, not one that somebody wrote into the manifest.
@@ -68,7 +68,7 @@ fn asks(
                 continue;
             };
             let entries = requested_entries(name, wishes, nodes, accounts).into_iter();
-            all.entry(group).or_default().extend(entries.map(|entry| ChangeRequest {
+            all.entry(group).or_default().extend(entries.map(|entry| AgencyRequest {
                 agency: name.clone(),
                 entry,
             }));

@@ -9,7 +9,7 @@ mod table;
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::Agreed;
-use althing_operator::governance::{Act, Call, ChainView, ChangeRequest};
+use althing_operator::governance::{Act, AgencyRequest, Call, ChainView};
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::{Address, Genesis, NodeId};
 use anyhow::Context;
@@ -45,7 +45,7 @@ pub struct Known {
     /// The state that the manifests declare for each group.
     pub agreed: BTreeMap<GroupName, Agreed>,
     /// Changes requested by agencies without a seat.
-    pub asks: BTreeMap<GroupName, Vec<ChangeRequest>>,
+    pub asks: BTreeMap<GroupName, Vec<AgencyRequest>>,
     /// Advice on starting the nodes, shown when none responds.
     pub remedy: &'static str,
 }

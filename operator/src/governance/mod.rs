@@ -26,4 +26,4 @@ pub use change::{Change, Stage, value_text};
 pub use entry::{Entry, entries, requested_entries};
 pub use names::{Names, short};
 pub use view::{ChainView, ResponseError, best_source, keep_newest};
-pub use votes::{ChangeRequest, VotePlan, Voter, VotingContext, plan_votes};
+pub use votes::{AgencyRequest, VotePlan, Voter, VotingContext, plan_votes};

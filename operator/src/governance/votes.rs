@@ -24,7 +24,7 @@ pub struct Voter {
 
 /// A request from an agency without a seat.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ChangeRequest {
+pub struct AgencyRequest {
     pub agency: AgencyName,
     /// The requested change. Its field is the manifest path at which an entry voting for it would be declared.
     pub entry: Entry,
@@ -39,7 +39,7 @@ pub struct VotingContext<'a> {
     /// The entries declared in the manifest.
     pub entries: &'a [Entry],
     /// The requests of other agencies.
-    pub requests: &'a [ChangeRequest],
+    pub requests: &'a [AgencyRequest],
     /// The own agencies, in the order in which they act.
     pub voters: &'a [Voter],
     /// This namespace's names for nodes and accounts.
@@ -232,7 +232,7 @@ impl Comparison<'_> {
     }
 
     /// Shows what is asked for, as long as the chain could do it and nobody has taken it up. It votes for nothing.
-    fn record_request(&mut self, request: &ChangeRequest) {
+    fn record_request(&mut self, request: &AgencyRequest) {
         let entry = &request.entry;
         let (subject, to) = (entry.wish.subject(), entry.wish.to());
         if entry.number_on(self.state()) != self.state().next_number(&subject)

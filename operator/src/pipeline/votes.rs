@@ -7,7 +7,7 @@ use althing_crds::v1alpha1::Approval;
 use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
-use crate::governance::{ChangeRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
+use crate::governance::{AgencyRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
 use crate::name::GroupName;
 use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
 use crate::transaction::ChainTarget;
@@ -49,14 +49,14 @@ impl Outcomes {
     }
 
     /// The requests of other agencies in a group.
-    fn requests(&self, group: &GroupName) -> Vec<ChangeRequest> {
+    fn requests(&self, group: &GroupName) -> Vec<AgencyRequest> {
         let others = self.agencies.values().flatten();
         let asking = others.flat_map(|agency| agency.wishes.iter().map(move |wishes| (&agency.name, wishes)));
         let asking = asking.filter(|(_, wishes)| wishes.group == group.as_str());
         asking
             .flat_map(|(agency, wishes)| {
                 let entries = requested_entries(agency, wishes, &self.node_ids, &self.accounts).into_iter();
-                entries.map(|entry| ChangeRequest {
+                entries.map(|entry| AgencyRequest {
                     agency: agency.clone(),
                     entry,
                 })
