@@ -175,3 +175,16 @@ fn a_new_view_without_justification_is_found() {
 fn a_body_that_nobody_compares_with_its_header_is_found() {
     found(PlantedBug::BodyUnchecked, &["agreement"]);
 }
+
+#[test]
+fn every_protocol_keeps_the_invariants() {
+    for &protocol in althing_consensus::PROTOCOLS {
+        let options = Options {
+            protocol,
+            ..Options::toy()
+        };
+        for seed in 0..50 {
+            assert_eq!(run(seed, &options).violation, None, "{protocol:?}, seed {seed}");
+        }
+    }
+}
