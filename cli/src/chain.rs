@@ -15,31 +15,37 @@ use serde_json::{Value, json};
 use crate::rpc::NodeClient;
 
 /// Reads each group's chain state from the namespace's node with the highest block. Omits groups for which no node responds.
-pub(crate) async fn hear(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
-    let mut heard: BTreeMap<GroupName, ChainView> = BTreeMap::new();
+pub(crate) async fn fetch_chains(
+    view: &LocalView,
+    namespace: &Namespace,
+) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
+    let mut chains: BTreeMap<GroupName, ChainView> = BTreeMap::new();
     for node in running(view, namespace)? {
         for group in &node.process.groups {
             // A node that is just starting answers nothing, or that it has no such group yet.
             let Ok(answer) = post(&node, group.id, &rpc::state_request()).await else {
                 continue;
             };
-            let Ok(told) = rpc::parse_state(&answer) else {
+            let Ok(state) = rpc::parse_state(&answer) else {
                 continue;
             };
-            keep_newest(&mut heard, group.name.clone(), told);
+            keep_newest(&mut chains, group.name.clone(), state);
         }
     }
-    Ok(heard)
+    Ok(chains)
 }
 
 /// The certificates that each running node presents and trusts. Omits nodes that do not respond.
-pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Result<BTreeMap<NodeName, TlsReport>> {
-    let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
+pub(crate) async fn fetch_certificates(
+    view: &LocalView,
+    namespace: &Namespace,
+) -> anyhow::Result<BTreeMap<NodeName, TlsReport>> {
+    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
         let ports = &node.process.ports;
-        let client = NodeClient::new(ports.rpc, ports.metrics)?.administering(&node);
-        let Ok::<Value, _>(mut answer) = client.post("/", &ask).await else {
+        let client = NodeClient::new(ports.rpc, ports.metrics)?.with_admin_token(&node);
+        let Ok::<Value, _>(mut answer) = client.post("/", &request).await else {
             continue;
         };
         if let Ok(report) = serde_json::from_value::<NodeReport>(answer["result"].take()) {
@@ -50,7 +56,7 @@ pub(crate) async fn shown(view: &LocalView, namespace: &Namespace) -> anyhow::Re
 }
 
 /// The running node of a namespace that has the most blocks of a group, what it says, and the hash of its newest block.
-pub(crate) async fn newest(
+pub(crate) async fn newest_survivor(
     view: &LocalView,
     namespace: &Namespace,
     group: &GroupName,
@@ -63,24 +69,24 @@ pub(crate) async fn newest(
         let Ok(answer) = post(&node, member.id, &rpc::state_request()).await else {
             continue;
         };
-        let (Ok(told), Ok(hash)) = (rpc::parse_state(&answer), rpc::parse_hash(&answer)) else {
+        let (Ok(state), Ok(hash)) = (rpc::parse_state(&answer), rpc::parse_hash(&answer)) else {
             continue;
         };
-        let height = newest.as_ref().map(|(_, told, _)| told.now.height);
-        if height.is_none_or(|height| height < told.now.height) {
-            newest = Some((node.process.node, told, hash));
+        let height = newest.as_ref().map(|(_, state, _)| state.now.height);
+        if height.is_none_or(|height| height < state.now.height) {
+            newest = Some((node.process.node, state, hash));
         }
     }
     Ok(newest)
 }
 
 /// Brings what agencies of a namespace do to the first node of each group that takes it. It is done when the chain shows it.
-pub(crate) async fn bring(view: &LocalView, namespace: &Namespace, acts: &[Act]) -> anyhow::Result<()> {
+pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]) -> anyhow::Result<()> {
     for ((_, agency), acts) in by_account(acts) {
         let key = view.governance_key(namespace, &agency)?;
         let mut refused = None;
         for node in running(view, namespace)? {
-            match bring_to(&node, &key, &acts).await {
+            match submit_to(&node, &key, &acts).await {
                 Some(Ok(())) => {
                     refused = None;
                     break;
@@ -97,7 +103,7 @@ pub(crate) async fn bring(view: &LocalView, namespace: &Namespace, acts: &[Act])
 }
 
 /// Brings the acts of one account in one group to a node; none when the node does not run the group.
-async fn bring_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<anyhow::Result<()>> {
+async fn submit_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<anyhow::Result<()>> {
     let group = acts.first()?.chain.group;
     let runs = node.process.groups.iter().any(|member| member.id == group);
     let sent = async {
@@ -118,10 +124,10 @@ fn running(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Vec<LocalN
 }
 
 /// Asks as an administrator, whom a node answers also when it is no member.
-async fn post(node: &LocalNode, group: GroupId, question: &Value) -> anyhow::Result<Value> {
+async fn post(node: &LocalNode, group: GroupId, request: &Value) -> anyhow::Result<Value> {
     let ports = &node.process.ports;
     NodeClient::new(ports.rpc, ports.metrics)?
-        .administering(node)
-        .post(&format!("/group/{group}"), question)
+        .with_admin_token(node)
+        .post(&format!("/group/{group}"), request)
         .await
 }

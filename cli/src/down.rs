@@ -8,9 +8,10 @@ use anyhow::{Context, bail};
 use clap::Args;
 use serde::Serialize;
 
+use crate::args::GlobalArgs;
 use crate::output::{self, Format};
 use crate::progress::Progress;
-use crate::{Common, state};
+use crate::state;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -30,8 +31,8 @@ struct Report {
 }
 
 /// Stops, and deletes when asked to.
-pub(crate) fn run(common: &Common, options: &Options) -> anyhow::Result<bool> {
-    let directory = state::directory(common)?;
+pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let directory = state::directory(global)?;
     if !LocalView::new(&directory).layout().format().is_file() {
         output::line_to_stderr(&format!(
             "{} holds no state of althing; nothing to stop",
@@ -66,14 +67,14 @@ pub(crate) fn run(common: &Common, options: &Options) -> anyhow::Result<bool> {
             report.unreaped
         ));
     }
-    match common.output {
+    match global.output {
         Format::Json => output::json(&report)?,
-        Format::Table => output::text(&sentence(&report, &directory))?,
+        Format::Table => output::text(&summary(&report, &directory))?,
     }
     Ok(true)
 }
 
-fn sentence(report: &Report, directory: &Path) -> String {
+fn summary(report: &Report, directory: &Path) -> String {
     let rest = match report.deleted {
         true => format!("{} is removed", directory.display()),
         false => format!("keys and data stay in {}", directory.display()),

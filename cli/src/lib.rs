@@ -10,16 +10,16 @@
 //! Results go to standard output, progress and errors to standard error. Exit codes: 0 all is well, 1 something is wrong,
 //! 2 the command line is, or a line of the console.
 //!
-//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`vote::Place`], [`recover::Place`] and
-//! [`console::Place`], and hands [`bundle`] the manifests of a namespace.
+//! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`vote::VoteBackend`], [`recover::RecoveryBackend`] and
+//! [`console::ConsoleBackend`], and hands [`bundle`] the manifests of a namespace.
 
+mod args;
 mod binary;
 pub mod bundle;
 mod chain;
 pub mod console;
 pub mod doctor;
 mod down;
-mod facts;
 mod first_block;
 pub mod metrics;
 mod outcome;
@@ -28,6 +28,7 @@ pub mod paint;
 mod program;
 mod progress;
 pub mod recover;
+mod report;
 mod rpc;
 mod state;
 mod status;
@@ -38,7 +39,5 @@ mod up;
 pub mod vote;
 pub mod wrap;
 
-pub use outcome::{Ended, run_to_exit_code, sentence};
+pub use outcome::{ExitStatus, describe_error, run_to_exit_code};
 pub use program::main;
-
-use program::Common;

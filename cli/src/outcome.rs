@@ -5,45 +5,45 @@ use std::process::ExitCode;
 use crate::output;
 
 /// As clap exits when the command line is wrong.
-const MISUSED: u8 = 2;
+const USAGE_EXIT_CODE: u8 = 2;
 
 /// How a command ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ended {
-    Well,
+pub enum ExitStatus {
+    Success,
     /// Something is wrong, or was refused.
-    Wrong,
+    Failure,
     /// The command line, or a line of the console, is no command.
-    Misused,
+    UsageError,
 }
 
-impl From<bool> for Ended {
-    fn from(is_well: bool) -> Self {
-        if is_well { Self::Well } else { Self::Wrong }
+impl From<bool> for ExitStatus {
+    fn from(is_success: bool) -> Self {
+        if is_success { Self::Success } else { Self::Failure }
     }
 }
 
 /// Runs a command to its end. Its error goes to standard error.
-pub fn run_to_exit_code(command: impl Future<Output = anyhow::Result<Ended>>) -> ExitCode {
+pub fn run_to_exit_code(command: impl Future<Output = anyhow::Result<ExitStatus>>) -> ExitCode {
     let runtime = match tokio::runtime::Runtime::new() {
         Ok(runtime) => runtime,
         Err(error) => return report(&anyhow::Error::new(error).context("start the runtime")),
     };
     match runtime.block_on(command) {
-        Ok(Ended::Well) => ExitCode::SUCCESS,
-        Ok(Ended::Wrong) => ExitCode::FAILURE,
-        Ok(Ended::Misused) => ExitCode::from(MISUSED),
+        Ok(ExitStatus::Success) => ExitCode::SUCCESS,
+        Ok(ExitStatus::Failure) => ExitCode::FAILURE,
+        Ok(ExitStatus::UsageError) => ExitCode::from(USAGE_EXIT_CODE),
         Err(error) => report(&error),
     }
 }
 
 fn report(error: &anyhow::Error) -> ExitCode {
-    output::line_to_stderr(&format!("althing: {}", sentence(error)));
+    output::line_to_stderr(&format!("althing: {}", describe_error(error)));
     ExitCode::FAILURE
 }
 
 /// An error and its causes. A cause that its effect repeats already is left out.
-pub fn sentence(error: &anyhow::Error) -> String {
+pub fn describe_error(error: &anyhow::Error) -> String {
     error
         .chain()
         .fold(String::new(), |text, cause| match cause.to_string() {

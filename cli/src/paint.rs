@@ -4,13 +4,13 @@ use std::io::{IsTerminal, stdout};
 
 /// Paints words, or leaves them as they are.
 #[derive(Clone, Copy, Debug)]
-pub struct Paint {
+pub struct Painter {
     is_on: bool,
 }
 
 /// The semantic colour of a word.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hue {
+pub enum Style {
     /// As the terminal has it.
     Plain,
     /// All is well.
@@ -25,7 +25,7 @@ pub enum Hue {
     Strong,
 }
 
-impl Paint {
+impl Painter {
     /// No colours.
     pub const OFF: Self = Self { is_on: false };
 
@@ -39,14 +39,14 @@ impl Paint {
     }
 
     /// The text, painted.
-    pub fn paint(self, hue: Hue, text: &str) -> String {
-        let code = match hue {
-            Hue::Plain => return text.to_owned(),
-            Hue::Good => "32",
-            Hue::Waiting => "33",
-            Hue::Bad => "31",
-            Hue::Dim => "2",
-            Hue::Strong => "1",
+    pub fn paint(self, style: Style, text: &str) -> String {
+        let code = match style {
+            Style::Plain => return text.to_owned(),
+            Style::Good => "32",
+            Style::Waiting => "33",
+            Style::Bad => "31",
+            Style::Dim => "2",
+            Style::Strong => "1",
         };
         match self.is_on && !text.is_empty() {
             true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
@@ -61,9 +61,9 @@ mod tests {
 
     #[test]
     fn a_word_is_painted_only_when_colours_are_on() {
-        assert_eq!(Paint::OFF.paint(Hue::Bad, "stalled"), "stalled");
-        let on = Paint { is_on: true };
-        assert_eq!(on.paint(Hue::Bad, "stalled"), "\u{1b}[31mstalled\u{1b}[0m");
-        assert_eq!(on.paint(Hue::Plain, "x"), "x");
+        assert_eq!(Painter::OFF.paint(Style::Bad, "stalled"), "stalled");
+        let on = Painter { is_on: true };
+        assert_eq!(on.paint(Style::Bad, "stalled"), "\u{1b}[31mstalled\u{1b}[0m");
+        assert_eq!(on.paint(Style::Plain, "x"), "x");
     }
 }

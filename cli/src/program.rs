@@ -1,12 +1,11 @@
 //! The command line of `althing`.
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 
-use crate::outcome::{Ended, run_to_exit_code};
-use crate::output::Format;
+use crate::args::GlobalArgs;
+use crate::outcome::{ExitStatus, run_to_exit_code};
 use crate::{bundle, console, doctor, down, recover, status, up, vote};
 
 /// Run consortium ledgers on this machine.
@@ -20,20 +19,9 @@ use crate::{bundle, console, doctor, down, recover, status, up, vote};
 )]
 struct Cli {
     #[command(flatten)]
-    common: Common,
+    global: GlobalArgs,
     #[command(subcommand)]
     command: Command,
-}
-
-/// Options of every command.
-#[derive(Debug, Args)]
-pub(crate) struct Common {
-    /// The directory for keys, configuration and data [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
-    #[arg(long, global = true, value_name = "DIR", env = "ALTHING_STATE")]
-    pub(crate) state: Option<PathBuf>,
-    /// Output format
-    #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
-    pub(crate) output: Format,
 }
 
 #[derive(Debug, Subcommand)]
@@ -47,14 +35,14 @@ enum Command {
     /// Diagnose problems and suggest fixes
     Doctor,
     /// List the changes that can be voted on, with their votes and effects
-    Approvals(vote::Look),
+    Approvals(vote::ApprovalsArgs),
     /// Vote for a change as an agency of this machine
-    Vote(vote::Vote),
+    Vote(vote::LocalVoteArgs),
     /// Create, sign or check the recovery document of a group that has permanently lost its quorum
     Recover(recover::local::Options),
     /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = console::ABOUT)]
-    Console(console::Here),
+    Console(console::LocalConsoleArgs),
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
@@ -66,17 +54,17 @@ pub fn main() -> ExitCode {
     run_to_exit_code(run(&cli))
 }
 
-async fn run(cli: &Cli) -> anyhow::Result<Ended> {
-    let is_well = match &cli.command {
-        Command::Console(here) => return console::console(&cli.common, here).await,
-        Command::Up(options) => up::run(&cli.common, options).await,
-        Command::Down(options) => down::run(&cli.common, options),
-        Command::Status => status::run(&cli.common).await,
-        Command::Doctor => doctor::run(&cli.common).await,
-        Command::Approvals(look) => vote::approvals(&cli.common, look).await,
-        Command::Vote(wanted) => vote::vote(&cli.common, wanted).await,
-        Command::Bundle(command) => bundle::run(&cli.common, command),
-        Command::Recover(options) => recover::local::run(&cli.common, options).await,
+async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
+    let is_success = match &cli.command {
+        Command::Console(args) => return console::console(&cli.global, args).await,
+        Command::Up(options) => up::run(&cli.global, options).await,
+        Command::Down(options) => down::run(&cli.global, options),
+        Command::Status => status::run(&cli.global).await,
+        Command::Doctor => doctor::run(&cli.global).await,
+        Command::Approvals(args) => vote::approvals(&cli.global, args).await,
+        Command::Vote(args) => vote::vote(&cli.global, args).await,
+        Command::Bundle(command) => bundle::run(&cli.global, command),
+        Command::Recover(options) => recover::local::run(&cli.global, options).await,
     };
-    is_well.map(Ended::from)
+    is_success.map(ExitStatus::from)
 }

@@ -13,9 +13,9 @@ use serde_json::{Value, json};
 use crate::metrics::{Sample, sample};
 
 /// How long one answer may take.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 /// Bytes an answer may have.
-const ANSWER_MAX: usize = 16 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// One node's listeners.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub(crate) struct NodeClient {
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct RpcResponse {
     result: Option<Value>,
     error: Option<Value>,
 }
@@ -35,14 +35,14 @@ struct Answer {
 impl NodeClient {
     /// A client of the node with these ports on this machine.
     pub(crate) fn new(rpc_port: u16, metrics_port: u16) -> anyhow::Result<Self> {
-        Self::with_patience(rpc_port, metrics_port, PATIENCE)
+        Self::with_timeout(rpc_port, metrics_port, TIMEOUT)
     }
 
     /// The same, for questions that take longer.
-    pub(crate) fn with_patience(rpc_port: u16, metrics_port: u16, patience: Duration) -> anyhow::Result<Self> {
+    pub(crate) fn with_timeout(rpc_port: u16, metrics_port: u16, timeout: Duration) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()
             .user_agent("althing")
-            .timeout(patience)
+            .timeout(timeout)
             .no_proxy()
             .build()
             .context("make an HTTP client")?;
@@ -55,7 +55,7 @@ impl NodeClient {
     }
 
     /// The same client, which shows the admin token of this node.
-    pub(crate) fn administering(self, node: &LocalNode) -> Self {
+    pub(crate) fn with_admin_token(self, node: &LocalNode) -> Self {
         let token_file = Some(node.folder.join("data").join(ADMIN_TOKEN_FILE));
         Self { token_file, ..self }
     }
@@ -63,7 +63,7 @@ impl NodeClient {
     /// Calls a method of FISCO's at `/`, or of Ethereum's at `/group/<id>`.
     pub(crate) async fn call<T: DeserializeOwned>(&self, path: &str, method: &str, params: Value) -> anyhow::Result<T> {
         let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let answer: Answer = self.post(path, &body).await.with_context(|| format!("call {method}"))?;
+        let answer: RpcResponse = self.post(path, &body).await.with_context(|| format!("call {method}"))?;
         if let Some(error) = answer.error {
             bail!("{method} at {}{path} answered {error}", self.rpc);
         }
@@ -120,8 +120,8 @@ async fn read(request: reqwest::RequestBuilder) -> anyhow::Result<(bool, String)
     let is_success = response.status().is_success();
     let mut bytes = Vec::new();
     while let Some(chunk) = response.chunk().await? {
-        if bytes.len() + chunk.len() > ANSWER_MAX {
-            bail!("the answer has more than {ANSWER_MAX} bytes");
+        if bytes.len() + chunk.len() > RESPONSE_BYTES_MAX {
+            bail!("the answer has more than {RESPONSE_BYTES_MAX} bytes");
         }
         bytes.extend_from_slice(&chunk);
     }

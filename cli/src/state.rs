@@ -6,11 +6,11 @@ use althing_operator::edge::local::LocalView;
 use althing_operator::name::Namespace;
 use anyhow::{Context, bail};
 
-use crate::Common;
+use crate::args::GlobalArgs;
 
 /// `--state`, else the XDG base directory for state, else the one it defaults to.
-pub(crate) fn directory(common: &Common) -> anyhow::Result<PathBuf> {
-    let path = common
+pub(crate) fn directory(global: &GlobalArgs) -> anyhow::Result<PathBuf> {
+    let path = global
         .state
         .clone()
         .or_else(|| base().map(|base| base.join("althing")))

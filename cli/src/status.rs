@@ -3,35 +3,36 @@
 use althing_operator::edge::local::LocalView;
 use althing_operator::plan::ProcessState;
 
-use crate::facts::{self, Facts, NodeFacts};
+use crate::args::GlobalArgs;
 use crate::output::{self, Format};
+use crate::report::{self, MachineReport, NodeReport};
+use crate::state;
 use crate::table::{Table, or_dash};
-use crate::{Common, state};
 
 /// Prints facts; false when a node is not ready.
-pub(crate) async fn run(common: &Common) -> anyhow::Result<bool> {
-    let directory = state::directory(common)?;
-    let facts = facts::gather(&LocalView::new(&directory)).await?;
-    if facts.nodes.is_empty() && common.output == Format::Table {
+pub(crate) async fn run(global: &GlobalArgs) -> anyhow::Result<bool> {
+    let directory = state::directory(global)?;
+    let report = report::fetch(&LocalView::new(&directory)).await?;
+    if report.nodes.is_empty() && global.output == Format::Table {
         output::line_to_stderr(&format!(
             "no node runs from {}; start some with althing up -f DIR",
             directory.display()
         ));
     }
-    show(common, &facts)?;
-    Ok(facts.nodes.iter().all(|node| node.state == ProcessState::Ready))
+    show(global, &report)?;
+    Ok(report.nodes.iter().all(|node| node.state == ProcessState::Ready))
 }
 
 /// The facts in the format asked for.
-pub(crate) fn show(common: &Common, facts: &Facts) -> anyhow::Result<()> {
-    match common.output {
-        Format::Json => output::json(facts),
-        Format::Table if facts.nodes.is_empty() => Ok(()),
-        Format::Table => output::text(&format!("{}\n{}", node_table(facts), group_table(facts))),
+pub(crate) fn show(global: &GlobalArgs, report: &MachineReport) -> anyhow::Result<()> {
+    match global.output {
+        Format::Json => output::json(report),
+        Format::Table if report.nodes.is_empty() => Ok(()),
+        Format::Table => output::text(&format!("{}\n{}", node_table(report), group_table(report))),
     }
 }
 
-fn node_table(facts: &Facts) -> Table {
+fn node_table(report: &MachineReport) -> Table {
     let mut table = Table::new(&[
         "NODE",
         "AGENCY",
@@ -46,9 +47,9 @@ fn node_table(facts: &Facts) -> Table {
         "RPC",
         "P2P",
     ]);
-    for node in &facts.nodes {
+    for node in &report.nodes {
         let shared = |state: &str, rest: [String; 5]| {
-            let mut cells = vec![name_of(facts, node), node.agency.clone(), state.to_owned()];
+            let mut cells = vec![name_of(report, node), node.agency.clone(), state.to_owned()];
             cells.extend(rest);
             cells.push(or_dash(node.peers));
             cells.push(or_dash(
@@ -60,7 +61,7 @@ fn node_table(facts: &Facts) -> Table {
         };
         if node.groups.is_empty() {
             table.row(shared(
-                word(node.state),
+                state_label(node.state),
                 ["-", "free", "-", "-", "-"].map(str::to_owned),
             ));
         }
@@ -70,7 +71,7 @@ fn node_table(facts: &Facts) -> Table {
             let state = match (member.halted, member.abstains) {
                 (true, _) => "halted",
                 (false, true) => "abstains",
-                (false, false) => word(node.state),
+                (false, false) => state_label(node.state),
             };
             table.row(shared(
                 state,
@@ -81,7 +82,7 @@ fn node_table(facts: &Facts) -> Table {
     table
 }
 
-fn group_table(facts: &Facts) -> Table {
+fn group_table(report: &MachineReport) -> Table {
     let mut table = Table::new(&[
         "GROUP",
         "NAME",
@@ -91,7 +92,7 @@ fn group_table(facts: &Facts) -> Table {
         "HEIGHT",
         "ETHEREUM ENDPOINT",
     ]);
-    for group in &facts.groups {
+    for group in &report.groups {
         table.row(vec![
             group.id.to_string(),
             group.name.clone(),
@@ -106,14 +107,14 @@ fn group_table(facts: &Facts) -> Table {
 }
 
 /// The namespace is only said where there are several.
-fn name_of(facts: &Facts, node: &NodeFacts) -> String {
-    match facts.nodes.iter().all(|other| other.namespace == node.namespace) {
+fn name_of(report: &MachineReport, node: &NodeReport) -> String {
+    match report.nodes.iter().all(|other| other.namespace == node.namespace) {
         true => node.name.clone(),
         false => format!("{}/{}", node.namespace, node.name),
     }
 }
 
-pub(crate) const fn word(state: ProcessState) -> &'static str {
+pub(crate) const fn state_label(state: ProcessState) -> &'static str {
     match state {
         ProcessState::Ready => "ready",
         ProcessState::Running => "not ready",

@@ -1,9 +1,9 @@
 //! `kubectl althing console`: FISCO's console commands about the nodes of a namespace.
 
-use althing_cli::Ended;
-use althing_cli::console::{Access, Choice, Place, RunningNode, run};
+use althing_cli::ExitStatus;
+use althing_cli::console::{Access, ConsoleArgs, ConsoleBackend, RunningNode, run};
 use althing_cli::output::Format;
-use althing_cli::vote::Known;
+use althing_cli::vote::NamespaceIndex;
 use althing_crds::v1alpha1::Cryptography as Declared;
 use althing_kubernetes::names;
 use althing_operator::name::AgencyName;
@@ -12,23 +12,23 @@ use althing_types::genesis::Cryptography;
 use anyhow::Context;
 use serde_json::Value;
 
+use crate::backend::ClusterBackend;
 use crate::target::Target;
-use crate::there::There;
 
 /// Opens the console on the nodes of a namespace.
-pub(crate) async fn console(target: &Target, choice: &Choice, output: Format) -> anyhow::Result<Ended> {
-    let (there, known) = There::find(target).await?;
-    run(Namespace { there, known }, choice, output).await
+pub(crate) async fn console(target: &Target, options: &ConsoleArgs, output: Format) -> anyhow::Result<ExitStatus> {
+    let (backend, index) = ClusterBackend::connect(target).await?;
+    run(ClusterConsole { backend, index }, options, output).await
 }
 
-struct Namespace {
-    there: There,
-    known: Known,
+struct ClusterConsole {
+    backend: ClusterBackend,
+    index: NamespaceIndex,
 }
 
-impl Place for Namespace {
-    fn known(&self) -> &Known {
-        &self.known
+impl ConsoleBackend for ClusterConsole {
+    fn index(&self) -> &NamespaceIndex {
+        &self.index
     }
 
     fn program(&self) -> &'static str {
@@ -36,18 +36,23 @@ impl Place for Namespace {
     }
 
     fn nodes(&self) -> anyhow::Result<Vec<RunningNode>> {
-        let manifests = self.there.manifests();
+        let manifests = self.backend.manifests();
         // Which nodes a group has is the chain's to say; which groups there are is the manifests'.
         let groups = manifests.groups.iter().filter_map(|(name, group)| {
             let id = althing_operator::group_id(group)?.get();
             Some((id, name.clone()))
         });
         let groups: Vec<_> = groups.collect();
-        let running = self.there.doors().iter().filter_map(|(name, door)| {
+        let running = self.backend.endpoints().iter().filter_map(|(name, endpoint)| {
             let declared = manifests.nodes.get(name)?;
             Some(RunningNode {
                 agency: AgencyName::new(declared.spec.agency.clone()).ok()?,
-                end_point: format!("{}.{}.svc:{}", names::node(name), self.there.namespace(), door.port),
+                end_point: format!(
+                    "{}.{}.svc:{}",
+                    names::node(name),
+                    self.backend.namespace(),
+                    endpoint.port
+                ),
                 name: name.clone(),
                 groups: groups.clone(),
             })
@@ -55,19 +60,19 @@ impl Place for Namespace {
         Ok(running.collect())
     }
 
-    async fn ask(&self, node: &RunningNode, path: &str, question: &Value, access: Access) -> anyhow::Result<Value> {
+    async fn request(&self, node: &RunningNode, path: &str, request: &Value, access: Access) -> anyhow::Result<Value> {
         match access {
-            Access::Anyone => self.there.post(&node.name, path, question).await,
-            Access::Admin => self.there.administer(&node.name, &node.agency, path, question).await,
+            Access::Public => self.backend.post(&node.name, path, request).await,
+            Access::Admin => self.backend.administer(&node.name, &node.agency, path, request).await,
         }
     }
 
     async fn key(&self, agency: &AgencyName) -> anyhow::Result<PrivateKey> {
-        self.there.governance_key(agency).await
+        self.backend.governance_key(agency).await
     }
 
     async fn cryptography(&self) -> anyhow::Result<Cryptography> {
-        let consortiums = &self.there.manifests().consortiums;
+        let consortiums = &self.backend.manifests().consortiums;
         let (_, consortium) = consortiums
             .first_key_value()
             .context("no Consortium is in this namespace")?;

@@ -10,10 +10,10 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::api::LogParams;
 use kube::{Api, Client};
 
-use crate::heard::{self, PATIENCE, SIDE_BY_SIDE};
-use crate::seen::{self, Seen};
+use crate::reports::{self, CONCURRENCY, TIMEOUT};
+use crate::snapshot::{self, NamespaceSnapshot};
 use crate::target::Target;
-use crate::warnings::{self, Operator};
+use crate::warnings::{self, OperatorStatus};
 use crate::why;
 
 /// The end of a node's log that is searched for the peers that it refused.
@@ -23,16 +23,16 @@ const LOG_BYTES_MAX: i64 = 4 << 20;
 /// Examines every namespace of the scope; false when a problem was found.
 pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
-    let all = seen::look(&client, &scope).await?;
+    let all = snapshot::read(&client, &scope).await?;
     ensure!(
         !all.is_empty(),
         "no consortium, agency, group or node in {scope}; name another namespace with -n"
     );
     let mut findings = vec![];
-    for seen in &all {
-        findings.extend(examine_namespace(&client, seen).await);
-        findings.extend(why::findings(&client, seen).await);
-        findings.extend(examine_nodes(&client, seen).await);
+    for snapshot in &all {
+        findings.extend(examine_namespace(&client, snapshot).await);
+        findings.extend(why::findings(&client, snapshot).await);
+        findings.extend(examine_nodes(&client, snapshot).await);
     }
     findings.sort_by_key(|finding| finding.severity);
     match output {
@@ -43,31 +43,31 @@ pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool>
     Ok(findings.iter().all(|finding| finding.severity != Severity::Problem))
 }
 
-async fn examine_namespace(client: &Client, seen: &Seen) -> Vec<Finding> {
-    let namespace = seen.manifests.namespace.as_str();
+async fn examine_namespace(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
+    let namespace = snapshot.manifests.namespace.as_str();
     let advice = warnings::advice(namespace);
     let operator = match warnings::operator(client, namespace).await {
-        Operator::Leading => None,
-        Operator::Absent(why) => Some(Finding::problem(namespace, "has no operator", why, advice)),
-        Operator::Refusing(why) => Some(Finding::problem(
+        OperatorStatus::Leading => None,
+        OperatorStatus::Absent(why) => Some(Finding::problem(namespace, "has no operator", why, advice)),
+        OperatorStatus::Refusing(why) => Some(Finding::problem(
             namespace,
             "nothing is repaired",
             why,
             "see docs/operations/platform.md",
         )),
-        Operator::Unknown(why) => Some(Finding::warning(namespace, "may have no operator", why, advice)),
+        OperatorStatus::Unknown(why) => Some(Finding::warning(namespace, "may have no operator", why, advice)),
     };
-    let notes = warnings::notes(&seen.manifests).into_iter();
+    let notes = warnings::notes(&snapshot.manifests).into_iter();
     notes
         .map(|note| Finding::warning(namespace, note, "", ""))
         .chain(operator)
         .collect()
 }
 
-async fn examine_nodes(client: &Client, seen: &Seen) -> Vec<Finding> {
-    let namespace = seen.manifests.namespace.as_str();
+async fn examine_nodes(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
+    let namespace = snapshot.manifests.namespace.as_str();
     let pods = &Api::<Pod>::namespaced(client.clone(), namespace);
-    let examined = stream::iter(heard::ask(client, seen).await).map(|(node, answer)| async move {
+    let examined = stream::iter(reports::fetch_all(client, snapshot).await).map(|(node, answer)| async move {
         let place = format!("{namespace} Node/{node}");
         match answer {
             Ok(answer) => examine_remote(&place, &answer.samples, &log(pods, &names::pod(&node)).await),
@@ -79,7 +79,7 @@ async fn examine_nodes(client: &Client, seen: &Seen) -> Vec<Finding> {
             )],
         }
     });
-    examined.buffered(SIDE_BY_SIDE).concat().await
+    examined.buffered(CONCURRENCY).concat().await
 }
 
 /// Empty when it cannot be read: findings then lack the lines that name the peers.
@@ -90,6 +90,6 @@ async fn log(pods: &Api<Pod>, pod: &str) -> String {
         limit_bytes: Some(LOG_BYTES_MAX),
         ..LogParams::default()
     };
-    let read = tokio::time::timeout(PATIENCE, pods.logs(pod, &end)).await;
+    let read = tokio::time::timeout(TIMEOUT, pods.logs(pod, &end)).await;
     read.ok().and_then(Result::ok).unwrap_or_default()
 }

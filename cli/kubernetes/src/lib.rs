@@ -10,23 +10,23 @@
 //! ```
 //!
 //! Nothing is written to the cluster but by `bundle import` and `restore`: nodes are asked through the API server, as `kubectl port-forward`
-//! would; `there` is a namespace whose nodes and keys are at hand. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
+//! would; `backend` is a namespace whose nodes and keys are at hand. Only `backup` and `restore` read all private keys: `vote`, `recover` and `console`
 //! sign with the governance key of the agency that votes, and `console` administers groups with the admin key of a node's agency.
 
+mod backend;
 mod backup;
 mod bundle;
 mod console;
 mod doctor;
-mod heard;
-mod known;
+mod index;
 mod program;
 mod recover;
-mod seen;
+mod reports;
+mod snapshot;
 mod state;
 mod target;
 #[cfg(test)]
 mod testing;
-mod there;
 mod tree;
 mod vote;
 mod warnings;

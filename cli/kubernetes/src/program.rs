@@ -2,15 +2,15 @@
 
 use std::process::ExitCode;
 
-use althing_cli::console::Choice;
+use althing_cli::console::ConsoleArgs;
 use althing_cli::output::Format;
-use althing_cli::recover::Recover;
-use althing_cli::vote::Decision;
-use althing_cli::{Ended, run_to_exit_code};
+use althing_cli::recover::RecoverArgs;
+use althing_cli::vote::VoteArgs;
+use althing_cli::{ExitStatus, run_to_exit_code};
 use clap::{Parser, Subcommand};
 
 use crate::target::Target;
-use crate::why::Asked;
+use crate::why::WhyArgs;
 use crate::{backup, bundle, console, doctor, recover, tree, vote, why};
 
 /// Manage consortium ledgers on a Kubernetes cluster.
@@ -38,25 +38,25 @@ enum Command {
     /// Show the consortium, agencies, nodes and groups: heights, lag, certificates and pending changes
     Status,
     /// Explain why an object is not ready; without an argument, explain every object that has a problem
-    Why(Asked),
+    Why(WhyArgs),
     /// Diagnose objects and nodes (blocked changes, refused peers, clocks, volumes) and suggest fixes
     Doctor,
     /// List the changes that can be voted on, with their votes and effects
     Approvals,
     /// Vote for a change, with the governance key of an agency of this namespace
-    Vote(Decision),
+    Vote(VoteArgs),
     /// Query nodes, vote and administer groups with the commands of FISCO's console
     #[command(after_help = althing_cli::console::ABOUT)]
-    Console(Choice),
+    Console(ConsoleArgs),
     /// Export, inspect, compare and import bundles: the public facts that agencies exchange
     #[command(subcommand)]
     Bundle(bundle::Command),
     /// Create, sign or check the recovery document of a group that has permanently lost its quorum
-    Recover(Recover),
+    Recover(RecoverArgs),
     /// Write the keys, certificates and records of a namespace to an encrypted file
-    Backup(backup::Backup),
+    Backup(backup::BackupArgs),
     /// Restore the objects of a backup into a namespace; nothing is overwritten
-    Restore(backup::Restore),
+    Restore(backup::RestoreArgs),
 }
 
 /// Runs the program with the arguments of the process.
@@ -65,19 +65,19 @@ pub fn main() -> ExitCode {
     run_to_exit_code(run(&cli))
 }
 
-async fn run(cli: &Cli) -> anyhow::Result<Ended> {
+async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
     let (target, output) = (&cli.target, cli.output);
-    let is_well = match &cli.command {
-        Command::Console(choice) => return console::console(target, choice, output).await,
+    let is_success = match &cli.command {
+        Command::Console(options) => return console::console(target, options, output).await,
         Command::Status => tree::run(target, output).await,
-        Command::Why(asked) => why::run(target, asked, output).await,
+        Command::Why(args) => why::run(target, args, output).await,
         Command::Doctor => doctor::run(target, output).await,
         Command::Approvals => vote::approvals(target, output).await,
-        Command::Vote(decision) => vote::vote(target, decision).await,
+        Command::Vote(vote_args) => vote::vote(target, vote_args).await,
         Command::Recover(options) => recover::run(target, options, output).await,
         Command::Backup(options) => backup::backup(target, options, output).await,
         Command::Restore(options) => backup::restore(target, options, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };
-    is_well.map(Ended::from)
+    is_success.map(ExitStatus::from)
 }

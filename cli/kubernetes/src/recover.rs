@@ -1,30 +1,30 @@
 //! `kubectl althing recover`: survivors are asked by port-forward, and the agency's key comes from its Secret.
 
 use althing_cli::output::Format;
-use althing_cli::recover::{self, Health, Place, Recover, Survivor};
+use althing_cli::recover::{self, GroupHealth, RecoverArgs, RecoveryBackend, Survivor};
 use althing_operator::governance::rpc;
 use althing_operator::group_id;
 use althing_operator::name::{AgencyName, GroupName};
 use althing_operator::pki::PrivateKey;
 use anyhow::{Context, bail};
 
-use crate::heard::GroupHeard;
+use crate::backend::ClusterBackend;
+use crate::reports::GroupReport;
 use crate::target::Target;
-use crate::there::There;
 
-pub(crate) async fn run(target: &Target, options: &Recover, output: Format) -> anyhow::Result<bool> {
-    let (there, known) = There::find(target).await?;
-    recover::run(&there, known, options, output).await
+pub(crate) async fn run(target: &Target, options: &RecoverArgs, output: Format) -> anyhow::Result<bool> {
+    let (backend, index) = ClusterBackend::connect(target).await?;
+    recover::run(&backend, index, options, output).await
 }
 
-impl Place for There {
+impl RecoveryBackend for ClusterBackend {
     const DIAGNOSIS: &'static str = "kubectl althing why";
 
-    async fn newest(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>> {
+    async fn newest_survivor(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>> {
         let id = self.manifests().groups.get(group).and_then(group_id);
         let id = id.with_context(|| format!("there is no Group {group} in {}", self.namespace()))?;
         let mut survivors = vec![];
-        for node in self.doors().keys() {
+        for node in self.endpoints().keys() {
             let status = self.manifests().nodes.get(node).and_then(|node| node.status.as_ref());
             if !status.is_some_and(|status| status.groups.iter().any(|name| name == group.as_str())) {
                 continue;
@@ -41,18 +41,18 @@ impl Place for There {
         Ok(survivors.into_iter().max_by_key(|(_, state, _)| state.now.height))
     }
 
-    async fn health(&self, group: u32) -> anyhow::Result<Health> {
-        let heard = self.metrics().await;
-        let of = |node| heard.get(node)?.as_ref().ok()?.groups.get(&group);
-        let can_vote = |found: &GroupHeard| !(found.is_halted || found.is_outside || found.abstains);
-        let has_quorum = |found: &GroupHeard| {
+    async fn health(&self, group: u32) -> anyhow::Result<GroupHealth> {
+        let reports = self.metrics().await;
+        let of = |node| reports.get(node)?.as_ref().ok()?.groups.get(&group);
+        let can_vote = |found: &GroupReport| !(found.is_halted || found.is_free || found.abstains);
+        let has_quorum = |found: &GroupReport| {
             let count = |number: Option<u64>| usize::try_from(number?).ok();
             let counts = count(found.sealers_live).zip(count(found.sealers));
             can_vote(found) && counts.is_some_and(|(live, all)| live >= althing_types::quorum(all))
         };
-        Ok(Health {
-            has_quorum: heard.keys().filter_map(of).any(has_quorum),
-            unable: heard
+        Ok(GroupHealth {
+            has_quorum: reports.keys().filter_map(of).any(has_quorum),
+            non_voters: reports
                 .keys()
                 .filter(|node| !of(*node).is_some_and(can_vote))
                 .cloned()

@@ -1,12 +1,12 @@
 //! Summarises an object's conditions in a word and a sentence. Pure.
 
-use althing_cli::paint::Hue;
+use althing_cli::paint::Style;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
 /// Where an object stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(crate) enum Word {
+pub(crate) enum Phase {
     /// Its part is done.
     Ready,
     /// Its part is done, and what runs is not in sync.
@@ -21,7 +21,7 @@ pub(crate) enum Word {
     Missing,
 }
 
-impl Word {
+impl Phase {
     /// For people.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
@@ -35,11 +35,11 @@ impl Word {
     }
 
     /// How it is painted.
-    pub(crate) const fn hue(self) -> Hue {
+    pub(crate) const fn style(self) -> Style {
         match self {
-            Self::Ready => Hue::Good,
-            Self::NotInSync | Self::Reconciling | Self::NotSeen => Hue::Waiting,
-            Self::Stalled | Self::Missing => Hue::Bad,
+            Self::Ready => Style::Good,
+            Self::NotInSync | Self::Reconciling | Self::NotSeen => Style::Waiting,
+            Self::Stalled | Self::Missing => Style::Bad,
         }
     }
 }
@@ -47,9 +47,9 @@ impl Word {
 /// A word, and the reason for it where there is something to say.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct State {
+pub(crate) struct ObjectState {
     /// Where the object stands.
-    pub state: Word,
+    pub state: Phase,
     /// Why, for scripts: the reason of the condition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -60,16 +60,16 @@ pub(crate) struct State {
     pub since: Option<jiff::Timestamp>,
 }
 
-impl State {
+impl ObjectState {
     /// An object that something names and that is not there.
     pub(crate) fn missing(message: String) -> Self {
         Self {
             message: Some(message),
-            ..Self::bare(Word::Missing)
+            ..Self::bare(Phase::Missing)
         }
     }
 
-    const fn bare(state: Word) -> Self {
+    const fn bare(state: Phase) -> Self {
         Self {
             state,
             reason: None,
@@ -78,7 +78,7 @@ impl State {
         }
     }
 
-    fn of(state: Word, condition: &Condition) -> Self {
+    fn of(state: Phase, condition: &Condition) -> Self {
         Self {
             state,
             reason: Some(condition.reason.clone()),
@@ -89,48 +89,48 @@ impl State {
 
     /// Whether the object is as it should be.
     pub(crate) fn is_ready(&self) -> bool {
-        self.state == Word::Ready
+        self.state == Phase::Ready
     }
 }
 
 /// Summarises the conditions of an object with a spec at `generation`.
-pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> State {
+pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> ObjectState {
     let of_kind = |kind: &str| conditions.iter().find(|found| found.type_ == kind);
     let holding = |kind: &str| of_kind(kind).filter(|found| found.status == "True");
     let Some(ready) = of_kind("Ready").filter(|_| observed >= generation) else {
         let what = match observed {
             None => "no operator has looked at it yet".to_owned(),
-            Some(seen) => format!(
-                "its manifest was changed since an operator looked at it last (generation {}, seen {seen})",
+            Some(snapshot) => format!(
+                "its manifest was changed since an operator looked at it last (generation {}, seen {snapshot})",
                 generation.unwrap_or_default()
             ),
         };
-        return State {
+        return ObjectState {
             message: Some(what),
-            ..State::bare(Word::NotSeen)
+            ..ObjectState::bare(Phase::NotSeen)
         };
     };
     if let Some(stalled) = holding("Stalled") {
-        return State::of(Word::Stalled, stalled);
+        return ObjectState::of(Phase::Stalled, stalled);
     }
     if let Some(removed) = holding("VotedOut") {
-        return State::of(Word::NotInSync, removed);
+        return ObjectState::of(Phase::NotInSync, removed);
     }
     if ready.status != "True" {
-        return State::of(Word::Reconciling, ready);
+        return ObjectState::of(Phase::Reconciling, ready);
     }
     if let Some(pending) = holding("RestartPending").or_else(|| holding("RenewalNeeded")) {
-        return State::of(Word::Reconciling, pending);
+        return ObjectState::of(Phase::Reconciling, pending);
     }
     if let Some(late) = of_kind("InSync").filter(|found| found.status == "False") {
-        return State::of(Word::NotInSync, late);
+        return ObjectState::of(Phase::NotInSync, late);
     }
     if let Some(expired) = of_kind("CertificatesValid").filter(|found| found.status == "False") {
-        return State::of(Word::Reconciling, expired);
+        return ObjectState::of(Phase::Reconciling, expired);
     }
-    State {
+    ObjectState {
         since: Some(ready.last_transition_time.0),
-        ..State::bare(Word::Ready)
+        ..ObjectState::bare(Phase::Ready)
     }
 }
 
@@ -142,8 +142,8 @@ mod tests {
     #[test]
     fn an_older_generation_s_word_counts_for_nothing() {
         let ready = [condition("Ready", "True", "Done", "done")];
-        assert_eq!(state(Some(2), Some(1), &ready).state, Word::NotSeen);
-        assert_eq!(state(Some(1), None, &[]).state, Word::NotSeen);
+        assert_eq!(state(Some(2), Some(1), &ready).state, Phase::NotSeen);
+        assert_eq!(state(Some(1), None, &[]).state, Phase::NotSeen);
         assert!(state(Some(1), Some(1), &ready).is_ready());
     }
 
@@ -153,14 +153,14 @@ mod tests {
             condition("Ready", "True", "Done", "done"),
             condition("InSync", "False", "NotInSync", "late"),
         ];
-        assert_eq!(state(Some(1), Some(1), &conditions).state, Word::NotInSync);
+        assert_eq!(state(Some(1), Some(1), &conditions).state, Phase::NotInSync);
         conditions[0] = condition("Ready", "False", "Progressing", "a step");
-        assert_eq!(state(Some(1), Some(1), &conditions).state, Word::Reconciling);
+        assert_eq!(state(Some(1), Some(1), &conditions).state, Phase::Reconciling);
         conditions.push(condition("Stalled", "True", "KeyMissing", "the key"));
         let found = state(Some(1), Some(1), &conditions);
         assert_eq!(
             (found.state, found.reason.as_deref()),
-            (Word::Stalled, Some("KeyMissing"))
+            (Phase::Stalled, Some("KeyMissing"))
         );
     }
 }

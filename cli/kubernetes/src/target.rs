@@ -9,9 +9,9 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Api, Client, Config};
 
 /// How long the API server may take to be reached.
-const CONNECT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long it may take to answer.
-const ANSWER: Duration = Duration::from_secs(30);
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The options that select a cluster and a namespace, as in kubectl.
 #[derive(Debug, Args)]
@@ -76,8 +76,8 @@ impl Target {
             None => Config::from_kubeconfig(&options).await,
         }
         .context("find the cluster; name it by --kubeconfig, --context or KUBECONFIG")?;
-        config.connect_timeout = Some(CONNECT);
-        config.read_timeout = Some(ANSWER);
+        config.connect_timeout = Some(CONNECT_TIMEOUT);
+        config.read_timeout = Some(READ_TIMEOUT);
         config.default_retry = false;
         let scope = match (&self.namespace, self.all_namespaces) {
             (_, true) => Scope::All,

@@ -10,28 +10,28 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 pub(crate) use manifests::condition;
 
 use self::manifests::manifests;
-use crate::heard::{GroupHeard, Heard, NodeHeard};
-use crate::seen::{PodSeen, Seen};
+use crate::reports::{GroupReport, NodeReport, NodeReports};
+use crate::snapshot::{NamespaceSnapshot, PodSnapshot};
 
 pub(crate) fn node_name(number: usize) -> NodeName {
     NodeName::new(format!("node-{number}")).unwrap()
 }
 
 /// Everything there, ready and in sync, at height 7.
-pub(crate) fn whole() -> (Seen, Heard) {
+pub(crate) fn healthy() -> (NamespaceSnapshot, NodeReports) {
     let nodes = (0..4).map(node_name);
-    let pod = PodSeen {
+    let pod = PodSnapshot {
         phase: "Running".to_owned(),
         is_running: true,
         is_ready: true,
-        ..PodSeen::default()
+        ..PodSnapshot::default()
     };
-    let seen = Seen {
+    let snapshot = NamespaceSnapshot {
         pods: nodes.clone().map(|node| (node, pod.clone())).collect(),
         manifests: manifests(),
-        gaps: vec![],
+        read_errors: vec![],
     };
-    let group = GroupHeard {
+    let group = GroupReport {
         height: Some(7),
         behind: Some(0),
         view: Some(0),
@@ -40,18 +40,18 @@ pub(crate) fn whole() -> (Seen, Heard) {
         sealers: Some(4),
         sealers_live: Some(4),
         peers: Some(3),
-        ..GroupHeard::default()
+        ..GroupReport::default()
     };
-    let heard = NodeHeard {
+    let report = NodeReport {
         samples: vec![],
         groups: [(1, group)].into(),
     };
-    (seen, nodes.map(|node| (node, Ok(heard.clone()))).collect())
+    (snapshot, nodes.map(|node| (node, Ok(report.clone()))).collect())
 }
 
 /// Makes a node say this condition instead.
-pub(crate) fn says(seen: &mut Seen, node: usize, found: Condition) {
-    let object = seen.manifests.nodes.get_mut(&node_name(node)).unwrap();
+pub(crate) fn set_condition(snapshot: &mut NamespaceSnapshot, node: usize, found: Condition) {
+    let object = snapshot.manifests.nodes.get_mut(&node_name(node)).unwrap();
     let conditions = &mut object.status.as_mut().unwrap().conditions;
     conditions.retain(|condition| condition.type_ != found.type_);
     conditions.push(found);

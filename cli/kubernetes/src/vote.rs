@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_cli::output::Format;
-use althing_cli::vote::{Decision, Place, cast, show};
+use althing_cli::vote::{VoteArgs, VoteBackend, cast, show};
 use althing_kubernetes::names;
 use althing_operator::governance::keep_newest;
 use althing_operator::governance::{Act, ChainView, rpc, sign_acts};
@@ -16,34 +16,39 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 
-use crate::seen::sentence;
+use crate::backend::ClusterBackend;
+use crate::snapshot::describe_api_error;
 use crate::target::Target;
-use crate::there::There;
 
 /// Questions on their way at the same time.
-const SIDE_BY_SIDE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 /// `kubectl althing approvals`; false when no node answers.
 pub(crate) async fn approvals(target: &Target, output: Format) -> anyhow::Result<bool> {
-    let (there, known) = There::find(target).await?;
-    show(&there, known, output).await
+    let (backend, index) = ClusterBackend::connect(target).await?;
+    show(&backend, index, output).await
 }
 
 /// `kubectl althing vote`.
-pub(crate) async fn vote(target: &Target, decision: &Decision) -> anyhow::Result<bool> {
-    let (there, known) = There::find(target).await?;
-    cast(&there, known, decision).await
+pub(crate) async fn vote(target: &Target, vote_args: &VoteArgs) -> anyhow::Result<bool> {
+    let (backend, index) = ClusterBackend::connect(target).await?;
+    cast(&backend, index, vote_args).await
 }
 
-impl There {
-    async fn ask(&self, node: &NodeName, group: &GroupName, id: GroupId) -> anyhow::Result<(GroupName, ChainView)> {
+impl ClusterBackend {
+    async fn fetch_state(
+        &self,
+        node: &NodeName,
+        group: &GroupName,
+        id: GroupId,
+    ) -> anyhow::Result<(GroupName, ChainView)> {
         let answer = self.post_group(node, id, &rpc::state_request()).await?;
-        let told = rpc::parse_state(&answer).with_context(|| format!("ask Node {node}"))?;
-        Ok((group.clone(), told))
+        let view = rpc::parse_state(&answer).with_context(|| format!("ask Node {node}"))?;
+        Ok((group.clone(), view))
     }
 
     /// Brings an act to one node.
-    async fn bring_to(
+    async fn submit_to(
         &self,
         node: &NodeName,
         act: &Act,
@@ -56,28 +61,28 @@ impl There {
     }
 }
 
-impl Place for There {
-    async fn hear(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
+impl VoteBackend for ClusterBackend {
+    async fn fetch_chains(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
         let groups = || self.manifests().groups.iter();
         let groups = || groups().filter_map(|(name, group)| Some((name, group_id(group)?)));
-        let questions = self
-            .doors()
+        let requests = self
+            .endpoints()
             .keys()
             .flat_map(|node| groups().map(move |(name, id)| (node, name, id)));
-        let asked = questions.map(|(node, name, id)| self.ask(node, name, id));
-        let asked = stream::iter(asked.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
-        let answers: Vec<_> = asked.collect().await;
-        let (mut heard, mut error) = (BTreeMap::new(), None);
+        let responses = requests.map(|(node, name, id)| self.fetch_state(node, name, id));
+        let responses = stream::iter(responses.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
+        let answers: Vec<_> = responses.collect().await;
+        let (mut views, mut error) = (BTreeMap::new(), None);
         for answer in answers {
             match answer {
-                Ok((group, told)) => keep_newest(&mut heard, group, told),
+                Ok((group, view)) => keep_newest(&mut views, group, view),
                 // A node that is in another group, or just starting: it matters when nobody else answers.
                 Err(found) => error = Some(found),
             }
         }
-        match (heard.is_empty(), error) {
+        match (views.is_empty(), error) {
             (true, Some(error)) => Err(error),
-            _ => Ok(heard),
+            _ => Ok(views),
         }
     }
 
@@ -85,17 +90,17 @@ impl Place for There {
         let name = names::genesis(group);
         let api: Api<ConfigMap> = self.api();
         let object = api.get(&name).await;
-        let object = object.map_err(|error| anyhow!("read ConfigMap {name}: {}", sentence(&error)))?;
+        let object = object.map_err(|error| anyhow!("read ConfigMap {name}: {}", describe_api_error(&error)))?;
         let document = object.data.unwrap_or_default().remove(names::GENESIS_FILE);
         let document = document.with_context(|| format!("ConfigMap {name} has no {}", names::GENESIS_FILE))?;
         parse_canonical(document.as_bytes()).with_context(|| format!("ConfigMap {name}"))
     }
 
-    async fn bring(&self, act: &Act) -> anyhow::Result<()> {
+    async fn submit(&self, act: &Act) -> anyhow::Result<()> {
         let key = self.governance_key(&act.agency).await?;
         let mut refused = anyhow!("no node of {} runs", self.namespace());
-        for node in self.doors().keys() {
-            match self.bring_to(node, act, &key).await {
+        for node in self.endpoints().keys() {
+            match self.submit_to(node, act, &key).await {
                 Ok(()) => return Ok(()),
                 Err(error) => refused = error,
             }

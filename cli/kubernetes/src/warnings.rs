@@ -11,16 +11,16 @@ use k8s_openapi::api::coordination::v1::Lease;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace as KubeNamespace};
 use kube::{Api, Client};
 
-use crate::heard::{self, FetchError, Heard};
-use crate::seen::{Seen, sentence};
+use crate::reports::{self, FetchError, NodeReports};
+use crate::snapshot::{NamespaceSnapshot, describe_api_error};
 
 /// A Lease lasts 15 s; the rest allows for the clock of this machine.
-const ABANDONED: SignedDuration = SignedDuration::from_secs(25);
+const LEASE_AGE_MAX: SignedDuration = SignedDuration::from_secs(25);
 
 const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
 
 /// The state of the operator that has claimed a namespace.
-pub(crate) enum Operator {
+pub(crate) enum OperatorStatus {
     Leading,
     /// With the evidence.
     Absent(String),
@@ -31,19 +31,19 @@ pub(crate) enum Operator {
 }
 
 /// Prints the warnings to the standard error; false when the statuses of a namespace are outdated.
-pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
+pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
     let mut is_current = true;
-    for seen in all {
-        let manifests = &seen.manifests;
+    for snapshot in all {
+        let manifests = &snapshot.manifests;
         let namespace = manifests.namespace.as_str();
         let outdated = match operator(client, namespace).await {
-            Operator::Leading => Some(vec![]),
-            Operator::Absent(why) => Some(vec![format!("{why}; {}", advice(namespace))]),
-            Operator::Refusing(why) => Some(vec![why]),
+            OperatorStatus::Leading => Some(vec![]),
+            OperatorStatus::Absent(why) => Some(vec![format!("{why}; {}", advice(namespace))]),
+            OperatorStatus::Refusing(why) => Some(vec![why]),
             // Without the pods, no node can be asked.
-            Operator::Unknown(_) if !seen.gaps.is_empty() => None,
+            OperatorStatus::Unknown(_) if !snapshot.read_errors.is_empty() => None,
             // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
-            Operator::Unknown(_) => contradictions(manifests, &heard::ask(client, seen).await),
+            OperatorStatus::Unknown(_) => contradictions(manifests, &reports::fetch_all(client, snapshot).await),
         };
         is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
         let outdated = outdated.unwrap_or_else(|| vec![UNCHECKED.to_owned()]);
@@ -55,43 +55,43 @@ pub(crate) async fn print(client: &Client, all: &[Seen]) -> bool {
 }
 
 /// Reads the namespace's mark, and the Lease in the namespace that it names.
-pub(crate) async fn operator(client: &Client, namespace: &str) -> Operator {
+pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus {
     let mut data = match Api::<ConfigMap>::namespaced(client.clone(), namespace)
         .get(mark::NAME)
         .await
     {
         Ok(found) => found.data.unwrap_or_default(),
-        Err(error) => return Operator::Unknown(sentence(&error)),
+        Err(error) => return OperatorStatus::Unknown(describe_api_error(&error)),
     };
     let named = data.remove(mark::KEY).unwrap_or_default();
     let refusal = data.get(mark::REFUSAL).map(|why| why.replace(char::is_control, " "));
-    let nowhere = Operator::Absent(format!(
+    let no_namespace = OperatorStatus::Absent(format!(
         "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
         mark::NAME
     ));
     let Ok(home) = Namespace::new(named.trim()) else {
-        return nowhere;
+        return no_namespace;
     };
     let found = match Api::namespaced(client.clone(), home.as_str()).get_opt(LEASE).await {
-        Ok(Some(lease)) => absence(&lease, Timestamp::now()).map_or(Operator::Leading, Operator::Absent),
+        Ok(Some(lease)) => absence(&lease, Timestamp::now()).map_or(OperatorStatus::Leading, OperatorStatus::Absent),
         Ok(None) => match Api::<KubeNamespace>::all(client.clone()).get_opt(home.as_str()).await {
-            Ok(None) => nowhere,
-            _ => Operator::Unknown(format!(
+            Ok(None) => no_namespace,
+            _ => OperatorStatus::Unknown(format!(
                 "{home} has no Lease {LEASE}: no operator runs there, or one without leader election"
             )),
         },
-        Err(error) => Operator::Unknown(sentence(&error)),
+        Err(error) => OperatorStatus::Unknown(describe_api_error(&error)),
     };
     match found {
-        Operator::Absent(_) => found,
-        _ => refusal.map_or(found, Operator::Refusing),
+        OperatorStatus::Absent(_) => found,
+        _ => refusal.map_or(found, OperatorStatus::Refusing),
     }
 }
 
 /// Says since when no operator has renewed the Lease.
 fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
     let since = match lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref()) {
-        Some(last) if now.duration_since(last.0) < ABANDONED => return None,
+        Some(last) if now.duration_since(last.0) < LEASE_AGE_MAX => return None,
         Some(last) => format!("{:.0}", last.0),
         None => "the last one was stopped".to_owned(),
     };
@@ -110,13 +110,13 @@ pub(crate) fn advice(namespace: &str) -> String {
 
 /// The nodes that are Ready by their conditions, and do not answer. When no port-forward works, only a missing pod says something of a
 /// node; none when nothing does.
-fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<String>> {
+fn contradictions(manifests: &NamespaceManifests, reports: &NodeReports) -> Option<Vec<String>> {
     let is_unforwarded = |answer: &Result<_, FetchError>| matches!(answer, Err(FetchError::PortForward(_)));
-    let cannot_ask = heard.values().all(Result::is_err) && heard.values().any(is_unforwarded);
-    let telling = heard
+    let cannot_forward = reports.values().all(Result::is_err) && reports.values().any(is_unforwarded);
+    let conclusive = reports
         .iter()
-        .filter(|(_, answer)| !(cannot_ask && is_unforwarded(answer)));
-    let contradicted = telling.filter_map(|(name, answer)| {
+        .filter(|(_, answer)| !(cannot_forward && is_unforwarded(answer)));
+    let contradicted = conclusive.filter_map(|(name, answer)| {
         let mut conditions = manifests.nodes.get(name)?.status.as_ref()?.conditions.iter();
         conditions.find(|found| found.type_ == "Ready" && found.status == "True")?;
         let why = answer.as_ref().err()?.message();
@@ -125,7 +125,7 @@ fn contradictions(manifests: &NamespaceManifests, heard: &Heard) -> Option<Vec<S
         ))
     });
     let contradicted: Vec<_> = contradicted.collect();
-    (!cannot_ask || !contradicted.is_empty()).then_some(contradicted)
+    (!cannot_forward || !contradicted.is_empty()).then_some(contradicted)
 }
 
 /// The parts of manifests that are not in force on Ready nodes, and the groups that one machine can stop.
@@ -148,7 +148,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::testing::{condition, node_name, whole};
+    use crate::testing::{condition, healthy, node_name};
 
     #[test]
     fn operator_is_missed_when_no_lease_was_renewed_lately() {
@@ -163,20 +163,20 @@ mod tests {
 
     #[test]
     fn ready_condition_is_contradicted_when_its_node_is_silent() {
-        let (seen, mut heard) = whole();
-        assert_eq!(contradictions(&seen.manifests, &heard), Some(vec![]));
-        heard.insert(node_name(1), Err(FetchError::Node("no answer within 10 s".to_owned())));
-        let found = contradictions(&seen.manifests, &heard).unwrap();
+        let (snapshot, mut reports) = healthy();
+        assert_eq!(contradictions(&snapshot.manifests, &reports), Some(vec![]));
+        reports.insert(node_name(1), Err(FetchError::Node("no answer within 10 s".to_owned())));
+        let found = contradictions(&snapshot.manifests, &reports).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-1 is Ready")),
             "{found:?}"
         );
-        heard
+        reports
             .values_mut()
             .for_each(|answer| *answer = Err(FetchError::PortForward("401".to_owned())));
-        assert_eq!(contradictions(&seen.manifests, &heard), None);
-        heard.insert(node_name(0), Err(FetchError::Node("it has no pod".to_owned())));
-        let found = contradictions(&seen.manifests, &heard).unwrap();
+        assert_eq!(contradictions(&snapshot.manifests, &reports), None);
+        reports.insert(node_name(0), Err(FetchError::Node("it has no pod".to_owned())));
+        let found = contradictions(&snapshot.manifests, &reports).unwrap();
         assert!(
             matches!(found.as_slice(), [one] if one.starts_with("Node/node-0 is Ready")),
             "{found:?}"
@@ -185,7 +185,7 @@ mod tests {
 
     #[test]
     fn notes_are_shown_when_their_objects_are_ready() {
-        let mut manifests = whole().0.manifests;
+        let mut manifests = healthy().0.manifests;
         assert!(notes(&manifests).is_empty());
         let node = manifests.nodes.get_mut("node-0").unwrap().status.as_mut().unwrap();
         node.conditions = vec![condition("Ready", "True", "PartlyApplied", "a volume does not shrink")];

@@ -9,15 +9,15 @@ use althing_operator::name::{GroupName, NodeName};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::Export;
+use super::args::ExportArgs;
 use super::facts::{external_agency, external_node, unknown_address};
 use crate::output::{self, Format};
 
 /// A bundle must never contain this text.
-pub(super) const PRIVATE: &str = "PRIVATE KEY";
+pub(super) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 
 /// The canonical genesis documents.
-pub type Documents = BTreeMap<GroupName, String>;
+pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
 /// Writes the bundle; false when something was left out of it, as `notes` say.
 pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format) -> anyhow::Result<bool> {
@@ -34,7 +34,7 @@ pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format)
         Format::Table => yaml(documents)?,
     };
     ensure!(
-        !text.contains(PRIVATE),
+        !text.contains(PRIVATE_KEY_MARKER),
         "a private key is among what was to be exported; nothing is written"
     );
     notes
@@ -45,8 +45,8 @@ pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format)
 }
 
 /// Whether what is asked for is there, and own.
-pub fn check_names(manifests: &NamespaceManifests, wanted: &Export) -> anyhow::Result<()> {
-    for name in &wanted.agencies {
+pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow::Result<()> {
+    for name in &args.agencies {
         let agency = manifests.agencies.get(name.as_str());
         let agency =
             agency.with_context(|| format!("--agency {name}: there is no such Agency in {}", manifests.namespace))?;
@@ -55,21 +55,21 @@ pub fn check_names(manifests: &NamespaceManifests, wanted: &Export) -> anyhow::R
             "--agency {name}: it is somebody else's; only own facts are exported"
         );
     }
-    for name in &wanted.groups {
+    for name in &args.groups {
         let group = manifests.groups.get(name.as_str());
         let group =
             group.with_context(|| format!("--group {name}: there is no such Group in {}", manifests.namespace))?;
-        if let Some(reader) = &wanted.reader {
+        if let Some(recipient) = &args.recipient {
             ensure!(
-                takes_part(manifests, group, reader),
-                "--group {name}: {reader} has neither seat nor node in it; a bundle names no group its reader is not in"
+                takes_part(manifests, group, recipient),
+                "--group {name}: {recipient} has neither seat nor node in it; a bundle names no group its reader is not in"
             );
         }
     }
-    if let Some(reader) = &wanted.reader {
+    if let Some(recipient) = &args.recipient {
         ensure!(
-            manifests.agencies.contains_key(reader.as_str()),
-            "--for {reader}: there is no such Agency in {}",
+            manifests.agencies.contains_key(recipient.as_str()),
+            "--for {recipient}: there is no such Agency in {}",
             manifests.namespace
         );
     }
@@ -78,23 +78,23 @@ pub fn check_names(manifests: &NamespaceManifests, wanted: &Export) -> anyhow::R
 
 fn own_agencies<'a>(
     manifests: &'a NamespaceManifests,
-    wanted: &'a Export,
+    args: &'a ExportArgs,
 ) -> impl Iterator<Item = (&'a str, &'a Agency)> + use<'a> {
     let own = manifests
         .agencies
         .iter()
         .filter(|(_, agency)| agency.spec.external.is_none());
     let own = own.map(|(name, agency)| (name.as_str(), agency));
-    own.filter(move |(name, _)| wanted.agencies.is_empty() || wanted.agencies.iter().any(|wish| wish == name))
+    own.filter(move |(name, _)| args.agencies.is_empty() || args.agencies.iter().any(|selected| selected == name))
 }
 
 /// Own nodes of the agencies that are asked for.
 pub fn own_nodes<'a>(
     manifests: &'a NamespaceManifests,
-    wanted: &'a Export,
+    args: &'a ExportArgs,
 ) -> impl Iterator<Item = (&'a NodeName, &'a Node)> + use<'a> {
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
-    own.filter(move |(_, node)| own_agencies(manifests, wanted).any(|(name, _)| name == node.spec.agency))
+    own.filter(move |(_, node)| own_agencies(manifests, args).any(|(name, _)| name == node.spec.agency))
 }
 
 /// Whether an agency has, had from the beginning, or is to have a seat or a node in a group.
@@ -128,27 +128,27 @@ pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: 
 /// The groups whose signed genesis goes along: those that are named, and with a reader all that it takes part in.
 pub fn signed_groups<'a>(
     manifests: &'a NamespaceManifests,
-    wanted: &'a Export,
+    args: &'a ExportArgs,
 ) -> impl Iterator<Item = (&'a GroupName, &'a Group)> + use<'a> {
     manifests.groups.iter().filter(move |(name, group)| {
-        let reader = wanted.reader.as_deref();
-        wanted.groups.iter().any(|wish| wish == name.as_str())
-            || reader.is_some_and(|reader| takes_part(manifests, group, reader))
+        let recipient = args.recipient.as_deref();
+        args.groups.iter().any(|selected| selected == name.as_str())
+            || recipient.is_some_and(|recipient| takes_part(manifests, group, recipient))
     })
 }
 
 /// The manifests in order: agencies, their nodes, groups. Missing or unsigned facts are omitted with a note.
 pub fn documents(
     manifests: &NamespaceManifests,
-    wanted: &Export,
-    genesis: &Documents,
+    args: &ExportArgs,
+    genesis: &GenesisDocuments,
     notes: &mut Vec<String>,
 ) -> Vec<Value> {
     let mut found = vec![];
-    for (name, agency) in own_agencies(manifests, wanted) {
+    for (name, agency) in own_agencies(manifests, args) {
         let external = external_agency(name, agency).map(|mut external| {
-            external.genesis = signed_genesis(manifests, wanted, name, genesis, notes);
-            external.wishes = signed_wishes(manifests, wanted, name);
+            external.genesis = signed_genesis(manifests, args, name, genesis, notes);
+            external.wishes = signed_wishes(manifests, args, name);
             external
         });
         match external {
@@ -159,7 +159,7 @@ pub fn documents(
             Err(why) => notes.push(format!("Agency/{name} is left out: {why}")),
         }
     }
-    for (name, node) in own_nodes(manifests, wanted) {
+    for (name, node) in own_nodes(manifests, args) {
         match external_node(manifests, name, node) {
             Ok(external) => {
                 if external.address.is_none() {
@@ -177,7 +177,7 @@ pub fn documents(
             Err(why) => notes.push(format!("Node/{name} is left out: {why}")),
         }
     }
-    for name in &wanted.groups {
+    for name in &args.groups {
         let group = manifests.groups.get(name.as_str());
         match group.and_then(pinned) {
             Some(spec) => found.push(document("Group", name, spec)),
@@ -190,13 +190,13 @@ pub fn documents(
 /// The genesis hashes that an agency signed for these readers.
 fn signed_genesis(
     manifests: &NamespaceManifests,
-    wanted: &Export,
+    args: &ExportArgs,
     agency: &str,
-    genesis: &Documents,
+    genesis: &GenesisDocuments,
     notes: &mut Vec<String>,
 ) -> Vec<SignedGenesis> {
     let mut all = vec![];
-    for (name, group) in signed_groups(manifests, wanted) {
+    for (name, group) in signed_groups(manifests, args) {
         // An agency speaks about its own groups only.
         if !takes_part(manifests, group, agency) {
             continue;
@@ -220,8 +220,8 @@ fn signed_genesis(
 }
 
 /// The agency's signed change requests for the groups of this export.
-fn signed_wishes(manifests: &NamespaceManifests, wanted: &Export, agency: &str) -> Vec<SignedWishes> {
-    let groups = signed_groups(manifests, wanted);
+fn signed_wishes(manifests: &NamespaceManifests, args: &ExportArgs, agency: &str) -> Vec<SignedWishes> {
+    let groups = signed_groups(manifests, args);
     let of_group = |group: &Group| {
         let mut wishes = group.status.iter().flat_map(|status| &status.wishes);
         let found = wishes.find(|wishes| wishes.agency == agency);
@@ -272,18 +272,23 @@ mod tests {
     use super::super::testing::certified;
     use super::*;
 
-    fn everything() -> Export {
-        Export {
+    fn everything() -> ExportArgs {
+        ExportArgs {
             agencies: vec![],
             groups: vec!["group-1".to_owned()],
-            reader: None,
+            recipient: None,
         }
     }
 
     #[test]
     fn a_bundle_is_read_as_manifests_of_somebody_else_s_objects() {
         let mut notes = vec![];
-        let documents = documents(&certified().manifests, &everything(), &Documents::new(), &mut notes);
+        let documents = documents(
+            &certified().manifests,
+            &everything(),
+            &GenesisDocuments::new(),
+            &mut notes,
+        );
         assert_eq!(notes, Vec::<String>::new());
         let text = yaml(&documents).unwrap();
         let namespace = Namespace::new("theirs").unwrap();
@@ -308,12 +313,12 @@ mod tests {
     #[test]
     fn no_group_is_named_unless_it_is_asked_for() {
         let mut notes = vec![];
-        let mut wanted = everything();
-        wanted.groups.clear();
+        let mut args = everything();
+        args.groups.clear();
         let text = yaml(&documents(
             &certified().manifests,
-            &wanted,
-            &Documents::new(),
+            &args,
+            &GenesisDocuments::new(),
             &mut notes,
         ))
         .unwrap();
@@ -323,19 +328,19 @@ mod tests {
     #[test]
     fn a_bundle_names_no_group_its_reader_is_not_in() {
         let mut manifests = certified().manifests;
-        let reader = Agency::new("agency-b", manifests.agencies["agency-a"].spec.clone());
+        let recipient = Agency::new("agency-b", manifests.agencies["agency-a"].spec.clone());
         manifests
             .agencies
-            .insert("agency-b".to_owned().try_into().unwrap(), reader);
-        let mut wanted = everything();
-        wanted.agencies = vec!["agency-a".to_owned()];
-        wanted.reader = Some("agency-b".to_owned());
-        let error = check_names(&manifests, &wanted).unwrap_err().to_string();
+            .insert("agency-b".to_owned().try_into().unwrap(), recipient);
+        let mut args = everything();
+        args.agencies = vec!["agency-a".to_owned()];
+        args.recipient = Some("agency-b".to_owned());
+        let error = check_names(&manifests, &args).unwrap_err().to_string();
         assert!(error.contains("neither seat nor node"), "{error}");
-        wanted.groups.clear();
-        check_names(&manifests, &wanted).unwrap();
+        args.groups.clear();
+        check_names(&manifests, &args).unwrap();
         let mut notes = vec![];
-        let text = yaml(&documents(&manifests, &wanted, &Documents::new(), &mut notes)).unwrap();
+        let text = yaml(&documents(&manifests, &args, &GenesisDocuments::new(), &mut notes)).unwrap();
         assert!(!text.contains("group"), "{text}");
         let group = manifests.groups.get_mut("group-1").unwrap();
         let seat = GenesisSeat {
@@ -343,7 +348,7 @@ mod tests {
             weight: 1,
         };
         group.spec.genesis.committee.as_mut().unwrap().seats.push(seat);
-        let text = yaml(&documents(&manifests, &wanted, &Documents::new(), &mut notes)).unwrap();
+        let text = yaml(&documents(&manifests, &args, &GenesisDocuments::new(), &mut notes)).unwrap();
         assert!(text.contains("group: group-1"), "the signed hash goes along: {text}");
     }
 
@@ -354,7 +359,7 @@ mod tests {
         node.status.as_mut().unwrap().address = Some("moved:30300".to_owned());
         let mut notes = vec![];
         assert_eq!(
-            documents(&manifests, &everything(), &Documents::new(), &mut notes).len(),
+            documents(&manifests, &everything(), &GenesisDocuments::new(), &mut notes).len(),
             5
         );
         assert!(
@@ -365,13 +370,13 @@ mod tests {
 
     #[test]
     fn a_load_balancer_whose_address_no_manifest_names_is_noted() {
-        let mut giver = certified();
-        let node = giver.manifests.nodes.get_mut("node-1").unwrap();
+        let mut exporter = certified();
+        let node = exporter.manifests.nodes.get_mut("node-1").unwrap();
         node.spec.p2p = Some(serde_json::from_value(json!({"service": "LoadBalancer"})).unwrap());
         node.status.as_mut().unwrap().address = None;
-        giver.sign(2);
+        exporter.sign(2);
         let mut notes = vec![];
-        let documents = documents(&giver.manifests, &everything(), &Documents::new(), &mut notes);
+        let documents = documents(&exporter.manifests, &everything(), &GenesisDocuments::new(), &mut notes);
         assert_eq!(documents.len(), 6, "it goes along without an address");
         let expected = "Node/node-1 goes without an address: its agency signs the address; put that of the load balancer into spec.p2p.advertise";
         assert_eq!(notes, [expected]);
@@ -390,7 +395,7 @@ mod tests {
             .unwrap()
             .certificate = None;
         let mut notes = vec![];
-        let documents = documents(&manifests, &everything(), &Documents::new(), &mut notes);
+        let documents = documents(&manifests, &everything(), &GenesisDocuments::new(), &mut notes);
         assert_eq!(documents.len(), 1, "the group");
         assert_eq!(
             notes[0],

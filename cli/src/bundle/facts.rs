@@ -8,7 +8,7 @@ use althing_operator::name::NodeName;
 use althing_operator::pki::inspect;
 
 /// Whether the key of an agency's certificate signed what its status says of an object.
-fn stood_behind(
+fn verify_attestation(
     certificate: Option<&str>,
     attestation: Option<&Attestation>,
     statement: &Statement<'_>,
@@ -40,7 +40,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         };
     }
     let statement = Statement::agency(name, &agency.spec.consortium, &external);
-    stood_behind(
+    verify_attestation(
         external.certificate.as_deref(),
         external.attestation.as_ref(),
         &statement,
@@ -65,7 +65,7 @@ pub(super) fn external_node(
     let agency = manifests.agencies.get(node.spec.agency.as_str());
     let agency = agency.and_then(|agency| agency.status.as_ref()?.certificate.as_deref());
     let statement = Statement::node(name.as_str(), &node.spec.agency, &external);
-    stood_behind(agency, external.attestation.as_ref(), &statement)?;
+    verify_attestation(agency, external.attestation.as_ref(), &statement)?;
     Ok(external)
 }
 

@@ -12,53 +12,58 @@ use althing_operator::name::Namespace;
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
-use super::export::{self, Documents, signed_groups};
-use super::import::{Document, judged};
-use super::{Export, Here, Import};
-use crate::{Common, state, up};
+use super::args::{ExportArgs, FolderArgs, ImportArgs};
+use super::export::{self, GenesisDocuments, signed_groups};
+use super::import::{Document, plan_import};
+use crate::args::GlobalArgs;
+use crate::{state, up};
 
 /// Writes a bundle; false when something was left out of it.
-pub(super) fn export(common: &Common, here: &Here, wanted: &Export) -> anyhow::Result<bool> {
-    let (local, known) = look(common, here)?;
-    export::check_names(&known, wanted)?;
+pub(super) fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyhow::Result<bool> {
+    let (local, known) = read_manifests(global, location)?;
+    export::check_names(&known, args)?;
     let mut notes = vec![];
-    let genesis = gather(&local, &known, wanted, &mut notes);
-    let documents = export::documents(&known, wanted, &genesis, &mut notes);
-    let place = format!("namespace {} of {}", known.namespace, here.folder.display());
-    export::write(&documents, &notes, &place, common.output)
+    let genesis = read_genesis_documents(&local, &known, args, &mut notes);
+    let documents = export::documents(&known, args, &genesis, &mut notes);
+    let place = format!("namespace {} of {}", known.namespace, location.folder.display());
+    export::write(&documents, &notes, &place, global.output)
 }
 
 /// Shows what importing would change; false when something is refused.
-pub(super) fn compare(common: &Common, here: &Here, wanted: &Import) -> anyhow::Result<bool> {
-    let (_, known) = look(common, here)?;
-    judged(&known, wanted)?.show(common.output)
+pub(super) fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
+    let (_, known) = read_manifests(global, location)?;
+    plan_import(&known, args)?.print_diff(global.output)
 }
 
 /// Writes a bundle into the folder: all of it, or nothing when something is refused, which gives false.
-pub(super) fn import(common: &Common, here: &Here, wanted: &Import) -> anyhow::Result<bool> {
+pub(super) fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     ensure!(
-        here.folder.is_dir(),
+        location.folder.is_dir(),
         "--folder {}: it is no folder; a bundle becomes files beside the manifests that are there",
-        here.folder.display()
+        location.folder.display()
     );
-    let (_, known) = look(common, here)?;
-    let judged = judged(&known, wanted)?;
-    if judged.is_accepted() {
-        let files = files(&here.folder, &known.namespace, &judged.written(&known.namespace))?;
+    let (_, known) = read_manifests(global, location)?;
+    let plan = plan_import(&known, args)?;
+    if plan.is_accepted() {
+        let files = files(
+            &location.folder,
+            &known.namespace,
+            &plan.documents_to_write(&known.namespace),
+        )?;
         for (path, text) in &files {
             replace(path, text)?;
         }
     }
-    judged.tell(common.output)
+    plan.print_result(global.output)
 }
 
 /// The manifests of the folder, with the statuses that `althing up` wrote last.
-fn look(common: &Common, here: &Here) -> anyhow::Result<(LocalView, NamespaceManifests)> {
-    let local = LocalView::new(&state::directory(common)?);
-    let mut all = up::read(&here.folder)?.namespaces;
+fn read_manifests(global: &GlobalArgs, location: &FolderArgs) -> anyhow::Result<(LocalView, NamespaceManifests)> {
+    let local = LocalView::new(&state::directory(global)?);
+    let mut all = up::read(&location.folder)?.namespaces;
     let names: Vec<_> = all.keys().map(Namespace::to_string).collect();
-    let namespace = match (&here.namespace, names.as_slice()) {
-        (Some(wanted), _) => wanted.clone(),
+    let namespace = match (&location.namespace, names.as_slice()) {
+        (Some(args), _) => args.clone(),
         (None, [only]) => only.clone(),
         (None, _) => bail!("which namespace? -n one of {}", names.join(", ")),
     };
@@ -66,7 +71,7 @@ fn look(common: &Common, here: &Here) -> anyhow::Result<(LocalView, NamespaceMan
     let mut known = all.remove(&namespace).with_context(|| {
         format!(
             "no manifest of {} is in namespace {namespace}; there are: {}",
-            here.folder.display(),
+            location.folder.display(),
             names.join(", ")
         )
     })?;
@@ -74,9 +79,14 @@ fn look(common: &Common, here: &Here) -> anyhow::Result<(LocalView, NamespaceMan
     Ok((local, known))
 }
 
-fn gather(local: &LocalView, known: &NamespaceManifests, wanted: &Export, notes: &mut Vec<String>) -> Documents {
-    let mut found = Documents::new();
-    for (name, _) in signed_groups(known, wanted) {
+fn read_genesis_documents(
+    local: &LocalView,
+    known: &NamespaceManifests,
+    args: &ExportArgs,
+    notes: &mut Vec<String>,
+) -> GenesisDocuments {
+    let mut found = GenesisDocuments::new();
+    for (name, _) in signed_groups(known, args) {
         match local.genesis(&known.namespace, name) {
             Ok(Some(genesis)) => drop(found.insert(name.clone(), genesis.document)),
             Ok(None) => notes.push(format!(
@@ -93,11 +103,13 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
     let mut all: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
     for document in written {
         let path = folder.join(file_of(document));
-        if let Some(holder) = holder(folder, document)?.filter(|holder| *holder != path) {
+        if let Some(containing_file) =
+            containing_file(folder, document)?.filter(|containing_file| *containing_file != path)
+        {
             bail!(
                 "{} is in {}; import keeps it in {}: take it out there first. Nothing was written",
                 document.object(),
-                holder.display(),
+                containing_file.display(),
                 path.display()
             );
         }
@@ -131,7 +143,7 @@ fn is_same(one: &Value, document: &Document) -> bool {
 }
 
 /// The file of the folder that has the object already.
-fn holder(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
+fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
     for path in up::files(folder)? {
         if documents(&path)?.iter().any(|one| is_same(one, document)) {
             return Ok(Some(path));
@@ -163,7 +175,7 @@ mod tests {
     use super::*;
     use crate::output::Format;
 
-    fn scene() -> (tempfile::TempDir, Common, Here, PathBuf) {
+    fn fixture() -> (tempfile::TempDir, GlobalArgs, FolderArgs, PathBuf) {
         let folder = tempfile::tempdir().unwrap();
         let manifests = folder.path().join("trade");
         fs::create_dir(&manifests).unwrap();
@@ -171,27 +183,27 @@ mod tests {
                    cryptography: Standard\n  registrar: {managed: {validity: 87600h}}\n";
         fs::write(manifests.join("trade.yaml"), own).unwrap();
         let mut notes = vec![];
-        let wanted = Export {
+        let args = ExportArgs {
             agencies: vec![],
             groups: vec![],
-            reader: None,
+            recipient: None,
         };
-        let documents = export::documents(&certified().manifests, &wanted, &Documents::new(), &mut notes);
+        let documents = export::documents(&certified().manifests, &args, &GenesisDocuments::new(), &mut notes);
         let bundle = folder.path().join("bundle.yaml");
         fs::write(&bundle, export::yaml(&documents).unwrap()).unwrap();
-        let common = Common {
+        let global = GlobalArgs {
             state: Some(folder.path().join("state")),
             output: Format::Json,
         };
-        let here = Here {
+        let location = FolderArgs {
             folder: manifests,
             namespace: None,
         };
-        (folder, common, here, bundle)
+        (folder, global, location, bundle)
     }
 
-    fn import_of(file: &Path) -> Import {
-        Import {
+    fn import_of(file: &Path) -> ImportArgs {
+        ImportArgs {
             file: file.to_owned(),
             joins: vec![],
         }
@@ -199,47 +211,47 @@ mod tests {
 
     #[test]
     fn what_is_imported_is_a_file_of_the_folder_that_up_reads() {
-        let (_folder, common, here, bundle) = scene();
-        assert!(import(&common, &here, &import_of(&bundle)).unwrap());
-        let read = up::read(&here.folder).unwrap();
+        let (_folder, global, location, bundle) = fixture();
+        assert!(import(&global, &location, &import_of(&bundle)).unwrap());
+        let read = up::read(&location.folder).unwrap();
         let found = read.namespaces.values().next().unwrap();
         assert!(found.agencies["agency-a"].spec.external.is_some());
         assert_eq!(found.nodes.len(), 4);
-        assert!(here.folder.join("from-agency-a.yaml").is_file());
+        assert!(location.folder.join("from-agency-a.yaml").is_file());
         // A bundle that has fewer objects takes none away, and importing again changes nothing.
-        let before = fs::read_to_string(here.folder.join("from-agency-a.yaml")).unwrap();
+        let before = fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap();
         let agency_only = documents(&bundle).unwrap().remove(0);
         fs::write(&bundle, agency_only.to_string()).unwrap();
-        assert!(import(&common, &here, &import_of(&bundle)).unwrap());
+        assert!(import(&global, &location, &import_of(&bundle)).unwrap());
         assert_eq!(
-            fs::read_to_string(here.folder.join("from-agency-a.yaml")).unwrap(),
+            fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap(),
             before
         );
     }
 
     #[test]
     fn a_bundle_that_is_refused_writes_nothing() {
-        let (_folder, common, here, bundle) = scene();
+        let (_folder, global, location, bundle) = fixture();
         let text = fs::read_to_string(&bundle).unwrap();
         fs::write(&bundle, text.replace("node-1-p2p", "elsewhere")).unwrap();
-        assert!(!import(&common, &here, &import_of(&bundle)).unwrap());
-        assert_eq!(fs::read_dir(&here.folder).unwrap().count(), 1);
+        assert!(!import(&global, &location, &import_of(&bundle)).unwrap());
+        assert_eq!(fs::read_dir(&location.folder).unwrap().count(), 1);
     }
 
     #[test]
     fn an_object_that_another_file_has_is_not_written_twice() {
-        let (_folder, common, here, bundle) = scene();
+        let (_folder, global, location, bundle) = fixture();
         let mut agency = documents(&bundle).unwrap().remove(0);
         agency["spec"]["external"]
             .as_object_mut()
             .unwrap()
             .remove("attestation");
-        fs::write(here.folder.join("mine.yaml"), agency.to_string()).unwrap();
-        let refused = import(&common, &here, &import_of(&bundle)).unwrap_err().to_string();
+        fs::write(location.folder.join("mine.yaml"), agency.to_string()).unwrap();
+        let refused = import(&global, &location, &import_of(&bundle)).unwrap_err().to_string();
         assert!(
             refused.contains("Agency/agency-a is in") && refused.contains("mine.yaml"),
             "{refused}"
         );
-        assert!(!here.folder.join("from-agency-a.yaml").exists());
+        assert!(!location.folder.join("from-agency-a.yaml").exists());
     }
 }

@@ -7,37 +7,38 @@ use jiff::Timestamp;
 use kube_core::ApiResource;
 use serde_json::{Value, json};
 
-use super::diff::{Change, Fate, FieldChange, Terms, diff, differences, fields, text};
+use super::args::ImportArgs;
+use super::diff::{Change, FieldChange, ImportContext, Outcome, diff, differences, fields, text};
 use super::export::document;
-use super::{Import, read};
+use super::read;
 use crate::output::{self, Format};
 
 /// A bundle that was judged against what is known.
-pub struct Judged {
+pub struct ImportPlan {
     bundle: Manifests,
     changes: Vec<Change>,
 }
 
 /// Reads the bundle and judges it.
-pub fn judged(known: &NamespaceManifests, wanted: &Import) -> anyhow::Result<Judged> {
-    let bundle = read::bundle(&wanted.file, &known.namespace)?;
-    let terms = Terms {
+pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Result<ImportPlan> {
+    let bundle = read::bundle(&args.file, &known.namespace)?;
+    let context = ImportContext {
         known,
-        joins: &wanted.joins,
+        joins: &args.joins,
         now: Timestamp::now(),
     };
-    let changes = diff(terms, &bundle);
-    Ok(Judged { bundle, changes })
+    let changes = diff(context, &bundle);
+    Ok(ImportPlan { bundle, changes })
 }
 
-impl Judged {
+impl ImportPlan {
     /// Whether nothing of it is refused.
     pub fn is_accepted(&self) -> bool {
-        self.changes.iter().all(|change| change.fate != Fate::Refused)
+        self.changes.iter().all(|change| change.outcome != Outcome::Refused)
     }
 
     /// The documents to write. Agencies come first, because nodes are validated against their certificates.
-    pub fn written(&self, namespace: &Namespace) -> Vec<Document> {
+    pub fn documents_to_write(&self, namespace: &Namespace) -> Vec<Document> {
         let found = self.bundle.namespaces.get(namespace);
         found
             .into_iter()
@@ -46,7 +47,7 @@ impl Judged {
     }
 
     /// Shows what importing would change; false when something is refused.
-    pub fn show(&self, output: Format) -> anyhow::Result<bool> {
+    pub fn print_diff(&self, output: Format) -> anyhow::Result<bool> {
         match output {
             Format::Json => output::json(&self.changes)?,
             Format::Table => output::text(&format!("{}{}\n", text(&self.changes), summary(&self.changes)))?,
@@ -55,7 +56,7 @@ impl Judged {
     }
 
     /// Shows what was imported, or that nothing was because something is refused, which gives false.
-    pub fn tell(&self, output: Format) -> anyhow::Result<bool> {
+    pub fn print_result(&self, output: Format) -> anyhow::Result<bool> {
         let is_applied = self.is_accepted();
         match output {
             Format::Json => output::json(&json!({"applied": is_applied, "changes": self.changes}))?,
@@ -69,15 +70,15 @@ impl Judged {
 }
 
 fn summary(changes: &[Change]) -> String {
-    let count = |fate: Fate| changes.iter().filter(|change| change.fate == fate).count();
+    let count = |outcome: Outcome| changes.iter().filter(|change| change.outcome == outcome).count();
     let counts = [
-        (count(Fate::Added), "added"),
-        (count(Fate::Changed), "changed"),
-        (count(Fate::Same), "same"),
-        (count(Fate::Refused), "refused"),
+        (count(Outcome::Added), "added"),
+        (count(Outcome::Changed), "changed"),
+        (count(Outcome::Same), "same"),
+        (count(Outcome::Refused), "refused"),
     ];
     let counts = counts.iter().filter(|(count, _)| *count > 0);
-    let texts: Vec<_> = counts.map(|(count, fate)| format!("{count} {fate}")).collect();
+    let texts: Vec<_> = counts.map(|(count, outcome)| format!("{count} {outcome}")).collect();
     texts.join(", ")
 }
 

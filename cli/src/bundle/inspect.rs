@@ -14,7 +14,8 @@ use anyhow::Context;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::{Inspect, read};
+use super::args::InspectArgs;
+use super::read;
 use crate::output::{self, Format};
 use crate::wrap::{WIDTH, wrap};
 
@@ -24,7 +25,7 @@ const MARGIN: usize = 16;
 /// One object of a bundle.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Fact {
+struct ObjectReport {
     /// `Kind/name`.
     object: String,
     /// Label and value, in the order in which they are shown.
@@ -33,29 +34,29 @@ struct Fact {
 }
 
 /// Shows the bundle; false when something is wrong with it.
-pub fn run(wanted: &Inspect, output: Format) -> anyhow::Result<bool> {
+pub fn run(args: &InspectArgs, output: Format) -> anyhow::Result<bool> {
     // Where the manifests go is the reader's business; here they need some namespace.
     let namespace = Namespace::new("bundle").context("a namespace")?;
-    let found = facts(&read::bundle(&wanted.file, &namespace)?, Timestamp::now());
+    let found = facts(&read::bundle(&args.file, &namespace)?, Timestamp::now());
     match output {
         Format::Json => output::json(&found)?,
         Format::Table => output::text(&found.iter().map(block).collect::<Vec<_>>().join("\n"))?,
     }
-    Ok(found.iter().all(|fact| fact.problems.is_empty()))
+    Ok(found.iter().all(|report| report.problems.is_empty()))
 }
 
-fn facts(bundle: &Manifests, now: Timestamp) -> Vec<Fact> {
+fn facts(bundle: &Manifests, now: Timestamp) -> Vec<ObjectReport> {
     let namespaces = bundle.namespaces.values();
     namespaces.flat_map(|manifests| of(manifests, now)).collect()
 }
 
-fn of(manifests: &NamespaceManifests, now: Timestamp) -> Vec<Fact> {
-    let consortiums = manifests.consortiums.keys().map(|name| Fact {
+fn of(manifests: &NamespaceManifests, now: Timestamp) -> Vec<ObjectReport> {
+    let consortiums = manifests.consortiums.keys().map(|name| ObjectReport {
         object: format!("Consortium/{name}"),
         problems: vec![
             "a bundle has agencies, nodes and groups; the chain's identity is every namespace's own".to_owned(),
         ],
-        ..Fact::default()
+        ..ObjectReport::default()
     });
     let agencies = manifests
         .agencies
@@ -72,65 +73,65 @@ fn of(manifests: &NamespaceManifests, now: Timestamp) -> Vec<Fact> {
     consortiums.chain(agencies).chain(nodes).chain(groups).collect()
 }
 
-fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: Timestamp) -> Fact {
-    let mut fact = Fact {
+fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: Timestamp) -> ObjectReport {
+    let mut report = ObjectReport {
         object: format!("Agency/{name}"),
-        ..Fact::default()
+        ..ObjectReport::default()
     };
-    fact.say("consortium", &agency.spec.consortium);
+    report.add_fact("consortium", &agency.spec.consortium);
     let Some(external) = &agency.spec.external else {
-        fact.wrong("it has no spec.external: applied, it would become an own agency");
-        return fact;
+        report.add_problem("it has no spec.external: applied, it would become an own agency");
+        return report;
     };
-    fact.certificate(external.certificate.as_deref(), now);
+    report.certificate(external.certificate.as_deref(), now);
     match external.certificate_signing_request.as_deref().map(request::verify) {
         None => {}
-        Some(Ok(request)) => fact.say("request", &request.fingerprint),
-        Some(Err(error)) => fact.wrong(&format!("its request: {error}")),
+        Some(Ok(request)) => report.add_fact("request", &request.fingerprint),
+        Some(Err(error)) => report.add_problem(&format!("its request: {error}")),
     }
-    fact.say("account", external.governance_account.as_deref().unwrap_or("none"));
+    report.add_fact("account", external.governance_account.as_deref().unwrap_or("none"));
     let key = external.certificate.as_deref().and_then(|pem| first(pem).ok()?.key());
     let statement = Statement::agency(name, &agency.spec.consortium, external);
     match (&external.certificate, &external.attestation) {
-        (None, None) => fact.say(
+        (None, None) => report.add_fact(
             "attestation",
             "none: compare the fingerprint with the agency over another channel",
         ),
-        (_, attestation) => fact.attestation(attestation.as_ref(), &statement, key),
+        (_, attestation) => report.attestation(attestation.as_ref(), &statement, key),
     }
     if let Some(found) = external.certificate.as_deref().and_then(|pem| first(pem).ok()) {
-        fact.say(
+        report.add_fact(
             "subject",
             &format!("{:?} of {:?}", found.common_name, found.organization),
         );
-        fact.say(
+        report.add_fact(
             "phrase",
             &phrase(name, found.public_key, external.governance_account.as_deref()),
         );
-        fact.say("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone.");
+        report.add_fact("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone.");
     }
     for signed in &external.genesis {
-        fact.say("genesis", &format!("{} {}", signed.group, signed.hash));
+        report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {
             let sequence = signed.attestation.sequence;
-            fact.say("", &format!("attestation holds, sequence {sequence}"));
+            report.add_fact("", &format!("attestation holds, sequence {sequence}"));
         }
     }
     if let Err(hold) = check_genesis(&external.genesis, key) {
-        fact.held(hold);
+        report.add_obstacle(hold);
     }
     if let Some(trust) = &external.trust {
-        fact.say(
+        report.add_fact(
             "trusts",
             &format!("{} (SHA-256 of the set of chain certificates)", trust.certificates),
         );
     }
-    external.wishes.iter().for_each(|wishes| fact.wishes(wishes));
+    external.wishes.iter().for_each(|wishes| report.wishes(wishes));
     let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
     if let Err(hold) = check_wishes(name, &external.wishes, key, owner) {
-        fact.held(hold);
+        report.add_obstacle(hold);
     }
-    fact
+    report
 }
 
 /// Thirty digits, about 100 bits, over the facts that stay when a certificate is renewed. Digits can be read out in any language.
@@ -148,33 +149,35 @@ fn phrase(agency: &str, key: Option<NodeId>, account: Option<&str>) -> String {
     groups.collect::<Vec<_>>().join(" ")
 }
 
-fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timestamp) -> Fact {
-    let mut fact = Fact {
+fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timestamp) -> ObjectReport {
+    let mut report = ObjectReport {
         object: format!("Node/{name}"),
-        ..Fact::default()
+        ..ObjectReport::default()
     };
-    fact.say("agency", &node.spec.agency);
+    report.add_fact("agency", &node.spec.agency);
     let Some(external) = &node.spec.external else {
-        fact.wrong("it has no spec.external: applied, it would become an own node");
-        return fact;
+        report.add_problem("it has no spec.external: applied, it would become an own node");
+        return report;
     };
-    fact.say("nodeID", external.node_id.as_deref().unwrap_or("none"));
-    fact.say("address", external.address.as_deref().unwrap_or("none"));
-    fact.certificate(external.certificate.as_deref(), now);
+    report.add_fact("nodeID", external.node_id.as_deref().unwrap_or("none"));
+    report.add_fact("address", external.address.as_deref().unwrap_or("none"));
+    report.certificate(external.certificate.as_deref(), now);
     let issuer = manifests.agencies.get(node.spec.agency.as_str());
     let issuer = issuer.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_ref());
     match issuer {
         Some(issuer) => {
             let key = first(issuer).ok().and_then(|found| found.key());
             let statement = Statement::node(name, &node.spec.agency, external);
-            fact.attestation(external.attestation.as_ref(), &statement, key);
+            report.attestation(external.attestation.as_ref(), &statement, key);
         }
-        None => fact.say(
+        None => report.add_fact(
             "attestation",
             "not checked: the certificate of its agency is not in this file",
         ),
     }
-    let Some(pem) = &external.certificate else { return fact };
+    let Some(pem) = &external.certificate else {
+        return report;
+    };
     let certified = first(pem)
         .ok()
         .and_then(|found| found.public_key)
@@ -182,62 +185,62 @@ fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timesta
     if let (Some(stated), Some(certified)) = (&external.node_id, certified)
         && !stated.eq_ignore_ascii_case(&certified)
     {
-        fact.wrong(&format!("its certificate is of another nodeID: {certified}"));
+        report.add_problem(&format!("its certificate is of another nodeID: {certified}"));
     }
     if let Some(Err(error)) = issuer.map(|issuer| verify_issued_by(pem, issuer)) {
-        fact.wrong(&format!(
+        report.add_problem(&format!(
             "its certificate is not by Agency/{}: {error}",
             node.spec.agency
         ));
     }
-    fact
+    report
 }
 
-fn of_group(name: &str, group: &Group) -> Fact {
+fn of_group(name: &str, group: &Group) -> ObjectReport {
     let spec = &group.spec;
-    let mut fact = Fact {
+    let mut report = ObjectReport {
         object: format!("Group/{name}"),
-        ..Fact::default()
+        ..ObjectReport::default()
     };
-    fact.say("consortium", &spec.consortium);
-    fact.say("group ID", &spec.group_id.to_string());
-    fact.say("sealers", &spec.genesis.sealers.join(", "));
+    report.add_fact("consortium", &spec.consortium);
+    report.add_fact("group ID", &spec.group_id.to_string());
+    report.add_fact("sealers", &spec.genesis.sealers.join(", "));
     match &spec.genesis.hash {
-        Some(hash) => fact.say("genesis", hash),
-        None => fact.wrong("spec.genesis.hash is not given: nothing pins the genesis"),
+        Some(hash) => report.add_fact("genesis", hash),
+        None => report.add_problem("spec.genesis.hash is not given: nothing pins the genesis"),
     }
     if spec.local.is_some() {
-        fact.wrong("spec.local is a namespace's own business and in no bundle");
+        report.add_problem("spec.local is a namespace's own business and in no bundle");
     }
-    fact
+    report
 }
 
-impl Fact {
-    fn say(&mut self, label: &'static str, value: &str) {
+impl ObjectReport {
+    fn add_fact(&mut self, label: &'static str, value: &str) {
         self.facts.push((label, value.to_owned()));
     }
 
-    fn wrong(&mut self, problem: &str) {
+    fn add_problem(&mut self, problem: &str) {
         self.problems.push(problem.to_owned());
     }
 
     fn certificate(&mut self, pem: Option<&str>, now: Timestamp) {
         let Some(pem) = pem else {
-            self.say("certificate", "none");
+            self.add_fact("certificate", "none");
             return;
         };
         match first(pem) {
             Ok(found) => {
-                self.say("certificate", &found.fingerprint);
-                self.say("until", &found.not_after.to_string());
+                self.add_fact("certificate", &found.fingerprint);
+                self.add_fact("until", &found.not_after.to_string());
                 if !found.is_valid_at(now) {
-                    self.wrong(&format!(
+                    self.add_problem(&format!(
                         "its certificate holds from {} to {}",
                         found.not_before, found.not_after
                     ));
                 }
             }
-            Err(error) => self.wrong(&format!("its certificate: {error}")),
+            Err(error) => self.add_problem(&format!("its certificate: {error}")),
         }
     }
 
@@ -246,9 +249,9 @@ impl Fact {
         match check(FIELD, found, statement, before) {
             Ok(()) => {
                 let sequence = found.map(|attestation| attestation.sequence).unwrap_or_default();
-                self.say("attestation", &format!("holds, sequence {sequence}"));
+                self.add_fact("attestation", &format!("holds, sequence {sequence}"));
             }
-            Err(hold) => self.held(hold),
+            Err(hold) => self.add_obstacle(hold),
         }
     }
 
@@ -258,19 +261,19 @@ impl Fact {
         let seat = wishes.seat.iter();
         let seat = seat.map(|it| format!("{}: a seat of weight {}, change {}", wishes.group, it.weight, it.change));
         let lines: Vec<String> = members.chain(seat).collect();
-        lines.iter().for_each(|line| self.say("asks for", line));
+        lines.iter().for_each(|line| self.add_fact("asks for", line));
     }
 
-    fn held(&mut self, hold: Hold) {
+    fn add_obstacle(&mut self, hold: Hold) {
         let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
         self.problems.push(obstacle.message);
     }
 }
 
-fn block(fact: &Fact) -> String {
-    let mut text = format!("{}\n", fact.object);
-    let facts = fact.facts.iter().map(|(label, value)| (*label, value));
-    for (label, value) in facts.chain(fact.problems.iter().map(|problem| ("PROBLEM", problem))) {
+fn block(report: &ObjectReport) -> String {
+    let mut text = format!("{}\n", report.object);
+    let facts = report.facts.iter().map(|(label, value)| (*label, value));
+    for (label, value) in facts.chain(report.problems.iter().map(|problem| ("PROBLEM", problem))) {
         for (position, line) in wrap(value, WIDTH - MARGIN).into_iter().enumerate() {
             let label = if position == 0 { label } else { "" };
             text.push_str(&format!("  {label:<width$}{line}\n", width = MARGIN - 2));
@@ -286,13 +289,13 @@ mod tests {
     /// The agency certificate of the examples, which is also an authority.
     const AGENCY: &str = include_str!("../../../crds/examples/agency-external.yaml");
 
-    fn at(text: &str, now: &str) -> Vec<Fact> {
+    fn at(text: &str, now: &str) -> Vec<ObjectReport> {
         let namespace = Namespace::new("bundle").unwrap();
         let bundle = read::manifests("bundle.yaml", text.to_owned(), &namespace).unwrap();
         facts(&bundle, now.parse().unwrap())
     }
 
-    fn found(text: &str) -> Vec<Fact> {
+    fn found(text: &str) -> Vec<ObjectReport> {
         at(text, "2027-01-01T00:00:00Z")
     }
 

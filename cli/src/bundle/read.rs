@@ -8,7 +8,7 @@ use althing_operator::name::Namespace;
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 
-use super::export::PRIVATE;
+use super::export::PRIVATE_KEY_MARKER;
 
 /// The bundle in a file; `-` is standard input. Documents that name no namespace are of the one that is given.
 ///
@@ -33,7 +33,7 @@ pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manif
 /// As [`bundle`], of a text.
 pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyhow::Result<Manifests> {
     ensure!(
-        !text.contains(PRIVATE),
+        !text.contains(PRIVATE_KEY_MARKER),
         "{name} holds a private key: it must not leave its namespace. Whoever has seen this file has the key"
     );
     let file = SourceFile {
@@ -105,7 +105,7 @@ mod tests {
 
     #[test]
     fn private_keys_other_kinds_and_nothing_are_refused() {
-        for (text, says) in [
+        for (text, expected) in [
             ("key: '-----BEGIN PRIVATE KEY-----'", "holds a private key"),
             ("apiVersion: v1\nkind: Secret\nmetadata: {name: a}\n", "Secret"),
             ("", "holds no manifest"),
@@ -116,7 +116,7 @@ mod tests {
             ("x: [", "document 0"),
         ] {
             let error = read(text).unwrap_err().to_string();
-            assert!(error.contains(says), "{text}: {error}");
+            assert!(error.contains(expected), "{text}: {error}");
         }
     }
 }

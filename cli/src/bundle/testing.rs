@@ -9,14 +9,14 @@ use althing_operator::plan::KeyPurpose;
 use crate::testing::manifests;
 
 /// A giver: what it has, and the key that signs.
-pub(super) struct Signed {
+pub(super) struct SignedManifests {
     pub(super) manifests: NamespaceManifests,
     pub(super) certificate: String,
     key: rcgen::KeyPair,
 }
 
 /// The agency has signed itself, its nodes and its group.
-pub(super) fn certified() -> Signed {
+pub(super) fn certified() -> SignedManifests {
     let mut params = rcgen::CertificateParams::new(vec![]).unwrap();
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     let key = rcgen::KeyPair::generate().unwrap();
@@ -30,7 +30,7 @@ pub(super) fn certified() -> Signed {
     for (name, node) in &mut manifests.nodes {
         node.status.as_mut().unwrap().address = Some(format!("{name}-p2p.trade.svc:30300"));
     }
-    let mut signed = Signed {
+    let mut signed = SignedManifests {
         manifests,
         certificate,
         key,
@@ -39,7 +39,7 @@ pub(super) fn certified() -> Signed {
     signed
 }
 
-impl Signed {
+impl SignedManifests {
     /// Signs everything as it is, with this sequence.
     pub(super) fn sign(&mut self, sequence: i64) {
         let signer = PrivateKey::from_pem(KeyPurpose::Identity, &self.key.serialize_pem()).unwrap();

@@ -36,14 +36,14 @@ pub(super) enum Answer {
     /// Accounts with what was granted to them, each with the name of its Agency.
     Grants(Vec<(Grant, Option<String>)>),
     /// A transaction that was carried out.
-    Sent(Sent),
+    Sent(SentTransaction),
     /// There is nothing to answer with, in words for people.
     Nothing(&'static str),
 }
 
 /// A transaction in a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Sent {
+pub(super) struct SentTransaction {
     pub hash: String,
     /// Where it is one vote of those that are needed.
     pub vote: Option<Tally>,

@@ -2,11 +2,11 @@
 
 use althing_governance::setting_names;
 
-use super::table::{self, Kind, Need};
+use super::table::{self, Arity, Kind};
 
 /// Completion candidates other than command names.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Words {
+pub(super) struct Completions {
     /// The names of Nodes.
     pub nodes: Vec<String>,
     /// The nodeIDs of Nodes and of connected nodes.
@@ -22,46 +22,46 @@ pub(super) struct Words {
 }
 
 /// Where the word at the end of a line begins, and what it may become.
-pub(super) fn complete(line: &str, words: &Words) -> (usize, Vec<String>) {
+pub(super) fn complete(line: &str, words: &Completions) -> (usize, Vec<String>) {
     let start = line.rfind(char::is_whitespace).map_or(0, |space| {
         let width = line[space..].chars().next().map_or(1, char::len_utf8);
         space + width
     });
-    let begun = &line[start..];
+    let prefix = &line[start..];
     let mut before = line[..start].split_whitespace();
     let Some(name) = before.next() else {
         let names = table::rows().map(|row| row.name.to_owned());
-        return (start, begun_so(names, begun));
+        return (start, with_prefix(names, prefix));
     };
-    let place = before.count();
+    let position = before.count();
     let Some(row) = table::find(name) else {
         return (start, vec![]);
     };
     let last = row
         .parameters
         .last()
-        .filter(|parameter| parameter.need == Need::Several);
-    let parameter = row.parameters.get(place).or(last);
-    let candidates = parameter.map(|parameter| candidates(parameter.kind, begun, words));
+        .filter(|parameter| parameter.arity == Arity::Several);
+    let parameter = row.parameters.get(position).or(last);
+    let candidates = parameter.map(|parameter| candidates(parameter.kind, prefix, words));
     (start, candidates.unwrap_or_default())
 }
 
-fn candidates(kind: Kind, begun: &str, words: &Words) -> Vec<String> {
+fn candidates(kind: Kind, prefix: &str, words: &Completions) -> Vec<String> {
     let known = |lists: &[&Vec<String>]| {
         let all = lists.iter().flat_map(|list| list.iter().cloned());
-        begun_so(all, begun)
+        with_prefix(all, prefix)
     };
     match kind {
         // A nodeID says nothing to a person: it is offered to who has begun it.
-        Kind::NodeId if begun.is_empty() => known(&[&words.nodes]),
+        Kind::NodeId if prefix.is_empty() => known(&[&words.nodes]),
         Kind::NodeId => known(&[&words.nodes, &words.node_ids]),
-        Kind::Account if begun.is_empty() => known(&[&words.agencies]),
+        Kind::Account if prefix.is_empty() => known(&[&words.agencies]),
         Kind::Account => known(&[&words.agencies, &words.accounts]),
         Kind::Group => known(&[&words.groups]),
         Kind::EndPoint => known(&[&words.end_points]),
-        Kind::Key => begun_so(setting_names().map(str::to_owned), begun),
-        Kind::Boolean => begun_so(["true", "false"].map(str::to_owned).into_iter(), begun),
-        Kind::Command => begun_so(table::rows().map(|row| row.name.to_owned()), begun),
+        Kind::Key => with_prefix(setting_names().map(str::to_owned), prefix),
+        Kind::Boolean => with_prefix(["true", "false"].map(str::to_owned).into_iter(), prefix),
+        Kind::Command => with_prefix(table::rows().map(|row| row.name.to_owned()), prefix),
         Kind::Contract | Kind::Hash | Kind::Number | Kind::Setting | Kind::Weight | Kind::Percent | Kind::Timestamp => {
             vec![]
         }
@@ -69,9 +69,9 @@ fn candidates(kind: Kind, begun: &str, words: &Words) -> Vec<String> {
 }
 
 /// Those that begin so, in whatever case, each once and in order.
-fn begun_so(all: impl Iterator<Item = String>, begun: &str) -> Vec<String> {
-    let begun = begun.to_lowercase();
-    let mut found: Vec<String> = all.filter(|word| word.to_lowercase().starts_with(&begun)).collect();
+fn with_prefix(all: impl Iterator<Item = String>, prefix: &str) -> Vec<String> {
+    let prefix = prefix.to_lowercase();
+    let mut found: Vec<String> = all.filter(|word| word.to_lowercase().starts_with(&prefix)).collect();
     found.sort();
     found.dedup();
     found
@@ -81,9 +81,9 @@ fn begun_so(all: impl Iterator<Item = String>, begun: &str) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn words() -> Words {
+    fn words() -> Completions {
         let own = |list: &[&str]| list.iter().map(|word| (*word).to_owned()).collect();
-        Words {
+        Completions {
             nodes: own(&["node-0", "node-1"]),
             node_ids: own(&["abcd", "abef", "12"]),
             agencies: own(&["agency-a"]),

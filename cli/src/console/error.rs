@@ -1,14 +1,14 @@
 //! Why a command has no answer.
 
 use super::codes;
-use super::parse::Mistake;
-use crate::sentence;
+use super::parse::ParseError;
+use crate::outcome::describe_error;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum Refusal {
     /// The line is no command.
     #[error(transparent)]
-    Mistake(#[from] Mistake),
+    Parse(#[from] ParseError),
     /// A contract, or a rule of the console's, refuses with a code of FISCO's.
     #[error("{}", codes::meaning(*.0))]
     Code(i64),
@@ -23,7 +23,7 @@ pub(super) enum Refusal {
     #[error(
         "{node} does not know {command}: the contract at {contract} has no such function on the chain of group {group}"
     )]
-    NotKnown {
+    Unsupported {
         node: String,
         command: &'static str,
         /// Where it was looked for.
@@ -32,7 +32,7 @@ pub(super) enum Refusal {
         group: u32,
     },
     /// Everything else, in a sentence.
-    #[error("{}", sentence(.0))]
+    #[error("{}", describe_error(.0))]
     Other(#[from] anyhow::Error),
 }
 
@@ -40,9 +40,9 @@ impl Refusal {
     /// FISCO's code for it, or the node's.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
-            Self::Mistake(mistake) => mistake.code(),
+            Self::Parse(parse_error) => parse_error.code(),
             Self::Code(code) | Self::Node { code, .. } => Some(*code),
-            Self::NotKnown { .. } | Self::Other(_) => None,
+            Self::Unsupported { .. } | Self::Other(_) => None,
         }
     }
 }

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::answer::Answer;
-use super::table::{self, Need, Row, Section};
+use super::table::{self, Arity, CommandSpec, Section};
 use crate::wrap::{WIDTH, wrap};
 
 /// Spaces before what belongs to a line above.
@@ -29,7 +29,7 @@ fn all() -> String {
     text + "COMMAND -h, or help COMMAND, says what a command takes"
 }
 
-fn of_one(row: &Row) -> String {
+fn of_one(row: &CommandSpec) -> String {
     let mut lines = vec![row.summary.to_owned(), format!("usage: {}", row.usage())];
     if !row.aliases.is_empty() {
         lines.push(format!("also:  {}", row.aliases.join(", ")));
@@ -41,32 +41,32 @@ fn of_one(row: &Row) -> String {
         .max()
         .unwrap_or(0);
     for parameter in row.parameters {
-        let need = match parameter.need {
-            Need::One => "",
-            Need::Optional => "may be left out; ",
-            Need::Several => "one or more; ",
+        let arity = match parameter.arity {
+            Arity::One => "",
+            Arity::Optional => "may be left out; ",
+            Arity::Several => "one or more; ",
         };
-        let about = format!("{need}{}", parameter.kind.accepts());
+        let about = format!("{arity}{}", parameter.kind.accepts());
         let mut name = parameter.name;
         for line in wrap(&about, WIDTH - INDENT * 2 - width) {
             lines.push(format!("  {name:<width$}  {line}"));
             name = "";
         }
     }
-    if !row.more.is_empty() {
-        lines.extend(wrap(row.more, WIDTH));
+    if !row.details.is_empty() {
+        lines.extend(wrap(row.details, WIDTH));
     }
     lines.join("\n")
 }
 
-fn value(row: &Row) -> Value {
+fn value(row: &CommandSpec) -> Value {
     let parameters = row.parameters.iter().map(|parameter| {
-        let need = match parameter.need {
-            Need::One => "one",
-            Need::Optional => "optional",
-            Need::Several => "several",
+        let arity = match parameter.arity {
+            Arity::One => "one",
+            Arity::Optional => "optional",
+            Arity::Several => "several",
         };
-        json!({"name": parameter.name, "accepts": parameter.kind.accepts(), "need": need})
+        json!({"name": parameter.name, "accepts": parameter.kind.accepts(), "need": arity})
     });
     json!({
         "name": row.name,

@@ -16,10 +16,10 @@ const FOLDER_MODE: u32 = 0o700;
 
 /// The file, which is there and only its owner's.
 pub(super) fn file() -> anyhow::Result<PathBuf> {
-    made(&state::base().context("neither XDG_STATE_HOME nor HOME is set")?)
+    create_in(&state::base().context("neither XDG_STATE_HOME nor HOME is set")?)
 }
 
-fn made(base: &Path) -> anyhow::Result<PathBuf> {
+fn create_in(base: &Path) -> anyhow::Result<PathBuf> {
     let folder = base.join(FOLDER);
     let built = DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(&folder);
     built.with_context(|| format!("make {}", folder.display()))?;
@@ -43,11 +43,11 @@ mod tests {
     fn the_history_is_its_owner_s_alone_also_when_it_was_not() {
         let folder = tempfile::tempdir().unwrap();
         let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
-        let file = made(folder.path()).unwrap();
+        let file = create_in(folder.path()).unwrap();
         assert_eq!((mode(&file), mode(file.parent().unwrap())), (0o600, 0o700));
         fs::write(&file, "getBlockNumber\n").unwrap();
         fs::set_permissions(&file, Permissions::from_mode(0o644)).unwrap();
-        assert_eq!(mode(&made(folder.path()).unwrap()), 0o600);
+        assert_eq!(mode(&create_in(folder.path()).unwrap()), 0o600);
         assert_eq!(fs::read_to_string(&file).unwrap(), "getBlockNumber\n");
     }
 
@@ -56,7 +56,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let base = folder.path().join("taken");
         fs::write(&base, "").unwrap();
-        let told = format!("{:#}", made(&base).unwrap_err());
-        assert!(told.contains("althing-console"), "{told}");
+        let error = format!("{:#}", create_in(&base).unwrap_err());
+        assert!(error.contains("althing-console"), "{error}");
     }
 }

@@ -10,46 +10,50 @@ use anyhow::Context;
 use clap::Args;
 use serde_json::Value;
 
-use super::{Access, Choice, Place, RunningNode, run};
+use super::args::ConsoleArgs;
+use super::backend::{Access, ConsoleBackend, RunningNode};
+use super::run::run;
+use crate::args::GlobalArgs;
+use crate::outcome::ExitStatus;
 use crate::rpc::NodeClient;
-use crate::vote::Known;
-use crate::{Common, Ended, state, vote};
+use crate::vote::NamespaceIndex;
+use crate::{state, vote};
 
 /// How long a node may take to change one of its groups: it waits for the requests under way.
-const ADMINISTERED: Duration = Duration::from_secs(30);
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// `althing console`.
 #[derive(Debug, Args)]
-pub(crate) struct Here {
+pub(crate) struct LocalConsoleArgs {
     /// The namespace of the nodes [default: the only one]
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
     #[command(flatten)]
-    choice: Choice,
+    options: ConsoleArgs,
 }
 
 /// Opens the console on the nodes of this machine.
-pub(crate) async fn console(common: &Common, here: &Here) -> anyhow::Result<Ended> {
-    let local = LocalView::new(&state::directory(common)?);
-    let namespace = state::namespace(&local, here.namespace.as_deref())?;
-    let known = vote::known(&local, &namespace)?;
-    let machine = Machine {
+pub(crate) async fn console(global: &GlobalArgs, args: &LocalConsoleArgs) -> anyhow::Result<ExitStatus> {
+    let local = LocalView::new(&state::directory(global)?);
+    let namespace = state::namespace(&local, args.namespace.as_deref())?;
+    let index = vote::read_index(&local, &namespace)?;
+    let machine = LocalConsole {
         local,
         namespace,
-        known,
+        index,
     };
-    run(machine, &here.choice, common.output).await
+    run(machine, &args.options, global.output).await
 }
 
 /// A namespace of this machine. Its nodes listen in plain on loopback, where whoever reaches them administers them.
 #[derive(Debug)]
-struct Machine {
+struct LocalConsole {
     local: LocalView,
     namespace: Namespace,
-    known: Known,
+    index: NamespaceIndex,
 }
 
-impl Machine {
+impl LocalConsole {
     fn running(&self) -> anyhow::Result<Vec<LocalNode>> {
         let nodes = self.local.nodes()?.into_iter();
         let own = nodes.filter(|node| node.process.namespace == self.namespace && node.pid.is_some());
@@ -57,9 +61,9 @@ impl Machine {
     }
 }
 
-impl Place for Machine {
-    fn known(&self) -> &Known {
-        &self.known
+impl ConsoleBackend for LocalConsole {
+    fn index(&self) -> &NamespaceIndex {
+        &self.index
     }
 
     fn program(&self) -> &'static str {
@@ -81,16 +85,16 @@ impl Place for Machine {
         Ok(seen.collect())
     }
 
-    async fn ask(&self, node: &RunningNode, path: &str, question: &Value, access: Access) -> anyhow::Result<Value> {
+    async fn request(&self, node: &RunningNode, path: &str, request: &Value, access: Access) -> anyhow::Result<Value> {
         let running = self.running()?;
         let found = running.iter().find(|running| running.process.node == node.name);
         let found = found.context("it does not run any more")?;
         let ports = &found.process.ports;
         let client = match access {
-            Access::Anyone => NodeClient::new(ports.rpc, ports.metrics)?,
-            Access::Admin => NodeClient::with_patience(ports.rpc, ports.metrics, ADMINISTERED)?.administering(found),
+            Access::Public => NodeClient::new(ports.rpc, ports.metrics)?,
+            Access::Admin => NodeClient::with_timeout(ports.rpc, ports.metrics, ADMIN_TIMEOUT)?.with_admin_token(found),
         };
-        client.post(path, question).await
+        client.post(path, request).await
     }
 
     async fn key(&self, agency: &AgencyName) -> anyhow::Result<PrivateKey> {

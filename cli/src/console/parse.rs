@@ -2,42 +2,43 @@
 
 use althing_operator::governance::Names;
 
-use super::table::{self, Argument, Need, Row, Verb};
+use super::argument::Argument;
+use super::table::{self, Action, Arity, CommandSpec};
 
 /// Letters of a mistaken word that a sentence has room for.
-const SHOWN: usize = 140;
+const QUOTED_CHARS_MAX: usize = 140;
 /// The words that ask for the help of the command before them, as FISCO's console takes them.
 const HELP: [&str; 7] = ["-h", "-help", "--h", "--H", "--help", "-H", "help"];
 
 /// A command with what it was given.
 #[derive(Clone, Debug)]
 pub(super) struct Command {
-    pub row: &'static Row,
+    pub row: &'static CommandSpec,
     /// In the order of its parameters.
     pub arguments: Vec<Argument>,
 }
 
 impl Command {
     /// Whether there may be other nodes, groups or accounts to name after it.
-    pub(super) const fn changes_what_there_is(&self) -> bool {
-        matches!(self.row.verb, Verb::Switch | Verb::Group(_) | Verb::Send(_))
+    pub(super) const fn changes_completions(&self) -> bool {
+        matches!(self.row.action, Action::Switch | Action::Group(_) | Action::Send(_))
     }
 }
 
 /// Why a line is no command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Mistake {
+pub(super) enum ParseError {
     /// A quotation mark without its other.
     #[error("a quotation mark has no other; write it as \\\" if it belongs to the word")]
     Quotes,
     /// More than a line may have.
-    #[error("the line is longer than {most} bytes")]
+    #[error("the line is longer than {limit} bytes")]
     Long {
         /// The largest accepted size.
-        most: usize,
+        limit: usize,
     },
     /// Nothing is called so.
-    #[error("there is no command {found:?}; {}", meant(*.nearest))]
+    #[error("there is no command {found:?}; {}", suggestion(*.nearest))]
     Unknown {
         /// The rejected input.
         found: String,
@@ -67,7 +68,7 @@ pub(super) enum Mistake {
     },
 }
 
-impl Mistake {
+impl ParseError {
     /// FISCO's code for it.
     pub(super) const fn code(&self) -> Option<i64> {
         match self {
@@ -77,7 +78,7 @@ impl Mistake {
     }
 }
 
-fn meant(nearest: Option<&str>) -> String {
+fn suggestion(nearest: Option<&str>) -> String {
     match nearest {
         Some(name) => format!("did you mean {name}? help lists all"),
         None => "help lists all there are".to_owned(),
@@ -85,19 +86,19 @@ fn meant(nearest: Option<&str>) -> String {
 }
 
 /// Reads a line; none when there is nothing on it, or only a comment after `#`.
-pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, Mistake> {
-    let split = shlex::split(line).ok_or(Mistake::Quotes)?;
+pub(super) fn line(line: &str, names: &Names<'_>) -> Result<Option<Command>, ParseError> {
+    let split = shlex::split(line).ok_or(ParseError::Quotes)?;
     words(&split, names)
 }
 
 /// Reads the words of a line.
-pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Command>, Mistake> {
+pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Command>, ParseError> {
     let Some((name, rest)) = words.split_first() else {
         return Ok(None);
     };
     let Some(row) = table::find(name) else {
-        return Err(Mistake::Unknown {
-            found: shown(name),
+        return Err(ParseError::Unknown {
+            found: truncated(name),
             nearest: table::nearest(name),
         });
     };
@@ -111,8 +112,8 @@ pub(super) fn words(words: &[String], names: &Names<'_>) -> Result<Option<Comman
     Ok(Some(Command { row, arguments }))
 }
 
-fn arguments(row: &'static Row, words: &[String], names: &Names<'_>) -> Result<Vec<Argument>, Mistake> {
-    let count = |what: String| Mistake::Count {
+fn arguments(row: &'static CommandSpec, words: &[String], names: &Names<'_>) -> Result<Vec<Argument>, ParseError> {
+    let count = |what: String| ParseError::Count {
         command: row.name,
         what,
         usage: row.usage(),
@@ -120,7 +121,7 @@ fn arguments(row: &'static Row, words: &[String], names: &Names<'_>) -> Result<V
     let mut needed = row
         .parameters
         .iter()
-        .filter(|parameter| parameter.need != Need::Optional);
+        .filter(|parameter| parameter.arity != Arity::Optional);
     if let Some(missing) = needed.nth(words.len()) {
         let accepted = missing.kind.accepts();
         return Err(count(format!("{} is missing, accepted: {accepted}", missing.name)));
@@ -130,26 +131,26 @@ fn arguments(row: &'static Row, words: &[String], names: &Names<'_>) -> Result<V
         let several = || {
             row.parameters
                 .last()
-                .filter(|parameter| parameter.need == Need::Several)
+                .filter(|parameter| parameter.arity == Arity::Several)
         };
         let Some(parameter) = row.parameters.get(index).or_else(several) else {
-            let extra = shown(word);
+            let extra = truncated(word);
             return Err(count(format!("{extra:?} is one parameter too many")));
         };
         let argument = parameter.kind.read(word, &read, names);
-        read.push(argument.map_err(|wrong| Mistake::Parameter {
+        read.push(argument.map_err(|error| ParseError::Parameter {
             command: row.name,
             parameter: parameter.name,
-            found: shown(word),
-            accepted: wrong.accepted,
-            code: wrong.code,
+            found: truncated(word),
+            accepted: error.accepted,
+            code: error.code,
         })?);
     }
     Ok(read)
 }
 
-fn shown(word: &str) -> String {
-    crate::wrap::shortened(word, SHOWN)
+fn truncated(word: &str) -> String {
+    crate::wrap::shortened(word, QUOTED_CHARS_MAX)
 }
 
 #[cfg(test)]
@@ -160,7 +161,7 @@ mod tests {
 
     use super::*;
 
-    fn read(text: &str) -> Result<Option<Command>, Mistake> {
+    fn read(text: &str) -> Result<Option<Command>, ParseError> {
         let (nodes, accounts) = (BTreeMap::new(), BTreeMap::new());
         let names = Names {
             nodes: &nodes,
@@ -235,7 +236,7 @@ mod tests {
             "getCode \u{1b}[31m",
             &format!("getCode {long}"),
         ];
-        let told = |line: &&str| format!("{}\n  {}", line.escape_debug(), read(line).unwrap_err());
-        insta::assert_snapshot!(lines.iter().map(told).collect::<Vec<_>>().join("\n"));
+        let describe = |line: &&str| format!("{}\n  {}", line.escape_debug(), read(line).unwrap_err());
+        insta::assert_snapshot!(lines.iter().map(describe).collect::<Vec<_>>().join("\n"));
     }
 }

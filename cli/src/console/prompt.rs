@@ -11,25 +11,25 @@ use rustyline::history::FileHistory;
 use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, Helper};
 
-use super::complete::{Words, complete};
+use super::complete::{Completions, complete};
 use super::history;
 use crate::output;
 
 /// Lines that are remembered.
-const REMEMBERED: usize = 1_000;
+const HISTORY_LINES: usize = 1_000;
 
 /// The result of reading from the prompt.
-pub(super) enum Typed {
+pub(super) enum PromptInput {
     Line(String),
     /// Ctrl-C: the line was given up.
-    Nothing,
+    Interrupted,
     /// Ctrl-D.
     End,
 }
 
 /// The terminal.
 pub(super) struct Prompt {
-    editor: Editor<Completing, FileHistory>,
+    editor: Editor<CompletionHelper, FileHistory>,
     /// Where lines are kept; none when they cannot be.
     history: Option<PathBuf>,
 }
@@ -40,18 +40,21 @@ impl Prompt {
         let config = Config::builder()
             .completion_type(CompletionType::List)
             .history_ignore_space(true)
-            .max_history_size(REMEMBERED)
+            .max_history_size(HISTORY_LINES)
             .and_then(|builder| builder.history_ignore_dups(true))
             .context("set the prompt up")?
             .build();
         let mut editor = Editor::with_config(config).context("take the terminal")?;
-        editor.set_helper(Some(Completing::default()));
+        editor.set_helper(Some(CompletionHelper::default()));
         let history = match history::file() {
             Ok(file) => editor.load_history(&file).map(|()| file).map_err(anyhow::Error::from),
             Err(error) => Err(error),
         };
         let history = history.inspect_err(|error| {
-            output::line_to_stderr(&format!("althing: no history is kept: {}", crate::sentence(error)));
+            output::line_to_stderr(&format!(
+                "althing: no history is kept: {}",
+                crate::outcome::describe_error(error)
+            ));
         });
         Ok(Self {
             editor,
@@ -60,27 +63,27 @@ impl Prompt {
     }
 
     /// Completes with these words from now on.
-    pub(super) fn learn(&mut self, words: Words) {
+    pub(super) fn set_completions(&mut self, words: Completions) {
         if let Some(helper) = self.editor.helper_mut() {
             helper.words = words;
         }
     }
 
     /// Waits for a line. Nothing else of this program has anything to do meanwhile.
-    pub(super) fn read(&mut self, prompt: &str) -> anyhow::Result<Typed> {
+    pub(super) fn read(&mut self, prompt: &str) -> anyhow::Result<PromptInput> {
         match self.editor.readline(prompt) {
             Ok(line) => {
-                self.remember(&line);
-                Ok(Typed::Line(line))
+                self.add_to_history(&line);
+                Ok(PromptInput::Line(line))
             }
-            Err(ReadlineError::Interrupted) => Ok(Typed::Nothing),
-            Err(ReadlineError::Eof) => Ok(Typed::End),
+            Err(ReadlineError::Interrupted) => Ok(PromptInput::Interrupted),
+            Err(ReadlineError::Eof) => Ok(PromptInput::End),
             Err(error) => Err(error).context("read a line from the terminal"),
         }
     }
 
     /// At once, so that a console that is killed has kept it.
-    fn remember(&mut self, line: &str) {
+    fn add_to_history(&mut self, line: &str) {
         let added = self.editor.add_history_entry(line);
         if let (Ok(true), Some(file)) = (added, &self.history)
             && let Err(error) = self.editor.append_history(file)
@@ -92,11 +95,11 @@ impl Prompt {
 }
 
 #[derive(Default)]
-struct Completing {
-    words: Words,
+struct CompletionHelper {
+    words: Completions,
 }
 
-impl Completer for Completing {
+impl Completer for CompletionHelper {
     type Candidate = String;
 
     fn complete(&self, line: &str, position: usize, _: &Context<'_>) -> rustyline::Result<(usize, Vec<String>)> {
@@ -104,12 +107,12 @@ impl Completer for Completing {
     }
 }
 
-impl Hinter for Completing {
+impl Hinter for CompletionHelper {
     type Hint = String;
 }
 
-impl Highlighter for Completing {}
+impl Highlighter for CompletionHelper {}
 
-impl Validator for Completing {}
+impl Validator for CompletionHelper {}
 
-impl Helper for Completing {}
+impl Helper for CompletionHelper {}

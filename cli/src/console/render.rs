@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Sent, Tally};
+use super::answer::{Answer, SentTransaction, Tally};
 use super::contract::Grant;
 use super::error::Refusal;
-use super::quiet::{plain, quoted};
+use super::escape::{plain, quoted};
 use crate::output::Format;
 use crate::table::Table;
 
@@ -69,14 +69,14 @@ fn table(grants: &[(Grant, Option<String>)]) -> Table {
 
 /// Code 0 is ambiguous: FISCO's contracts return it for a recorded vote, its console for a completed change. Only the latter is shown as
 /// `success`.
-fn outcome(sent: &Sent) -> &'static str {
+fn outcome(sent: &SentTransaction) -> &'static str {
     match sent.vote {
         Some(_) => "vote recorded",
         None => "success",
     }
 }
 
-fn sent_value(sent: &Sent) -> Value {
+fn sent_value(sent: &SentTransaction) -> Value {
     let mut value = json!({"code": 0, "msg": outcome(sent), "transactionHash": sent.hash});
     if let Some(tally) = &sent.vote {
         let Tally {
@@ -95,7 +95,7 @@ fn sent_value(sent: &Sent) -> Value {
     value
 }
 
-fn sent_text(sent: &Sent) -> String {
+fn sent_text(sent: &SentTransaction) -> String {
     let code = compact(&json!({"code": 0, "msg": outcome(sent)}));
     let mut lines = vec![format!("TransactionHash: {}", plain(&sent.hash)), code];
     if let Some(tally) = &sent.vote {
@@ -188,7 +188,7 @@ mod tests {
             enable_num: "0".to_owned(),
         };
         let sent = |vote| {
-            Answer::Sent(Sent {
+            Answer::Sent(SentTransaction {
                 hash: "0xab".to_owned(),
                 vote,
             })
@@ -225,7 +225,7 @@ mod tests {
             Answer::Json(json!({hostile: [hostile]})),
             Answer::Text(hostile.to_owned(), json!(hostile)),
             Answer::Grants(vec![(grant, Some(hostile.to_owned()))]),
-            Answer::Sent(Sent {
+            Answer::Sent(SentTransaction {
                 hash: hostile.to_owned(),
                 vote: Some(vote),
             }),

@@ -5,28 +5,29 @@ use std::io::{BufRead, IsTerminal, stdin};
 use anyhow::Context;
 
 use super::answer::Reply;
+use super::args::ConsoleArgs;
+use super::backend::ConsoleBackend;
 use super::error::Refusal;
-use super::parse::{self, Command, Mistake};
-use super::place::Place;
-use super::prompt::{Prompt, Typed};
-use super::quiet::plain;
+use super::escape::plain;
+use super::parse::{self, Command, ParseError};
+use super::prompt::{Prompt, PromptInput};
+use super::render;
 use super::session::Session;
-use super::table::Verb;
-use super::{Choice, render};
-use crate::Ended;
+use super::table::Action;
+use crate::outcome::ExitStatus;
 use crate::output::{self, Format};
 
 /// Bytes that a line of a pipe may have: the nodeIDs of a hundred sealers and more.
 const LINE_MAX: usize = 64 * 1024;
 
 /// Opens a console on a namespace.
-pub async fn run<P: Place>(place: P, choice: &Choice, format: Format) -> anyhow::Result<Ended> {
-    let session = Session::new(place, choice)?;
+pub async fn run<P: ConsoleBackend>(backend: P, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
+    let session = Session::new(backend, options)?;
     let mut console = Console { session, format };
-    match choice.command.as_slice() {
-        [] if stdin().is_terminal() => console.converse().await,
-        [] => console.drain(stdin().lock()).await,
-        words => console.once(words).await,
+    match options.command.as_slice() {
+        [] if stdin().is_terminal() => console.run_prompt().await,
+        [] => console.run_pipe(stdin().lock()).await,
+        words => console.run_one(words).await,
     }
 }
 
@@ -35,66 +36,66 @@ struct Console<P> {
     format: Format,
 }
 
-impl<P: Place> Console<P> {
-    async fn once(&mut self, words: &[String]) -> anyhow::Result<Ended> {
+impl<P: ConsoleBackend> Console<P> {
+    async fn run_one(&mut self, words: &[String]) -> anyhow::Result<ExitStatus> {
         let read = parse::words(words, &self.session.names());
-        Ok(self.answer(read).await?.unwrap_or(Ended::Well))
+        Ok(self.answer(read).await?.unwrap_or(ExitStatus::Success))
     }
 
     /// Line by line until one is refused.
-    async fn drain(&mut self, input: impl BufRead) -> anyhow::Result<Ended> {
+    async fn run_pipe(&mut self, input: impl BufRead) -> anyhow::Result<ExitStatus> {
         for (index, line) in input.lines().enumerate() {
             let line = line.with_context(|| format!("read line {} of standard input", index + 1))?;
             let read = match line.len() > LINE_MAX {
-                true => Err(Mistake::Long { most: LINE_MAX }),
+                true => Err(ParseError::Long { limit: LINE_MAX }),
                 false => parse::line(&line, &self.session.names()),
             };
             match self.answer(read).await? {
                 None => break,
-                Some(Ended::Well) => {}
-                Some(ended) => {
+                Some(ExitStatus::Success) => {}
+                Some(status) => {
                     output::line_to_stderr(&format!(
                         "althing: line {} was not carried out; the rest was not read",
                         index + 1
                     ));
-                    return Ok(ended);
+                    return Ok(status);
                 }
             }
         }
-        Ok(Ended::Well)
+        Ok(ExitStatus::Success)
     }
 
     /// Runs the interactive loop, which continues after a refused command.
-    async fn converse(&mut self) -> anyhow::Result<Ended> {
+    async fn run_prompt(&mut self) -> anyhow::Result<ExitStatus> {
         let mut prompt = Prompt::open()?;
         output::line_to_stderr("help lists the commands, quit or Ctrl-D ends the console");
-        prompt.learn(self.session.vocabulary().await);
+        prompt.set_completions(self.session.completions().await);
         loop {
             let line = match prompt.read(&self.session.prompt())? {
-                Typed::Line(line) => line,
-                Typed::Nothing => continue,
-                Typed::End => return Ok(Ended::Well),
+                PromptInput::Line(line) => line,
+                PromptInput::Interrupted => continue,
+                PromptInput::End => return Ok(ExitStatus::Success),
             };
             let read = parse::line(&line, &self.session.names());
-            let is_news = read
+            let is_stale = read
                 .as_ref()
-                .is_ok_and(|read| read.as_ref().is_some_and(Command::changes_what_there_is));
+                .is_ok_and(|read| read.as_ref().is_some_and(Command::changes_completions));
             if self.answer(read).await?.is_none() {
-                return Ok(Ended::Well);
+                return Ok(ExitStatus::Success);
             }
-            if is_news {
-                prompt.learn(self.session.vocabulary().await);
+            if is_stale {
+                prompt.set_completions(self.session.completions().await);
             }
         }
     }
 
     /// Carries out what was read and shows what came of it; none when the console is to end.
-    async fn answer(&mut self, read: Result<Option<Command>, Mistake>) -> anyhow::Result<Option<Ended>> {
+    async fn answer(&mut self, read: Result<Option<Command>, ParseError>) -> anyhow::Result<Option<ExitStatus>> {
         let replied = match read {
-            Ok(None) => return Ok(Some(Ended::Well)),
-            Ok(Some(command)) if command.row.verb == Verb::Quit => return Ok(None),
-            Ok(Some(command)) => self.session.carry_out(&command).await,
-            Err(mistake) => Err(mistake.into()),
+            Ok(None) => return Ok(Some(ExitStatus::Success)),
+            Ok(Some(command)) if command.row.action == Action::Quit => return Ok(None),
+            Ok(Some(command)) => self.session.execute(&command).await,
+            Err(parse_error) => Err(parse_error.into()),
         };
         match replied {
             Ok(reply) => self.show(&reply),
@@ -103,23 +104,27 @@ impl<P: Place> Console<P> {
         .map(Some)
     }
 
-    fn show(&self, reply: &Reply) -> anyhow::Result<Ended> {
+    fn show(&self, reply: &Reply) -> anyhow::Result<ExitStatus> {
         output::text(&(render::answer(&reply.answer, self.format) + "\n"))?;
         if let Some(note) = &reply.note {
             output::line_to_stderr(&format!("note: {}", plain(note)));
         }
-        Ok(if reply.is_refused { Ended::Wrong } else { Ended::Well })
+        Ok(if reply.is_refused {
+            ExitStatus::Failure
+        } else {
+            ExitStatus::Success
+        })
     }
 
     /// Prints a refusal with a FISCO code as FISCO's console does, and any other as an Althing error.
-    fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<Ended> {
+    fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<ExitStatus> {
         match (self.format, refusal.code()) {
             (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", plain(&refusal.to_string()))),
             _ => output::text(&(render::refusal(refusal) + "\n"))?,
         }
         Ok(match refusal {
-            Refusal::Mistake(_) => Ended::Misused,
-            _ => Ended::Wrong,
+            Refusal::Parse(_) => ExitStatus::UsageError,
+            _ => ExitStatus::Failure,
         })
     }
 }

@@ -12,18 +12,19 @@ use jiff::{SignedDuration, Timestamp};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::X509Certificate;
 
-use super::{Finding, Patient};
+use super::finding::Finding;
+use super::snapshot::NodeSnapshot;
 
 /// A certificate that ends sooner is worth a word: its renewal should have happened.
-const SOON: SignedDuration = SignedDuration::from_hours(14 * 24);
+const EXPIRY_WARNING: SignedDuration = SignedDuration::from_hours(14 * 24);
 /// Bytes of a certificate or key file.
 const FILE_MAX: u64 = 1024 * 1024;
 
-pub(super) fn examine(patient: &Patient<'_>, now: Timestamp) -> Vec<Finding> {
-    let folder = &patient.node.folder;
+pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Finding> {
+    let folder = &snapshot.node.folder;
     let files = security(folder);
     let conf = folder.join(&files.data_path);
-    examine_folder(patient.name(), &patient.facts.node_id, &conf, &files, now)
+    examine_folder(snapshot.name(), &snapshot.report.node_id, &conf, &files, now)
 }
 
 /// Which files the node reads. One whose `config.ini` cannot be read does not start, and says so itself.
@@ -58,26 +59,26 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
         Err(error) => Err(error.to_string()),
     };
     text.map_err(|why| {
-        let place = format!("{node}, {}", path.display());
-        Finding::problem(place, "the file cannot be read", why, "althing up writes certificates again and copies the key from identities; if the key is missing there too, restore it from a copy")
+        let location = format!("{node}, {}", path.display());
+        Finding::problem(location, "the file cannot be read", why, "althing up writes certificates again and copies the key from identities; if the key is missing there too, restore it from a copy")
     })
 }
 
-/// Calls `look` with every certificate of a file, the leaf first.
-fn each(text: &str, mut look: impl FnMut(&X509Certificate<'_>)) -> Result<usize, String> {
+/// Calls `visit` with every certificate of a file, the leaf first.
+fn for_each_certificate(text: &str, mut visit: impl FnMut(&X509Certificate<'_>)) -> Result<usize, String> {
     let mut count = 0;
     for pem in Pem::iter_from_buffer(text.as_bytes()) {
         let pem = pem.map_err(|error| error.to_string())?;
-        look(&pem.parse_x509().map_err(|error| error.to_string())?);
+        visit(&pem.parse_x509().map_err(|error| error.to_string())?);
         count += 1;
     }
     Ok(count)
 }
 
 fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Finding> {
-    let place = format!("{node}, {}", path.display());
+    let location = format!("{node}, {}", path.display());
     let mut findings = Vec::new();
-    let looked = each(text, |certificate| {
+    let count = for_each_certificate(text, |certificate| {
         let subject = certificate.subject().to_string();
         let moment =
             |time: x509_parser::time::ASN1Time| Timestamp::from_second(time.timestamp()).unwrap_or(Timestamp::MAX);
@@ -87,19 +88,19 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         );
         let finding = match () {
             () if now > until => Finding::problem(
-                &place,
+                &location,
                 format!("the certificate of {subject} has expired"),
-                format!("it ended at {until}, now is {}", seconds(now)),
+                format!("it ended at {until}, now is {}", truncate_to_seconds(now)),
                 "althing up renews what is issued on this machine; an agency certificate from elsewhere must be issued anew there",
             ),
             () if now < from => Finding::problem(
-                &place,
+                &location,
                 format!("the certificate of {subject} is not valid yet"),
-                format!("it begins at {from}, now is {}", seconds(now)),
+                format!("it begins at {from}, now is {}", truncate_to_seconds(now)),
                 "set this machine's clock, or that of the machine that issued it",
             ),
-            () if until.duration_since(now) < SOON => Finding::warning(
-                &place,
+            () if until.duration_since(now) < EXPIRY_WARNING => Finding::warning(
+                &location,
                 format!("the certificate of {subject} ends soon"),
                 format!("it ends at {until}"),
                 "run althing up: it renews at two thirds of the lifetime",
@@ -108,16 +109,16 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         };
         findings.push(finding);
     });
-    match looked {
+    match count {
         Ok(1..) => findings,
         Ok(0) => vec![Finding::problem(
-            place,
+            location,
             "the file holds no certificate",
             "no PEM block is in it",
             "run althing up: it writes the file again",
         )],
         Err(why) => vec![Finding::problem(
-            place,
+            location,
             "the file is not a certificate",
             why,
             "run althing up: it writes the file again",
@@ -126,17 +127,17 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
 }
 
 /// A moment without what certificates do not count in.
-fn seconds(moment: Timestamp) -> Timestamp {
+fn truncate_to_seconds(moment: Timestamp) -> Timestamp {
     Timestamp::from_second(moment.as_second()).unwrap_or(moment)
 }
 
 /// A certificate with the bytes it was read from, over which it is signed.
-struct Read<'a> {
+struct ParsedCertificate<'a> {
     der: &'a [u8],
     certificate: X509Certificate<'a>,
 }
 
-impl<'a> Read<'a> {
+impl<'a> ParsedCertificate<'a> {
     fn one(pem: &'a Pem) -> Option<Self> {
         let certificate = pem.parse_x509().ok()?;
         let der = &pem.contents;
@@ -157,7 +158,7 @@ impl<'a> Read<'a> {
 fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&Path, &str)) -> Option<Finding> {
     let [bundle, trusted] =
         [bundle, trusted].map(|text| Pem::iter_from_buffer(text.as_bytes()).flatten().collect::<Vec<_>>());
-    let (certificates, roots) = (Read::all(&bundle), Read::all(&trusted));
+    let (certificates, roots) = (ParsedCertificate::all(&bundle), ParsedCertificate::all(&trusted));
     if roots.is_empty() {
         // Said already.
         return None;
@@ -194,7 +195,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
 
 /// Whether certificate, key and the node's recorded identity are one.
 fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret, key): (&Path, &str)) -> Vec<Finding> {
-    let place = |file: &Path| format!("{node}, {}", file.display());
+    let location = |file: &Path| format!("{node}, {}", file.display());
     let file = |path: &Path| path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let mut findings = Vec::new();
     let key_id = match PrivateKey::from_pem(KeyPurpose::Identity, key) {
@@ -206,7 +207,7 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
             .unwrap_or_default(),
         Err(error) => {
             return vec![Finding::problem(
-                place(secret),
+                location(secret),
                 "the key cannot be read",
                 error.to_string(),
                 format!("restore {}: althing up copies it from identities", file(secret)),
@@ -214,13 +215,13 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
         }
     };
     let mut leaf_id = None;
-    let _ = each(bundle, |certificate| {
+    let _ = for_each_certificate(bundle, |certificate| {
         let point = certificate.public_key().subject_public_key.data.as_ref();
         leaf_id.get_or_insert_with(|| hex(point.get(1..).unwrap_or_default()));
     });
     if leaf_id.as_ref().is_some_and(|leaf| *leaf != key_id) {
         findings.push(Finding::problem(
-            place(path),
+            location(path),
             "the key does not match the certificate",
             format!(
                 "{} is of {}…, {} of {}…",
@@ -234,7 +235,7 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
     }
     if key_id != node_id {
         findings.push(Finding::problem(
-            place(secret),
+            location(secret),
             "the key is another node's",
             format!(
                 "the groups know this node as {}…, the key is of {}…",
@@ -336,7 +337,7 @@ mod tests {
         Folder { conf, files, node_id }
     }
 
-    fn whats(folder: &Folder) -> Vec<String> {
+    fn symptoms(folder: &Folder) -> Vec<String> {
         let now: Timestamp = "2026-06-01T00:00:00Z".parse().unwrap();
         let findings = examine_folder("node-0", &folder.node_id, folder.conf.path(), &folder.files, now);
         findings.into_iter().map(|finding| finding.what).collect()
@@ -345,21 +346,21 @@ mod tests {
     #[test]
     fn nothing_is_said_about_a_sound_node() {
         for edition in EDITIONS {
-            assert_eq!(whats(&folder(edition, "chain", (2026, 2030))), [] as [String; 0]);
+            assert_eq!(symptoms(&folder(edition, "chain", (2026, 2030))), [] as [String; 0]);
         }
     }
 
     #[test]
     fn an_expired_certificate_and_one_of_tomorrow_are_told_apart() {
         for edition in EDITIONS {
-            let [expired] = &whats(&folder(edition, "chain", (2020, 2021)))[..] else {
+            let [expired] = &symptoms(&folder(edition, "chain", (2020, 2021)))[..] else {
                 panic!("one thing is wrong")
             };
             assert!(
                 expired.contains("CN=node-0") && expired.ends_with("has expired"),
                 "{expired}"
             );
-            let [early] = &whats(&folder(edition, "chain", (2027, 2030)))[..] else {
+            let [early] = &symptoms(&folder(edition, "chain", (2027, 2030)))[..] else {
                 panic!("one thing is wrong")
             };
             assert!(
@@ -373,13 +374,13 @@ mod tests {
     fn foreign_certificate_is_reported_when_chain_names_match() {
         for edition in EDITIONS {
             assert_eq!(
-                whats(&folder(edition, "other", (2026, 2030))),
+                symptoms(&folder(edition, "other", (2026, 2030))),
                 ["the certificate is of another chain"]
             );
             let same_name = folder(edition, "chain", (2026, 2030));
             let trust = same_name.conf.path().join(&same_name.files.chain_certificates);
             fs::write(trust, chain("chain", &key(edition, 9))).unwrap();
-            assert_eq!(whats(&same_name), ["the certificate is of another chain"]);
+            assert_eq!(symptoms(&same_name), ["the certificate is of another chain"]);
         }
     }
 
@@ -390,13 +391,13 @@ mod tests {
             let file = folder.conf.path().join(&folder.files.key);
             fs::write(&file, &*key(edition, 9).to_pem()).unwrap();
             assert_eq!(
-                whats(&folder),
+                symptoms(&folder),
                 ["the key does not match the certificate", "the key is another node's"]
             );
             fs::write(&file, "no key").unwrap();
-            assert_eq!(whats(&folder), ["the key cannot be read"]);
+            assert_eq!(symptoms(&folder), ["the key cannot be read"]);
             fs::remove_file(&file).unwrap();
-            assert_eq!(whats(&folder), ["the file cannot be read"]);
+            assert_eq!(symptoms(&folder), ["the file cannot be read"]);
         }
     }
 

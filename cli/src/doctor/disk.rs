@@ -6,30 +6,31 @@ use std::path::Path;
 
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
-use super::{Finding, Patient};
+use super::finding::Finding;
+use super::snapshot::NodeSnapshot;
 
 /// Below this a node is about to stop: RocksDB needs room for compactions.
 const LOW_BYTES: u64 = 512 * 1024 * 1024;
 
-pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
-    let folder = &patient.node.folder;
+pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let folder = &snapshot.node.folder;
     let folders = ["data", "log", "conf"].map(|name| folder.join(name));
     folders
         .iter()
         .filter(|folder| folder.exists())
-        .filter_map(|folder| examine_folder(patient.name(), folder))
+        .filter_map(|folder| examine_folder(snapshot.name(), folder))
         .collect()
 }
 
 fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
-    let place = format!("{node}, {}", folder.display());
+    let location = format!("{node}, {}", folder.display());
     let space = statvfs(folder).ok();
     if space
         .as_ref()
         .is_some_and(|space| space.f_flag.contains(StatVfsMountFlags::RDONLY))
     {
         return Some(Finding::problem(
-            place,
+            location,
             "the file system is read-only",
             "it is mounted so",
             "mount it writable",
@@ -47,12 +48,12 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
             ),
             _ => ("the folder cannot be written", "check the disk"),
         };
-        return Some(Finding::problem(place, what, error.to_string(), advice));
+        return Some(Finding::problem(location, what, error.to_string(), advice));
     }
     let free = space.map(|space| space.f_bavail.saturating_mul(space.f_frsize))?;
     (free < LOW_BYTES).then(|| {
         Finding::warning(
-            place,
+            location,
             "the disk is almost full",
             format!("{} MiB are free", free >> 20),
             "free space before the node has to stop",
@@ -89,7 +90,7 @@ mod tests {
     fn a_read_only_file_system_is_named() {
         // sysfs refuses new files to everybody, root included.
         let found = examine_folder("node-0", Path::new("/sys/kernel")).unwrap();
-        assert!(found.place.contains("/sys/kernel"));
+        assert!(found.location.contains("/sys/kernel"));
         assert!(
             ["the file system is read-only", "the folder may not be written"].contains(&found.what.as_str()),
             "{found}"

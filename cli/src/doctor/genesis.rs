@@ -5,36 +5,37 @@ use std::fs;
 use althing_operator::plan::ProcessGroup;
 use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
 
-use super::{Finding, Patient};
+use super::finding::Finding;
+use super::snapshot::NodeSnapshot;
 
 /// Set while the file that a running node read at its start is not what block 0 says.
 const DIFFERS: &str = "althing_genesis_differs";
 
 /// Compares the file with the recorded genesis, and asks the node what it started with.
-pub(super) fn examine(patient: &Patient<'_>, group: &ProcessGroup) -> Option<Finding> {
+pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
     let id = group.id.to_string();
-    let place = format!("{}, group {id}", patient.name());
-    let file = patient.node.folder.join(format!("conf/group.{id}.genesis"));
+    let location = format!("{}, group {id}", snapshot.name());
+    let file = snapshot.node.folder.join(format!("conf/group.{id}.genesis"));
     let what = format!("conf/group.{id}.genesis is not what block 0 says");
-    let why = match compare(patient, group, &file) {
+    let why = match compare(snapshot, group, &file) {
         Ok(differing) if differing.is_empty() => {
-            let was_edited = patient
+            let was_edited = snapshot
                 .samples(DIFFERS)
                 .any(|sample| sample.label("group") == id && sample.value > 0.0);
             return was_edited.then(|| {
                 Finding::warning(
-                    place,
+                    location,
                     "the genesis file was not what block 0 says when the node started",
                     "the file is right again; the node goes on with block 0 and keeps the alarm up until its next start",
                     "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
                 )
             });
         }
-        Ok(differing) => sentences(&differing),
+        Ok(differing) => describe_differences(&differing),
         Err(why) => why,
     };
     Some(Finding::problem(
-        place,
+        location,
         what,
         why,
         "restore the file (althing up writes the recorded one); block 0 wins and nothing has changed. A genesis never changes: a different one is a new group",
@@ -43,11 +44,11 @@ pub(super) fn examine(patient: &Patient<'_>, group: &ProcessGroup) -> Option<Fin
 
 /// The differences of file and record; what cannot be read is a reason of its own.
 fn compare(
-    patient: &Patient<'_>,
+    snapshot: &NodeSnapshot<'_>,
     group: &ProcessGroup,
     file: &std::path::Path,
 ) -> Result<Vec<GenesisDifference>, String> {
-    let record = patient.layout.genesis(&patient.node.process.namespace, &group.name);
+    let record = snapshot.layout.genesis(&snapshot.node.process.namespace, &group.name);
     let read = |path: &std::path::Path| fs::read(path).map_err(|error| format!("{}: {error}", path.display()));
     let recorded = parse_canonical(&read(&record)?).map_err(|error| format!("{}: {error}", record.display()))?;
     let text = String::from_utf8_lossy(&read(file)?).into_owned();
@@ -55,7 +56,7 @@ fn compare(
     Ok(differences(&found, &recorded))
 }
 
-fn sentences(differing: &[GenesisDifference]) -> String {
+fn describe_differences(differing: &[GenesisDifference]) -> String {
     let lines = differing
         .iter()
         .map(|one| format!("{} is {}, recorded is {}", one.field, one.left, one.right));

@@ -2,46 +2,48 @@
 
 use althing_types::HaltCause;
 
-use super::{Finding, Patient, genesis, log, undeclared};
-use crate::facts::{Facts, GroupFacts, MemberFacts};
+use super::finding::Finding;
+use super::snapshot::NodeSnapshot;
+use super::{genesis, log, undeclared};
 use crate::metrics::{HALTED, Sample, named};
+use crate::report::{GroupReport, MachineReport, MemberReport};
 
 /// Set while a group does not follow what `group.N.recovery` says.
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
 /// A node raises an alarm when its clock is further off (spec/ledger.md 2).
-const CLOCK_OFF_MS: f64 = 5_000.0;
+const CLOCK_SKEW_MAX_MS: f64 = 5_000.0;
 /// The time of a group's last block, seconds since 1970.
 const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 /// Further than any leader may be ahead of the other sealers.
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 
 /// Finds problems that show only across several nodes.
-pub(super) fn examine(facts: &Facts) -> Vec<Finding> {
+pub(super) fn examine(report: &MachineReport) -> Vec<Finding> {
     let of_group = |group| {
-        let stopped = without_quorum(facts, group).or_else(|| standstill(facts, group));
-        stopped.into_iter().chain(undeclared::examine(facts, group))
+        let stopped = without_quorum(report, group).or_else(|| standstill(report, group));
+        stopped.into_iter().chain(undeclared::examine(report, group))
     };
-    facts.groups.iter().flat_map(of_group).collect()
+    report.groups.iter().flat_map(of_group).collect()
 }
 
-fn without_quorum(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
+fn without_quorum(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
     let needed = althing_types::quorum(group.sealers);
-    let possible = facts.possible_voters(group);
+    let possible = report.possible_voters(group);
     (group.sealers > 0 && possible < needed).then(|| {
         Finding::problem(
             format!("group {}", group.id),
             "makes no blocks: too few sealers live",
             format!("{possible} of {} sealers live, {needed} are needed", group.sealers),
-            way_to_a_quorum(facts, group),
+            quorum_advice(report, group),
         )
     })
 }
 
 /// A group that stands still for a cause that does not show here, such as a sealer elsewhere that abstains.
-fn standstill(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
-    facts.stands_still(group).then(|| {
+fn standstill(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
+    report.stands_still(group).then(|| {
         Finding::problem(
             format!("group {}", group.id),
             "makes no blocks, although transactions have waited for half a minute",
@@ -49,14 +51,14 @@ fn standstill(facts: &Facts, group: &GroupFacts) -> Option<Finding> {
                 "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted or is behind",
                 group.live_sealers, group.sealers
             ),
-            format!("ask the other agencies to run althing doctor\n{}", way_to_a_quorum(facts, group)),
+            format!("ask the other agencies to run althing doctor\n{}", quorum_advice(report, group)),
         )
     })
 }
 
 /// The step that brings back each sealer that is down.
-fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
-    let sealers = facts
+fn quorum_advice(report: &MachineReport, group: &GroupReport) -> String {
+    let sealers = report
         .members(&group.namespace, group.id)
         .filter(|(_, member)| member.role == "sealer");
     let steps = sealers.filter_map(|(node, member)| {
@@ -76,30 +78,30 @@ fn way_to_a_quorum(facts: &Facts, group: &GroupFacts) -> String {
 }
 
 /// Checks the state that a node reports for its groups, and their files.
-pub(super) fn examine_member(patient: &Patient<'_>) -> Vec<Finding> {
-    let groups = &patient.node.process.groups;
-    let differs = groups.iter().filter_map(|group| genesis::examine(patient, group));
+pub(super) fn examine_member(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let groups = &snapshot.node.process.groups;
+    let differs = groups.iter().filter_map(|group| genesis::examine(snapshot, group));
     differs
-        .chain(halted(patient))
-        .chain(recovery_refused(patient))
-        .chain(clock_off(patient.name(), &patient.metrics))
-        .chain(stopped(patient))
-        .chain(block_time_ahead(patient, jiff::Timestamp::now()))
+        .chain(halted(snapshot))
+        .chain(recovery_refused(snapshot))
+        .chain(clock_skew(snapshot.name(), &snapshot.metrics))
+        .chain(stopped(snapshot))
+        .chain(block_time_ahead(snapshot, jiff::Timestamp::now()))
         .collect()
 }
 
 /// Groups that the node should run and does not, although it answers otherwise.
-fn stopped(patient: &Patient<'_>) -> Vec<Finding> {
-    let is_stopped = |member: &&MemberFacts| {
-        let record = patient
+fn stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let is_stopped = |member: &&MemberReport| {
+        let record = snapshot
             .node
             .folder
             .join(format!("data/group{}/.group_status", member.group));
         let word = std::fs::read_to_string(record).unwrap_or_default();
         member.height.is_none() && ["STOPPED", "DELETED"].contains(&word.trim())
     };
-    let found = patient.facts.groups.iter().filter(is_stopped).map(|member| {
-        let (node, group) = (patient.name(), member.group);
+    let found = snapshot.report.groups.iter().filter(is_stopped).map(|member| {
+        let (node, group) = (snapshot.name(), member.group);
         Finding::problem(
             format!("{node}, group {group}"),
             "the group is declared, and does not run on this node",
@@ -113,12 +115,12 @@ fn stopped(patient: &Patient<'_>) -> Vec<Finding> {
 }
 
 /// A last block from the future: after a clock that ran fast was set right.
-fn block_time_ahead(patient: &Patient<'_>, now: jiff::Timestamp) -> Vec<Finding> {
-    let found = patient.samples(BLOCK_TIME).filter_map(|sample| {
+fn block_time_ahead(snapshot: &NodeSnapshot<'_>, now: jiff::Timestamp) -> Vec<Finding> {
+    let found = snapshot.samples(BLOCK_TIME).filter_map(|sample| {
         let ahead = sample.value - now.as_second() as f64;
         (ahead > BLOCK_AHEAD_SECONDS).then(|| {
             Finding::warning(
-                format!("{}, group {}", patient.name(), sample.label("group")),
+                format!("{}, group {}", snapshot.name(), sample.label("group")),
                 format!("the time of the last block is {ahead:.0} s ahead of this machine's clock"),
                 "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
                 "set the clocks. Blocks go on, and contracts see nearly the same time until the clocks have reached it",
@@ -128,12 +130,12 @@ fn block_time_ahead(patient: &Patient<'_>, now: jiff::Timestamp) -> Vec<Finding>
     found.collect()
 }
 
-fn halted(patient: &Patient<'_>) -> Vec<Finding> {
-    let halted = patient.samples(HALTED).filter(|sample| sample.value > 0.0);
+fn halted(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let halted = snapshot.samples(HALTED).filter(|sample| sample.value > 0.0);
     let found = halted.map(|sample| {
         let group = sample.label("group");
-        let why = last_words(patient, "group_halted", group);
-        let restart = match patient.node.pid {
+        let why = last_alarm(snapshot, "group_halted", group);
+        let restart = match snapshot.node.pid {
             Some(pid) => format!("stop the node (kill {pid}) and run althing up"),
             None => "run althing up".to_owned(),
         };
@@ -141,28 +143,28 @@ fn halted(patient: &Patient<'_>) -> Vec<Finding> {
             Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group goes on by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
             _ => format!("remove the cause, then {restart}; other groups go on. Where the data are damaged keep data/group{group} for examination and move it away first: the node fetches the ledger again and abstains until it is safe"),
         };
-        Finding::problem(format!("{}, group {group}", patient.name()), "the group is halted on this node", why, advice)
+        Finding::problem(format!("{}, group {group}", snapshot.name()), "the group is halted on this node", why, advice)
     });
     found.collect()
 }
 
 /// The last line of the node's log with an alarm of a group.
-fn last_words(patient: &Patient<'_>, alarm: &str, group: &str) -> String {
+fn last_alarm(snapshot: &NodeSnapshot<'_>, alarm: &str, group: &str) -> String {
     let fields = [("alarm", alarm), ("group", group)];
-    match log::last_lines_with(&patient.node.folder, &patient.node.output, &fields, 1) {
+    match log::last_lines_with(&snapshot.node.folder, &snapshot.node.output, &fields, 1) {
         none if none.is_empty() => "see its log".to_owned(),
         line => line,
     }
 }
 
 /// A recovery that changes nothing on this node.
-fn recovery_refused(patient: &Patient<'_>) -> Vec<Finding> {
-    let refused = patient.samples(RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);
+fn recovery_refused(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let refused = snapshot.samples(RECOVERY_REFUSED).filter(|sample| sample.value > 0.0);
     let found = refused.map(|sample| {
         let group = sample.label("group");
-        let why = last_words(patient, "recovery_refused", group);
+        let why = last_alarm(snapshot, "recovery_refused", group);
         Finding::problem(
-            format!("{}, group {group}", patient.name()),
+            format!("{}, group {group}", snapshot.name()),
             "the group does not follow the recovery in the node's folder",
             why,
             format!(
@@ -176,10 +178,10 @@ fn recovery_refused(patient: &Patient<'_>) -> Vec<Finding> {
 }
 
 /// A clock that is not that of the others. Once a node, however many groups it is in.
-pub(super) fn clock_off(node: &str, metrics: &[Sample]) -> Option<Finding> {
+pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let offsets = named(metrics, CLOCK_OFFSET);
     let worst = offsets.max_by(|one, other| one.value.abs().total_cmp(&other.value.abs()))?;
-    if worst.value.abs() <= CLOCK_OFF_MS {
+    if worst.value.abs() <= CLOCK_SKEW_MAX_MS {
         return None;
     }
     let (direction, cost) = match worst.value > 0.0 {
@@ -206,31 +208,31 @@ pub(super) fn clock_off(node: &str, metrics: &[Sample]) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::Case;
+    use super::super::testing::NodeFixture;
     use super::*;
-    use crate::facts::GroupFacts;
+    use crate::report::GroupReport;
 
     fn halted_by(cause: HaltCause, message: &str) -> Finding {
         let log = format!(
             "2026 ERROR group 1 has halted on this node: {message} group=1 alarm=\"group_halted\" cause={:?}\n",
             cause.name()
         );
-        let case = Case::new(
+        let case = NodeFixture::new(
             &log,
             &[
                 "althing_group_halted{group=\"1\"} 1",
                 "althing_group_halted{group=\"2\"} 0",
             ],
         );
-        let findings = halted(&case.patient());
+        let findings = halted(&case.snapshot());
         assert_eq!(findings.len(), 1);
         findings.into_iter().next().unwrap()
     }
 
     #[test]
     fn block_time_is_reported_when_it_is_ahead_of_the_clock() {
-        let case = Case::new("", &["althing_block_timestamp_seconds{group=\"1\"} 29800"]);
-        let at = |second| block_time_ahead(&case.patient(), jiff::Timestamp::from_second(second).unwrap());
+        let case = NodeFixture::new("", &["althing_block_timestamp_seconds{group=\"1\"} 29800"]);
+        let at = |second| block_time_ahead(&case.snapshot(), jiff::Timestamp::from_second(second).unwrap());
         assert_eq!(at(29_790), []);
         assert!(at(1_000)[0].what.contains("28800 s ahead"));
     }
@@ -251,14 +253,14 @@ mod tests {
     fn a_recovery_that_is_not_followed_is_told_with_its_reason() {
         let log = "2026 ERROR group 1 does not follow the recovery in group.1.recovery: seats of weight 1 signed it, 2 are needed; \
                    the group goes on as it is alarm=\"recovery_refused\" group=1\n";
-        let case = Case::new(
+        let case = NodeFixture::new(
             log,
             &[
                 "althing_recovery_refused{group=\"1\"} 1",
                 "althing_recovery_refused{group=\"2\"} 0",
             ],
         );
-        let findings = recovery_refused(&case.patient());
+        let findings = recovery_refused(&case.snapshot());
         assert_eq!(findings.len(), 1);
         assert!(findings[0].why.contains("2 are needed"), "{}", findings[0]);
         assert!(findings[0].advice.contains("data/group1"), "{}", findings[0]);
@@ -266,26 +268,26 @@ mod tests {
 
     #[test]
     fn clock_skew_is_reported_once_with_its_effect() {
-        let told = |of_1: &str, of_2: &str| {
+        let cause = |of_1: &str, of_2: &str| {
             let samples = [
                 format!("althing_clock_offset_milliseconds{{group=\"1\"}} {of_1}"),
                 format!("althing_clock_offset_milliseconds{{group=\"2\"}} {of_2}"),
             ];
-            let case = Case::new("", &[&samples[0], &samples[1]]);
-            clock_off("node-0", &case.patient().metrics).map(|finding| finding.why)
+            let case = NodeFixture::new("", &[&samples[0], &samples[1]]);
+            clock_skew("node-0", &case.snapshot().metrics).map(|finding| finding.why)
         };
-        let behind = told("299800", "300100").unwrap();
+        let behind = cause("299800", "300100").unwrap();
         assert!(
             behind.contains("300 s behind") && behind.contains("group 2"),
             "{behind}"
         );
-        let ahead = told("-300000", "4").unwrap();
+        let ahead = cause("-300000", "4").unwrap();
         assert!(ahead.contains("300 s ahead of") && ahead.contains("refuse"), "{ahead}");
-        assert_eq!(told("5000", "-5000"), None);
+        assert_eq!(cause("5000", "-5000"), None);
     }
 
-    fn group(sealers: usize, live_sealers: usize) -> Facts {
-        let group = GroupFacts {
+    fn group(sealers: usize, live_sealers: usize) -> MachineReport {
+        let group = GroupReport {
             namespace: "trade".into(),
             id: 1,
             name: "group-1".into(),
@@ -296,7 +298,7 @@ mod tests {
             height: Some(1),
             endpoint: None,
         };
-        Facts {
+        MachineReport {
             nodes: Vec::new(),
             groups: vec![group],
         }

@@ -3,7 +3,7 @@
 use althing_operator::edge::local::LocalView;
 use althing_operator::status::{ConditionType, Reason};
 
-use super::Finding;
+use super::finding::Finding;
 
 pub(super) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
     let mut findings = vec![];

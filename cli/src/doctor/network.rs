@@ -1,17 +1,20 @@
 //! Which peers were refused, and why.
 
-use super::{Finding, Patient, log};
+use super::finding::Finding;
+use super::log;
+use super::snapshot::NodeSnapshot;
 use crate::metrics::{Sample, named};
 
 const LAST_LINES: usize = 3;
 
-pub(super) fn examine(patient: &Patient<'_>) -> Vec<Finding> {
-    let search =
-        |fields: &[(&str, &str)]| log::last_lines_with(&patient.node.folder, &patient.node.output, fields, LAST_LINES);
-    let mut findings = refusals(patient.name(), &patient.metrics, search);
-    if patient.node.pid.is_some() && patient.facts.peers == Some(0) && !patient.facts.groups.is_empty() {
+pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let search = |fields: &[(&str, &str)]| {
+        log::last_lines_with(&snapshot.node.folder, &snapshot.node.output, fields, LAST_LINES)
+    };
+    let mut findings = refusals(snapshot.name(), &snapshot.metrics, search);
+    if snapshot.node.pid.is_some() && snapshot.report.peers == Some(0) && !snapshot.report.groups.is_empty() {
         findings.push(Finding::problem(
-            patient.name(),
+            snapshot.name(),
             "is connected to nobody",
             "none of the peers in its nodes.json answers, or they refuse it",
             "look at the other nodes' findings; for nodes elsewhere check their address in the manifest and that their p2p port is reachable",
@@ -132,7 +135,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
 
 #[cfg(test)]
 mod tests {
-    use super::super::testing::Case;
+    use super::super::testing::NodeFixture;
     use super::*;
 
     #[test]
@@ -142,8 +145,8 @@ mod tests {
             "althing_network_refused_total{reason=\"expired\"} 3",
             "althing_network_refused_total{reason=\"limit\"} 0",
         ];
-        let case = Case::new(log, &metrics);
-        let [finding] = &examine(&case.patient())[..] else {
+        let case = NodeFixture::new(log, &metrics);
+        let [finding] = &examine(&case.snapshot())[..] else {
             panic!("one reason was counted");
         };
         assert_eq!(finding.what, "refused peers 3 times since its start (expired)");

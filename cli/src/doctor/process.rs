@@ -4,28 +4,30 @@ use althing_operator::edge::local::listener_on;
 use althing_operator::plan::ProcessState;
 use serde_json::{Value, json};
 
-use super::{Finding, Patient, log};
+use super::finding::Finding;
+use super::log;
+use super::snapshot::NodeSnapshot;
 use crate::metrics::HALTED;
 use crate::rpc::NodeClient;
 
 const LAST_LINES: usize = 8;
 
-pub(super) async fn examine(patient: &Patient<'_>, client: &NodeClient) -> Vec<Finding> {
-    match patient.node.pid {
-        None => dead(patient),
+pub(super) async fn examine(snapshot: &NodeSnapshot<'_>, client: &NodeClient) -> Vec<Finding> {
+    match snapshot.node.pid {
+        None => examine_stopped(snapshot),
         // Of a halted group there is a finding of its own, with what the log says.
-        Some(_) if patient.samples(HALTED).any(|sample| sample.value > 0.0) => Vec::new(),
-        Some(pid) if patient.facts.state != ProcessState::Ready => vec![not_ready(patient, client, pid).await],
-        Some(_) => refuses_clients(patient, client).await.into_iter().collect(),
+        Some(_) if snapshot.samples(HALTED).any(|sample| sample.value > 0.0) => Vec::new(),
+        Some(pid) if snapshot.report.state != ProcessState::Ready => vec![not_ready(snapshot, client, pid).await],
+        Some(_) => refuses_clients(snapshot, client).await.into_iter().collect(),
     }
 }
 
 /// Readiness is asked at the metrics port, and says nothing about the port of clients.
-async fn refuses_clients(patient: &Patient<'_>, client: &NodeClient) -> Option<Finding> {
+async fn refuses_clients(snapshot: &NodeSnapshot<'_>, client: &NodeClient) -> Option<Finding> {
     let error = client.call::<Value>("/", "getClientVersion", json!([])).await.err()?;
-    let port = patient.node.process.ports.rpc;
+    let port = snapshot.node.process.ports.rpc;
     Some(Finding::problem(
-        format!("{}, rpc port {port}", patient.name()),
+        format!("{}, rpc port {port}", snapshot.name()),
         "does not answer clients of this machine",
         format!("{error:#}"),
         format!(
@@ -34,19 +36,19 @@ async fn refuses_clients(patient: &Patient<'_>, client: &NodeClient) -> Option<F
     ))
 }
 
-fn dead(patient: &Patient<'_>) -> Vec<Finding> {
-    let node = patient.node;
+fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
+    let node = snapshot.node;
     let mut findings = Vec::new();
     let ports = node.process.ports;
     for (purpose, port) in [("p2p", ports.p2p), ("rpc", ports.rpc), ("metrics", ports.metrics)] {
         if let Some(holder) = listener_on(port) {
             findings.push(Finding::problem(
-                format!("{}, {purpose} port {port}", patient.name()),
+                format!("{}, {purpose} port {port}", snapshot.name()),
                 "the port is taken",
                 format!("{holder} listens on it"),
                 format!(
                     "stop that process, or set spec.{purpose}.port of Node {} to a free port; then althing up",
-                    patient.name()
+                    snapshot.name()
                 ),
             ));
         }
@@ -62,7 +64,7 @@ fn dead(patient: &Patient<'_>) -> Vec<Finding> {
     // A full or read-only disk has its own finding, from `disk`.
     let advice = "remove the cause the log names, then run althing up again; keys and data are kept";
     findings.push(Finding::problem(
-        patient.name(),
+        snapshot.name(),
         "the process is not running",
         why,
         advice,
@@ -70,10 +72,10 @@ fn dead(patient: &Patient<'_>) -> Vec<Finding> {
     findings
 }
 
-async fn not_ready(patient: &Patient<'_>, client: &NodeClient, pid: u32) -> Finding {
+async fn not_ready(snapshot: &NodeSnapshot<'_>, client: &NodeClient, pid: u32) -> Finding {
     match client.readiness().await {
         Ok((_, text)) => Finding::problem(
-            patient.name(),
+            snapshot.name(),
             "runs, but is not in sync and connected",
             match text.trim() {
                 "" => "its /readyz gives no reason".to_owned(),
@@ -82,7 +84,7 @@ async fn not_ready(patient: &Patient<'_>, client: &NodeClient, pid: u32) -> Find
             "see the findings about its groups; if there are none, wait while it catches up",
         ),
         Err(error) => Finding::problem(
-            patient.name(),
+            snapshot.name(),
             format!("process {pid} runs, but does not answer"),
             format!("{error:#}"),
             format!("it may still be opening its data; if it stays so, stop it (kill {pid}) and run althing up again"),

@@ -1,7 +1,8 @@
 //! Findings about a node whose folder cannot be read, such as one in a pod.
 
+use super::finding::Finding;
 use super::log::has_fields;
-use super::{Finding, group, network};
+use super::{group, network};
 use crate::metrics::{Sample, named};
 
 /// The free part of a volume below which `AlthingDiskFilling` fires.
@@ -15,7 +16,7 @@ pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding>
         line.unwrap_or_default().replace(char::is_control, " ")
     };
     let mut findings = network::refusals(node, metrics, last_line);
-    findings.extend(group::clock_off(node, metrics));
+    findings.extend(group::clock_skew(node, metrics));
     findings.extend(volume_filling(node, metrics));
     findings
 }

@@ -6,38 +6,38 @@ use std::path::Path;
 use althing_operator::edge::local::{Layout, LocalNode};
 use althing_operator::plan::ProcessState;
 
-use super::Patient;
-use crate::facts::NodeFacts;
+use super::snapshot::NodeSnapshot;
 use crate::metrics::{Sample, sample};
+use crate::report::NodeReport;
 
 /// A node whose log and metrics are these.
-pub(super) struct Case {
+pub(super) struct NodeFixture {
     folder: tempfile::TempDir,
     node: LocalNode,
-    facts: NodeFacts,
+    report: NodeReport,
     layout: Layout,
     metrics: Vec<Sample>,
 }
 
-impl Case {
+impl NodeFixture {
     pub(super) fn new(log: &str, metrics: &[&str]) -> Self {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("log")).unwrap();
         fs::write(folder.path().join("log/althing-node.log"), log).unwrap();
         Self {
             node: node(folder.path()),
-            facts: facts(),
+            report: report(),
             layout: Layout::new(folder.path()),
             metrics: metrics.iter().filter_map(|line| sample(line)).collect(),
             folder,
         }
     }
 
-    pub(super) fn patient(&self) -> Patient<'_> {
+    pub(super) fn snapshot(&self) -> NodeSnapshot<'_> {
         assert!(self.folder.path().exists());
-        Patient {
+        NodeSnapshot {
             node: &self.node,
-            facts: &self.facts,
+            report: &self.report,
             layout: &self.layout,
             metrics: self.metrics.clone(),
         }
@@ -59,8 +59,8 @@ fn node(folder: &Path) -> LocalNode {
     }
 }
 
-fn facts() -> NodeFacts {
-    NodeFacts {
+fn report() -> NodeReport {
+    NodeReport {
         namespace: "trade".into(),
         name: "node-0".into(),
         agency: "agency-a".into(),

@@ -1,12 +1,12 @@
 //! Members of a group that the manifests do not name.
 
-use super::Finding;
-use crate::facts::{Facts, GroupFacts};
+use super::finding::Finding;
+use crate::report::{GroupReport, MachineReport};
 
 /// Nodes that run the group without a manifest, and nodes that its chain lists and that do not run it.
-pub(super) fn examine(facts: &Facts, group: &GroupFacts) -> Vec<Finding> {
+pub(super) fn examine(report: &MachineReport, group: &GroupReport) -> Vec<Finding> {
     let id = group.id;
-    let members = || facts.members(&group.namespace, id);
+    let members = || report.members(&group.namespace, id);
     let unnamed = members().filter(|(_, member)| !member.declared && member.role != "free");
     let unnamed: Vec<&str> = unnamed.map(|(node, _)| node.name.as_str()).collect();
     let runs = (!unnamed.is_empty()).then(|| {
@@ -22,7 +22,7 @@ pub(super) fn examine(facts: &Facts, group: &GroupFacts) -> Vec<Finding> {
             },
         )
     });
-    let nodes = facts
+    let nodes = report
         .nodes
         .iter()
         .filter(|node| node.namespace == group.namespace && node.pid.is_some());

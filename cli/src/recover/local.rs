@@ -5,46 +5,53 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use clap::Args;
 
-use super::{Health, Place, Recover, Survivor};
-use crate::vote::{Here, known};
-use crate::{Common, chain, facts, state};
+use super::{GroupHealth, RecoverArgs, RecoveryBackend, Survivor};
+use crate::args::GlobalArgs;
+use crate::vote::{LocalBackend, read_index};
+use crate::{chain, report, state};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     #[command(flatten)]
-    recover: Recover,
+    recover: RecoverArgs,
     /// The namespace [default: the only one]
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
 }
 
-pub(crate) async fn run(common: &Common, options: &Options) -> anyhow::Result<bool> {
-    let local = LocalView::new(&state::directory(common)?);
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let local = LocalView::new(&state::directory(global)?);
     let namespace = state::namespace(&local, options.namespace.as_deref())?;
-    let known = known(&local, &namespace)?;
-    super::run(&Here { local, namespace }, known, &options.recover, common.output).await
+    let index = read_index(&local, &namespace)?;
+    super::run(
+        &LocalBackend { local, namespace },
+        index,
+        &options.recover,
+        global.output,
+    )
+    .await
 }
 
-impl Place for Here {
+impl RecoveryBackend for LocalBackend {
     const DIAGNOSIS: &'static str = "althing doctor";
 
-    async fn newest(&self, group: &GroupName, _is_forced: bool) -> anyhow::Result<Option<Survivor>> {
-        chain::newest(&self.local, &self.namespace, group).await
+    async fn newest_survivor(&self, group: &GroupName, _is_forced: bool) -> anyhow::Result<Option<Survivor>> {
+        chain::newest_survivor(&self.local, &self.namespace, group).await
     }
 
-    async fn health(&self, id: u32) -> anyhow::Result<Health> {
-        let (facts, namespace) = (facts::gather(&self.local).await?, self.namespace.as_str());
-        let mut groups = facts
+    async fn health(&self, id: u32) -> anyhow::Result<GroupHealth> {
+        let (report, namespace) = (report::fetch(&self.local).await?, self.namespace.as_str());
+        let mut groups = report
             .groups
             .iter()
             .filter(|group| group.namespace == namespace && group.id == id);
-        let unable = facts.nodes.iter().filter(|node| {
+        let non_voters = report.nodes.iter().filter(|node| {
             node.namespace == namespace && !node.groups.iter().any(|member| member.group == id && member.can_vote())
         });
-        Ok(Health {
+        Ok(GroupHealth {
             has_quorum: groups
-                .any(|group| group.live_sealers >= althing_types::quorum(group.sealers) && !facts.stands_still(group)),
-            unable: unable
+                .any(|group| group.live_sealers >= althing_types::quorum(group.sealers) && !report.stands_still(group)),
+            non_voters: non_voters
                 .map(|node| NodeName::new(node.name.as_str()))
                 .collect::<Result<_, _>>()?,
         })

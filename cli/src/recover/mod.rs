@@ -21,14 +21,14 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::output::{self, Format};
-use crate::vote::{self, Known};
+use crate::vote::{self, NamespaceIndex};
 
 /// Bytes a file with a document may have: its text is at most so much longer than its bytes.
 const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 
 /// The options of the command.
 #[derive(Debug, Args)]
-pub struct Recover {
+pub struct RecoverArgs {
     /// The Group that lost its quorum
     group: String,
     /// The sealers after the recovery: a comma-separated list of Node names or nodeIDs
@@ -58,104 +58,122 @@ pub type Survivor = (NodeName, ChainView, B256);
 
 /// The health of a group, as own nodes report it.
 #[derive(Debug)]
-pub struct Health {
+pub struct GroupHealth {
     /// Whether a quorum of its sealers lives, and it does not stand still.
     pub has_quorum: bool,
     /// Own nodes that cannot vote in it.
-    pub unable: BTreeSet<NodeName>,
+    pub non_voters: BTreeSet<NodeName>,
 }
 
 /// This machine, or a namespace of a cluster.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
-pub trait Place: vote::Place {
+pub trait RecoveryBackend: vote::VoteBackend {
     /// The command that explains why a node cannot vote.
     const DIAGNOSIS: &'static str;
 
     /// The own node with the most blocks of a group; none when no node answers. Unless `is_forced`, a silent member may be an error.
-    async fn newest(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>>;
+    async fn newest_survivor(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>>;
 
     /// Asks the own nodes about a group.
-    async fn health(&self, group: u32) -> anyhow::Result<Health>;
+    async fn health(&self, group: u32) -> anyhow::Result<GroupHealth>;
 
     /// Reads the governance key of an own agency.
     async fn signing_key(&self, agency: &AgencyName) -> anyhow::Result<PrivateKey>;
 }
 
 /// The group as it is known here.
-struct Scene {
-    known: Known,
+struct RecoveryContext {
+    index: NamespaceIndex,
     group: GroupName,
     genesis: GenesisDocument,
-    teller: Survivor,
+    survivor: Survivor,
 }
 
 /// Makes, signs or checks a recovery, and shows it with what it lacks.
-pub async fn run(place: &impl Place, known: Known, options: &Recover, format: Format) -> anyhow::Result<bool> {
-    let scene = Scene::look(place, known, options).await?;
+pub async fn run(
+    backend: &impl RecoveryBackend,
+    index: NamespaceIndex,
+    options: &RecoverArgs,
+    format: Format,
+) -> anyhow::Result<bool> {
+    let scene = RecoveryContext::fetch(backend, index, options).await?;
     let mut document = match options.documents.is_empty() {
-        true => scene.make(options)?,
-        false => put_together(&options.documents, scene.genesis.genesis.cryptography)?,
+        true => scene.create(options)?,
+        false => merge(&options.documents, scene.genesis.genesis.cryptography)?,
     };
     scene.check(&document)?;
     // A document that is only read and weighed commits nobody.
     if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
-        check_need(place, &scene.known, &document).await?;
+        check_preconditions(backend, &scene.index, &document).await?;
     }
     for agency in &options.agencies {
-        scene.sign(place, agency, &mut document).await?;
+        scene.sign(backend, agency, &mut document).await?;
     }
-    let (_, view, _) = &scene.teller;
+    let (_, view, _) = &scene.survivor;
     let cryptography = scene.genesis.genesis.cryptography;
-    Weighed::of(&document, &view.governance, cryptography)?.show(format)?;
+    RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
     Ok(true)
 }
 
 /// Refuses a recovery of a group that is well, and one whose sealers cannot make a block.
-async fn check_need<P: Place>(place: &P, known: &Known, document: &Recovery) -> anyhow::Result<()> {
+async fn check_preconditions<P: RecoveryBackend>(
+    backend: &P,
+    index: &NamespaceIndex,
+    document: &Recovery,
+) -> anyhow::Result<()> {
     let id = document.group.get();
-    let health = place.health(id).await?;
+    let health = backend.health(id).await?;
     ensure!(
         !health.has_quorum,
         "group {id} needs no recovery: a quorum of its sealers lives. Change its sealers by vote (docs/operations/changes.md); \
          if it stands still all the same, add --force"
     );
     let named = &document.sealers;
-    let is_named = |node: &&NodeName| known.nodes.get(*node).is_some_and(|id| named.contains(id));
-    let unable: Vec<&str> = health.unable.iter().filter(is_named).map(NodeName::as_str).collect();
+    let is_named = |node: &&NodeName| index.nodes.get(*node).is_some_and(|id| named.contains(id));
+    let non_voters: Vec<&str> = health
+        .non_voters
+        .iter()
+        .filter(is_named)
+        .map(NodeName::as_str)
+        .collect();
     ensure!(
-        named.len().saturating_sub(unable.len()) >= document.sealers.quorum(),
+        named.len().saturating_sub(non_voters.len()) >= document.sealers.quorum(),
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} says why). A node that has lost its votes \
          abstains after a recovery too: leave it out, and vote it in afterwards. If it will vote by then, add --force",
         document.sealers.quorum(),
         named.len(),
-        unable.join(", "),
+        non_voters.join(", "),
         P::DIAGNOSIS
     );
     Ok(())
 }
 
-impl Scene {
-    async fn look(place: &impl Place, known: Known, options: &Recover) -> anyhow::Result<Self> {
+impl RecoveryContext {
+    async fn fetch(
+        backend: &impl RecoveryBackend,
+        index: NamespaceIndex,
+        options: &RecoverArgs,
+    ) -> anyhow::Result<Self> {
         let group = GroupName::new(options.group.clone())?;
-        let teller = place.newest(&group, options.force).await?;
-        let teller = teller.with_context(|| {
+        let survivor = backend.newest_survivor(&group, options.force).await?;
+        let survivor = survivor.with_context(|| {
             format!(
                 "no running node of {} answers for group {group}; {}",
-                known.namespace, known.remedy
+                index.namespace, index.remedy
             )
         })?;
-        let genesis = GenesisDocument::of(place.genesis(&group).await?).ok();
+        let genesis = GenesisDocument::of(backend.genesis(&group).await?).ok();
         let genesis = genesis.with_context(|| format!("the recorded genesis of group {group} is not valid"))?;
         Ok(Self {
-            known,
+            index,
             group,
             genesis,
-            teller,
+            survivor,
         })
     }
 
     /// A document about the newest block that survived here.
-    fn make(&self, options: &Recover) -> anyhow::Result<Recovery> {
+    fn create(&self, options: &RecoverArgs) -> anyhow::Result<Recovery> {
         let named: Vec<NodeId> = options
             .sealers
             .iter()
@@ -163,7 +181,7 @@ impl Scene {
             .collect::<anyhow::Result<_>>()?;
         let sealers = SealerSet::new(named.clone());
         ensure!(sealers.len() == named.len(), "--sealers names a node twice");
-        let (_, view, block) = &self.teller;
+        let (_, view, block) = &self.survivor;
         Ok(Recovery {
             genesis: self.genesis.hash,
             group: self.genesis.genesis.group_id,
@@ -176,16 +194,16 @@ impl Scene {
     }
 
     fn node(&self, text: &str) -> anyhow::Result<NodeId> {
-        let own = NodeName::new(text).ok().and_then(|name| self.known.nodes.get(&name));
+        let own = NodeName::new(text).ok().and_then(|name| self.index.nodes.get(&name));
         match (own, text.parse()) {
             (Some(id), _) => Ok(*id),
             (None, Ok(id)) => Ok(id),
             (None, Err(_)) => {
-                let known: Vec<_> = self.known.nodes.keys().map(NodeName::as_str).collect();
+                let index: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
                 bail!(
                     "--sealers {text}: no Node of {} and no nodeID of 128 hex digits; the Nodes here are {}",
-                    self.known.namespace,
-                    known.join(", ")
+                    self.index.namespace,
+                    index.join(", ")
                 )
             }
         }
@@ -193,10 +211,10 @@ impl Scene {
 
     /// Everything but the signatures' weight, against the newest block here.
     fn check(&self, document: &Recovery) -> anyhow::Result<()> {
-        let (node, view, block) = &self.teller;
-        let everybody: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
+        let (node, view, block) = &self.survivor;
+        let all_seats: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
         let newest = (view.now.height, *block);
-        let checked = view.governance.check_recovery(document, newest, &everybody);
+        let checked = view.governance.check_recovery(document, newest, &all_seats);
         checked.with_context(|| {
             format!(
                 "Node {node}, which has the most blocks here, cannot follow this document for group {}",
@@ -205,18 +223,21 @@ impl Scene {
         })
     }
 
-    async fn sign(&self, place: &impl Place, name: &str, document: &mut Recovery) -> anyhow::Result<()> {
-        let voices = &self.known.own;
-        let agency = voices.iter().find(|voice| voice.as_str() == name).with_context(|| {
-            let known: Vec<_> = voices.iter().map(AgencyName::as_str).collect();
-            format!(
-                "--as {name}: no governance key of it is in {}; there are {}",
-                self.known.namespace,
-                known.join(", ")
-            )
-        })?;
-        let key = place.signing_key(agency).await?;
-        let seats = self.teller.1.governance.seats();
+    async fn sign(&self, backend: &impl RecoveryBackend, name: &str, document: &mut Recovery) -> anyhow::Result<()> {
+        let agencies = &self.index.own;
+        let agency = agencies
+            .iter()
+            .find(|agency| agency.as_str() == name)
+            .with_context(|| {
+                let index: Vec<_> = agencies.iter().map(AgencyName::as_str).collect();
+                format!(
+                    "--as {name}: no governance key of it is in {}; there are {}",
+                    self.index.namespace,
+                    index.join(", ")
+                )
+            })?;
+        let key = backend.signing_key(agency).await?;
+        let seats = self.survivor.1.governance.seats();
         let is_seat = key
             .public()
             .account()
@@ -229,7 +250,7 @@ impl Scene {
 /// A document and how much of the committee stands behind it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Weighed {
+struct RecoveryReport {
     digest: B256,
     group: u32,
     height: u64,
@@ -245,7 +266,7 @@ struct Weighed {
     document: String,
 }
 
-impl Weighed {
+impl RecoveryReport {
     fn of(document: &Recovery, governance: &Governance, cryptography: Cryptography) -> anyhow::Result<Self> {
         Ok(Self {
             digest: recovery::digest(document, cryptography),
@@ -261,7 +282,7 @@ impl Weighed {
     }
 
     /// Describes the document and the signatures that it still needs.
-    fn sentence(&self) -> String {
+    fn summary(&self) -> String {
         let lacks = match self.needed.saturating_sub(self.signed) {
             0 => "enough: it counts as soon as the nodes have it, in spec.recovery of the Group of every agency"
                 .to_owned(),
@@ -292,7 +313,7 @@ impl Weighed {
             Format::Json => output::json(self),
             Format::Table => {
                 output::text(&self.document)?;
-                output::line_to_stderr(&self.sentence());
+                output::line_to_stderr(&self.summary());
                 Ok(())
             }
         }
@@ -300,26 +321,26 @@ impl Weighed {
 }
 
 /// One document with the signatures of all of them.
-fn put_together(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recovery> {
+fn merge(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recovery> {
     let digest = |recovery: &Recovery| recovery::digest(recovery, cryptography);
-    let mut whole: Option<Recovery> = None;
+    let mut merged: Option<Recovery> = None;
     for file in files {
         let found = read(file)?;
-        match &mut whole {
-            None => whole = Some(found),
-            Some(whole) => {
+        match &mut merged {
+            None => merged = Some(found),
+            Some(merged) => {
                 ensure!(
-                    digest(whole) == digest(&found),
+                    digest(merged) == digest(&found),
                     "{}: it is recovery {}, the first file is {}; only signatures under one document are put together",
                     file.display(),
                     digest(&found),
-                    digest(whole)
+                    digest(merged)
                 );
-                whole.add_signatures(found.signatures);
+                merged.add_signatures(found.signatures);
             }
         }
     }
-    whole.context("no document was given")
+    merged.context("no document was given")
 }
 
 fn read(file: &Path) -> anyhow::Result<Recovery> {
@@ -340,7 +361,7 @@ mod tests {
 
     use super::*;
 
-    fn weighed() -> Weighed {
+    fn report() -> RecoveryReport {
         let group = GroupId::try_from(1).unwrap();
         let sealers = SealerSet::new((1..=4).map(|number| NodeId::new([number; 64])).collect());
         let plain = Genesis::with_defaults(20_260, group, sealers).unwrap();
@@ -365,13 +386,13 @@ mod tests {
             signatures: vec![],
         };
         let governance = Governance::new(&genesis, B256::repeat_byte(9));
-        Weighed::of(&document, &governance, genesis.cryptography).unwrap()
+        RecoveryReport::of(&document, &governance, genesis.cryptography).unwrap()
     }
 
     #[test]
     fn a_recovery_as_json_is_its_text_with_what_it_weighs() {
-        let weighed = weighed();
-        let shown = serde_json::to_value(&weighed).unwrap();
+        let report = report();
+        let shown = serde_json::to_value(&report).unwrap();
         let text = shown["document"].as_str().unwrap();
         let read = parse_recovery("document", text).unwrap();
         assert_eq!(
@@ -388,14 +409,17 @@ mod tests {
 
     #[test]
     fn a_recovery_that_too_few_signed_says_what_is_missing() {
-        let mut weighed = weighed();
-        let said = weighed.sentence();
+        let mut report = report();
+        let summary = report.summary();
         assert!(
-            said.contains("signed with weight 0 of 3 needed, weight 3 is missing"),
-            "{said}"
+            summary.contains("signed with weight 0 of 3 needed, weight 3 is missing"),
+            "{summary}"
         );
-        weighed.signed = 4;
-        let said = weighed.sentence();
-        assert!(said.contains("signed with weight 4 of 3 needed, enough"), "{said}");
+        report.signed = 4;
+        let summary = report.summary();
+        assert!(
+            summary.contains("signed with weight 4 of 3 needed, enough"),
+            "{summary}"
+        );
     }
 }

@@ -17,7 +17,7 @@ use crate::chain;
 use crate::progress::Progress;
 
 /// How long to wait before looking again while a node waits for its turn.
-const PAUSE: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Starts of one node in one run; more means that it does not stay up.
 const STARTS_MAX: u32 = 3;
 /// Rounds with steps: keys, certificates, genesis, files, processes, and one for every node that restarts in turn.
@@ -25,7 +25,7 @@ const ROUNDS_MAX: u32 = 1000;
 
 /// Descriptions of the work that remains when no further step is possible.
 #[derive(Debug, Default)]
-pub(super) struct Rest {
+pub(super) struct Remaining {
     /// Objects whose own manifest must change.
     pub(super) stalled: Vec<String>,
     /// Objects that wait for something that is not there yet.
@@ -46,7 +46,7 @@ pub(super) async fn converge(
     until_agreed: bool,
     timeout: Duration,
     progress: &mut Progress,
-) -> anyhow::Result<Rest> {
+) -> anyhow::Result<Remaining> {
     let view = LocalView::new(edge.layout().root());
     let mut starts = BTreeMap::new();
     let mut last_step = Instant::now();
@@ -55,26 +55,26 @@ pub(super) async fn converge(
     loop {
         let mut plans = Vec::new();
         for namespace in manifests.namespaces.values() {
-            let heard = LocalReports {
-                chains: chain::hear(&view, &namespace.namespace).await?,
-                tls: chain::shown(&view, &namespace.namespace).await?,
+            let reports = LocalReports {
+                chains: chain::fetch_chains(&view, &namespace.namespace).await?,
+                tls: chain::fetch_certificates(&view, &namespace.namespace).await?,
             };
-            edge.set_reports(&namespace.namespace, heard);
-            let mut restless = None;
-            let mut small = BTreeMap::new();
+            edge.set_reports(&namespace.namespace, reports);
+            let mut crashing = None;
+            let mut counts = BTreeMap::new();
             let round = edge::round(edge, manifests, namespace, Timestamp::now(), |step| {
                 match CountedStep::of(step) {
-                    Some(kind) => *small.entry(kind).or_insert(0_u32) += 1,
+                    Some(kind) => *counts.entry(kind).or_insert(0_u32) += 1,
                     None => progress.done(&step.to_string()),
                 }
                 progress.step(&step.to_string());
-                restless = count_start(&mut starts, step).or_else(|| restless.take());
+                crashing = count_start(&mut starts, step).or_else(|| crashing.take());
             });
-            for (kind, count) in small {
+            for (kind, count) in counts {
                 progress.done(&format!("{count} {}", kind.label()));
             }
             let plan = round?;
-            if let Some(node) = restless {
+            if let Some(node) = crashing {
                 bail!("{node} was started {STARTS_MAX} times and does not stay up; althing doctor says why");
             }
             plans.push(plan);
@@ -89,17 +89,17 @@ pub(super) async fn converge(
             continue;
         }
         let unsent = vote(&view, &plans, &mut voted, progress).await;
-        let under_way = match until_agreed {
-            true => [under_way(&plans), held(&plans), rollovers(&plans)].concat(),
+        let in_progress = match until_agreed {
+            true => [in_progress(&plans), held_leases(&plans), rollovers(&plans)].concat(),
             false => vec![],
         };
-        let waits: Vec<String> = blocked.into_iter().chain(unsent).chain(under_way).collect();
+        let waits: Vec<String> = blocked.into_iter().chain(unsent).chain(in_progress).collect();
         if waits.is_empty() {
-            return Ok(Rest {
+            return Ok(Remaining {
                 stalled: objects(&plans, ConditionType::Stalled, ConditionStatus::True),
                 waiting: objects(&plans, ConditionType::Reconciling, ConditionStatus::True),
                 undecided: objects(&plans, ConditionType::InSync, ConditionStatus::False),
-                leases: held(&plans),
+                leases: held_leases(&plans),
                 rollovers: rollovers(&plans),
             });
         }
@@ -111,7 +111,7 @@ pub(super) async fn converge(
             );
         }
         progress.waiting(&waits.join("; "));
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -131,7 +131,7 @@ async fn vote(
         }
         waits.extend(plan.acts.iter().map(ToString::to_string));
         // A failed submission is retried; its error is reported on timeout.
-        if let Err(error) = chain::bring(view, &plan.namespace, &plan.acts).await {
+        if let Err(error) = chain::submit(view, &plan.namespace, &plan.acts).await {
             waits.push(format!("{error:#}"));
         }
     }
@@ -151,7 +151,7 @@ fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
 }
 
 /// The changes that take their steps, and the groups of which no node has said yet what holds.
-fn under_way(plans: &[NamespacePlan]) -> Vec<String> {
+fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     let groups = plans.iter().flat_map(|plan| &plan.statuses);
     groups
         .flat_map(|status| {
@@ -175,7 +175,7 @@ fn under_way(plans: &[NamespacePlan]) -> Vec<String> {
 }
 
 /// The leases of own agencies: others wait until they are given back, which nobody does once this program has ended.
-fn held(plans: &[NamespacePlan]) -> Vec<String> {
+fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
     let leases = plans.iter().flat_map(|plan| &plan.leases);
     leases
         .map(|lease| format!("{} still has the lease of {}", lease.node, lease.group))

@@ -14,8 +14,9 @@ use clap::Args;
 
 pub(crate) use manifests::{files, read};
 
+use crate::args::GlobalArgs;
 use crate::progress::Progress;
-use crate::{Common, binary, facts, state, status};
+use crate::{binary, report, state, status};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -37,9 +38,9 @@ pub(crate) struct Options {
 }
 
 /// Applies, waits, shows; false when something needs a person.
-pub(crate) async fn run(common: &Common, options: &Options) -> anyhow::Result<bool> {
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let manifests = manifests::read(&options.file)?;
-    let mut settings = LocalSettings::new(state::directory(common)?, binary::find(options.node_binary.as_deref())?);
+    let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
     let view = LocalView::new(&settings.state);
     let timeout = Duration::from_secs(options.timeout);
@@ -50,23 +51,23 @@ pub(crate) async fn run(common: &Common, options: &Options) -> anyhow::Result<bo
     let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress).await;
     // Others may look and `down` may come while the groups are waited for.
     drop(edge);
-    let mut rest = converged.inspect_err(|_| progress.finish())?;
+    let mut remaining = converged.inspect_err(|_| progress.finish())?;
     let waited = wait::for_first_blocks(&view, timeout, &mut progress).await;
     waited.inspect_err(|_| progress.finish())?;
-    if declares_changes(&manifests) || !rest.leases.is_empty() || !rest.rollovers.is_empty() {
+    if declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty() {
         let mut edge = LocalEdge::open(settings)?;
         let agreed = converge::converge(&mut edge, &manifests, true, timeout, &mut progress).await;
-        rest = agreed.inspect_err(|_| progress.finish())?;
+        remaining = agreed.inspect_err(|_| progress.finish())?;
     }
-    for obstacle in rest.waiting.iter().chain(&rest.undecided) {
+    for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
         progress.done(&format!("waits: {obstacle}"));
     }
-    for obstacle in &rest.stalled {
+    for obstacle in &remaining.stalled {
         progress.done(&format!("needs you: {obstacle}"));
     }
     progress.finish();
-    status::show(common, &facts::gather(&view).await?)?;
-    Ok(rest.stalled.is_empty())
+    status::show(global, &report::fetch(&view).await?)?;
+    Ok(remaining.stalled.is_empty())
 }
 
 /// Whether anything is to hold on a chain that its genesis does not say.

@@ -7,18 +7,18 @@ use althing_operator::edge::local::LocalView;
 use althing_operator::name::{GroupName, Namespace};
 use anyhow::bail;
 
-use crate::facts::{self, Facts, GroupFacts};
 use crate::progress::Progress;
+use crate::report::{self, GroupReport, MachineReport};
 use crate::rpc::NodeClient;
 use crate::{first_block, status};
 
 /// How long to wait before looking again.
-const PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a transaction may take to become a block before another is sent: a pool forgets when its node restarts.
-const SEND_AGAIN: Duration = Duration::from_secs(10);
+const RESEND_AFTER: Duration = Duration::from_secs(10);
 /// How long a ready node may take to start a group whose files it has just been given. One that does not answer for it by then is not waited
 /// for: a person may have stopped the group there.
-const TAKE_UP: Duration = Duration::from_secs(5);
+const GROUP_START_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits until every node is ready and every group has its first blocks.
 pub(super) async fn for_first_blocks(
@@ -29,12 +29,16 @@ pub(super) async fn for_first_blocks(
     let started = Instant::now();
     let mut senders = BTreeMap::<_, Sender>::new();
     loop {
-        let mut facts = facts::gather(view).await?;
+        let mut report = report::fetch(view).await?;
         // A group that no manifest declares is not waited for, and is sent nothing.
-        facts.groups.retain(|group| group.declared);
-        let (outside, inside): (Vec<_>, _) = facts.groups.iter().cloned().partition(|group| facts.is_outside(group));
-        facts.groups = inside;
-        for group in &facts.groups {
+        report.groups.retain(|group| group.declared);
+        let (outside, inside): (Vec<_>, _) = report
+            .groups
+            .iter()
+            .cloned()
+            .partition(|group| report.is_outside(group));
+        report.groups = inside;
+        for group in &report.groups {
             let sender = senders.entry((group.namespace.clone(), group.id)).or_default();
             let Some(height) = sender.height_to_leave(group, Instant::now()) else {
                 continue;
@@ -48,18 +52,20 @@ pub(super) async fn for_first_blocks(
                 ));
             }
         }
-        let missing = missing(&facts);
+        let missing = missing(&report);
         if missing.is_empty() {
-            let mut members = facts.nodes.iter().flat_map(|node| &node.groups);
-            if members.all(|member| member.height.is_some() || member.role == "free") || started.elapsed() > TAKE_UP {
-                for GroupFacts { name, .. } in outside {
+            let mut members = report.nodes.iter().flat_map(|node| &node.groups);
+            if members.all(|member| member.height.is_some() || member.role == "free")
+                || started.elapsed() > GROUP_START_TIMEOUT
+            {
+                for GroupReport { name, .. } in outside {
                     progress.done(&format!(
                         "no node here is a member of {name}; to ask for the votes: althing bundle export --group {name}"
                     ));
                 }
                 return Ok(());
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             continue;
         }
         if started.elapsed() > timeout {
@@ -70,7 +76,7 @@ pub(super) async fn for_first_blocks(
             );
         }
         progress.waiting(&format!("waiting: {}", missing.join(", ")));
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -83,21 +89,21 @@ struct Sender {
 
 impl Sender {
     /// The height that only a transaction of ours makes the group leave.
-    fn height_to_leave(&self, group: &GroupFacts, now: Instant) -> Option<u64> {
+    fn height_to_leave(&self, group: &GroupReport, now: Instant) -> Option<u64> {
         let height = group.height.filter(|height| *height < first_block::HEIGHT)?;
         let is_under_way = self
             .last
-            .is_some_and(|(at, sent)| at == height && now.duration_since(sent) < SEND_AGAIN);
+            .is_some_and(|(at, sent)| at == height && now.duration_since(sent) < RESEND_AFTER);
         (has_quorum(group) && !is_under_way).then_some(height)
     }
 }
 
-fn has_quorum(group: &GroupFacts) -> bool {
+fn has_quorum(group: &GroupReport) -> bool {
     group.live_sealers >= althing_types::quorum(group.sealers)
 }
 
 /// Sends it through the first node of the group that takes it; a node that is not ready for it is asked again later.
-async fn send(view: &LocalView, group: &GroupFacts, height: u64) -> bool {
+async fn send(view: &LocalView, group: &GroupReport, height: u64) -> bool {
     let names = Namespace::new(&*group.namespace)
         .ok()
         .zip(GroupName::new(&*group.name).ok());
@@ -122,16 +128,16 @@ async fn send(view: &LocalView, group: &GroupFacts, height: u64) -> bool {
 }
 
 /// Describes the conditions that are not met yet.
-fn missing(facts: &Facts) -> Vec<String> {
-    let nodes = facts
+fn missing(report: &MachineReport) -> Vec<String> {
+    let nodes = report
         .nodes
         .iter()
         .filter(|node| node.state != althing_operator::plan::ProcessState::Ready);
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
-        _ => format!("{} is {}", node.name, status::word(node.state)),
+        _ => format!("{} is {}", node.name, status::state_label(node.state)),
     });
-    let groups = facts
+    let groups = report
         .groups
         .iter()
         .filter(|group| group.height.is_none_or(|height| height < first_block::HEIGHT));
@@ -152,8 +158,8 @@ fn missing(facts: &Facts) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn group(height: u64, live_sealers: usize) -> GroupFacts {
-        GroupFacts {
+    fn group(height: u64, live_sealers: usize) -> GroupReport {
+        GroupReport {
             namespace: "trade".into(),
             id: 1,
             name: "group-1".into(),
@@ -181,7 +187,7 @@ mod tests {
     fn sender_waits_for_quorum_and_resends_lost_transaction() {
         let now = Instant::now();
         let sender = Sender { last: Some((1, now)) };
-        assert_eq!(sender.height_to_leave(&group(1, 2), now + SEND_AGAIN), None);
-        assert_eq!(sender.height_to_leave(&group(1, 3), now + SEND_AGAIN), Some(1));
+        assert_eq!(sender.height_to_leave(&group(1, 2), now + RESEND_AFTER), None);
+        assert_eq!(sender.height_to_leave(&group(1, 3), now + RESEND_AFTER), Some(1));
     }
 }

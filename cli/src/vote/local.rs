@@ -11,11 +11,12 @@ use althing_types::Genesis;
 use anyhow::Context;
 use clap::Args;
 
-use super::{Decision, Known, Place, cast, show};
-use crate::{Common, chain, state, up};
+use super::{NamespaceIndex, VoteArgs, VoteBackend, cast, show};
+use crate::args::GlobalArgs;
+use crate::{chain, state, up};
 
 #[derive(Debug, Args)]
-pub(crate) struct Look {
+pub(crate) struct ApprovalsArgs {
     /// The namespace of the agencies [default: the only one]
     #[arg(short, long, value_name = "NAMESPACE")]
     namespace: Option<String>,
@@ -25,52 +26,52 @@ pub(crate) struct Look {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Vote {
+pub(crate) struct LocalVoteArgs {
     #[command(flatten)]
-    decision: Decision,
+    vote_args: VoteArgs,
     #[command(flatten)]
-    look: Look,
+    args: ApprovalsArgs,
 }
 
 /// `althing approvals`; false when no node answers.
-pub(crate) async fn approvals(common: &Common, look: &Look) -> anyhow::Result<bool> {
-    let (here, known) = Here::find(common, look)?;
-    show(&here, known, common.output).await
+pub(crate) async fn approvals(global: &GlobalArgs, args: &ApprovalsArgs) -> anyhow::Result<bool> {
+    let (backend, index) = LocalBackend::find(global, args)?;
+    show(&backend, index, global.output).await
 }
 
 /// `althing vote`.
-pub(crate) async fn vote(common: &Common, vote: &Vote) -> anyhow::Result<bool> {
-    let (here, known) = Here::find(common, &vote.look)?;
-    cast(&here, known, &vote.decision).await
+pub(crate) async fn vote(global: &GlobalArgs, vote: &LocalVoteArgs) -> anyhow::Result<bool> {
+    let (backend, index) = LocalBackend::find(global, &vote.args)?;
+    cast(&backend, index, &vote.vote_args).await
 }
 
 /// A namespace of this machine.
-pub(crate) struct Here {
+pub(crate) struct LocalBackend {
     pub local: LocalView,
     pub namespace: Namespace,
 }
 
-impl Here {
-    fn find(common: &Common, look: &Look) -> anyhow::Result<(Self, Known)> {
-        let local = LocalView::new(&state::directory(common)?);
-        let namespace = state::namespace(&local, look.namespace.as_deref())?;
-        let mut known = known(&local, &namespace)?;
-        if let Some(folder) = look.file.as_deref() {
+impl LocalBackend {
+    fn find(global: &GlobalArgs, args: &ApprovalsArgs) -> anyhow::Result<(Self, NamespaceIndex)> {
+        let local = LocalView::new(&state::directory(global)?);
+        let namespace = state::namespace(&local, args.namespace.as_deref())?;
+        let mut index = read_index(&local, &namespace)?;
+        if let Some(folder) = args.file.as_deref() {
             let groups = up::read(folder)?.namespaces.remove(&namespace).map(|it| it.groups);
             let declared = groups.into_iter().flatten();
-            known.agreed = declared
+            index.agreed = declared
                 .filter_map(|(name, group)| Some((name, group.spec.agreed?)))
                 .collect();
         }
-        Ok((Self { local, namespace }, known))
+        Ok((Self { local, namespace }, index))
     }
 }
 
 /// The nodes and accounts of a local namespace, without the changes that its manifests declare.
-pub(crate) fn known(local: &LocalView, namespace: &Namespace) -> anyhow::Result<Known> {
+pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Result<NamespaceIndex> {
     let nodes = local.nodes()?.into_iter().map(|node| node.process);
     let nodes = nodes.filter(|process| process.namespace == *namespace);
-    let mut known = Known {
+    let mut index = NamespaceIndex {
         nodes: nodes.map(|process| (process.node, process.node_id)).collect(),
         accounts: BTreeMap::new(),
         own: local.voters(namespace)?.into_iter().collect(),
@@ -82,24 +83,24 @@ pub(crate) fn known(local: &LocalView, namespace: &Namespace) -> anyhow::Result<
     // Partners have neither a process nor a key here.
     for status in local.statuses(namespace)? {
         match status.object {
-            ObjectRef::Agency(name) => known
+            ObjectRef::Agency(name) => index
                 .accounts
                 .extend(status.facts.governance_account.map(|it| (name, it))),
-            ObjectRef::Node(name) => known.nodes.extend(status.facts.node_id.map(|it| (name, it))),
+            ObjectRef::Node(name) => index.nodes.extend(status.facts.node_id.map(|it| (name, it))),
             ObjectRef::Consortium(_) | ObjectRef::Group(_) => {}
         }
     }
-    for agency in &known.own {
+    for agency in &index.own {
         if let Some(account) = local.governance_key(namespace, agency)?.public().account() {
-            known.accounts.insert(agency.clone(), account);
+            index.accounts.insert(agency.clone(), account);
         }
     }
-    Ok(known)
+    Ok(index)
 }
 
-impl Place for Here {
-    async fn hear(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
-        chain::hear(&self.local, &self.namespace).await
+impl VoteBackend for LocalBackend {
+    async fn fetch_chains(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>> {
+        chain::fetch_chains(&self.local, &self.namespace).await
     }
 
     async fn genesis(&self, group: &GroupName) -> anyhow::Result<Genesis> {
@@ -108,7 +109,7 @@ impl Place for Here {
         Ok(recorded.genesis)
     }
 
-    async fn bring(&self, act: &Act) -> anyhow::Result<()> {
-        chain::bring(&self.local, &self.namespace, std::slice::from_ref(act)).await
+    async fn submit(&self, act: &Act) -> anyhow::Result<()> {
+        chain::submit(&self.local, &self.namespace, std::slice::from_ref(act)).await
     }
 }

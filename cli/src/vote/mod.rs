@@ -1,9 +1,9 @@
 //! `approvals` and `vote`: what is asked, by whom, what it would do; and a person's answer, which goes to the chain.
 //!
-//! The same on this machine and of a cluster: a [`Place`] says what chains hold and brings the vote.
+//! The same on this machine and of a cluster: a [`VoteBackend`] says what chains hold and brings the vote.
 
+mod ballots;
 mod local;
-mod scene;
 mod table;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,14 +15,14 @@ use althing_types::{Address, Genesis, NodeId};
 use anyhow::Context;
 use clap::Args;
 
-pub(crate) use local::{Here, Look, Vote, approvals, known, vote};
+pub(crate) use local::{ApprovalsArgs, LocalBackend, LocalVoteArgs, approvals, read_index, vote};
 
 use crate::output::{self, Format};
-use scene::Scene;
+use ballots::NamespaceBallots;
 
 /// Arguments of `vote`.
 #[derive(Debug, Args)]
-pub struct Decision {
+pub struct VoteArgs {
     /// The id of the change, or a prefix of it, as listed by approvals
     change: String,
     /// The agency that votes [default: the only one that has a seat and has not voted]
@@ -35,7 +35,7 @@ pub struct Decision {
 
 /// The namespace's nodes, accounts and declared changes, without chain state.
 #[derive(Debug)]
-pub struct Known {
+pub struct NamespaceIndex {
     pub namespace: Namespace,
     pub nodes: BTreeMap<NodeName, NodeId>,
     /// Its Agencies' accounts.
@@ -52,46 +52,46 @@ pub struct Known {
 
 /// Where chains are asked and votes are brought.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
-pub trait Place {
+pub trait VoteBackend {
     /// Reads each group's chain state from the namespace's node with the highest block. Omits groups for which no node responds.
-    async fn hear(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>>;
+    async fn fetch_chains(&self) -> anyhow::Result<BTreeMap<GroupName, ChainView>>;
 
     /// The recorded genesis of a group.
     async fn genesis(&self, group: &GroupName) -> anyhow::Result<Genesis>;
 
     /// Signs with the governance key of its agency and brings it to a node. It is done when the chain shows it.
-    async fn bring(&self, act: &Act) -> anyhow::Result<()>;
+    async fn submit(&self, act: &Act) -> anyhow::Result<()>;
 }
 
 /// Shows what can be voted on; false when no node answers.
-pub async fn show(place: &impl Place, known: Known, format: Format) -> anyhow::Result<bool> {
-    let scene = Scene::look(place, known).await?;
-    let rows: Vec<_> = scene.rows().collect();
+pub async fn show(backend: &impl VoteBackend, index: NamespaceIndex, format: Format) -> anyhow::Result<bool> {
+    let all = NamespaceBallots::fetch(backend, index).await?;
+    let rows: Vec<_> = all.rows().collect();
     match format {
         Format::Json => output::json(&rows)?,
-        Format::Table if scene.groups.is_empty() => output::line_to_stderr(&format!(
+        Format::Table if all.groups.is_empty() => output::line_to_stderr(&format!(
             "no node of {} answers; {}",
-            scene.known.namespace, scene.known.remedy
+            all.index.namespace, all.index.remedy
         )),
         Format::Table if rows.is_empty() => output::line_to_stderr(&format!(
             "nothing is voted on in the {} groups of {}",
-            scene.groups.len(),
-            scene.known.namespace
+            all.groups.len(),
+            all.index.namespace
         )),
         Format::Table => output::text(&table::table(&rows).to_string())?,
     }
-    Ok(!scene.groups.is_empty())
+    Ok(!all.groups.is_empty())
 }
 
 /// Brings a vote to the chain and says what came of it.
-pub async fn cast(place: &impl Place, known: Known, decision: &Decision) -> anyhow::Result<bool> {
-    let scene = Scene::look(place, known).await?;
-    let (ballots, open) = scene.find(&decision.change)?;
-    let agency = scene.voice(ballots, open, decision)?;
+pub async fn cast(backend: &impl VoteBackend, index: NamespaceIndex, vote_args: &VoteArgs) -> anyhow::Result<bool> {
+    let all = NamespaceBallots::fetch(backend, index).await?;
+    let (ballots, open) = all.find(&vote_args.change)?;
+    let agency = all.select_voter(ballots, open, vote_args)?;
     let subject = open.ballot.request.subject();
-    let account = scene.known.accounts.get(&agency).copied().unwrap_or_default();
-    let name = scene.names().subject(&subject);
-    let call = match decision.withdraw {
+    let account = all.index.accounts.get(&agency).copied().unwrap_or_default();
+    let name = all.names().subject(&subject);
+    let call = match vote_args.withdraw {
         true => {
             let found = ballots.view.governance.vote_of(&subject, &account);
             let found = found
@@ -114,8 +114,8 @@ pub async fn cast(place: &impl Place, known: Known, decision: &Decision) -> anyh
         call,
     };
     output::line_to_stderr(&format!("{act}; {}", open.effect));
-    place.bring(&act).await?;
-    let told = scene.wait(place, ballots, open, account, decision.withdraw).await?;
-    output::text(&(told + "\n"))?;
+    backend.submit(&act).await?;
+    let outcome = all.wait(backend, ballots, open, account, vote_args.withdraw).await?;
+    output::text(&(outcome + "\n"))?;
     Ok(true)
 }

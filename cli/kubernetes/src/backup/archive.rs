@@ -82,13 +82,13 @@ impl Archive {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
         for (identity, place) in key_places(manifests) {
-            let is_there = items
+            let exists = items
                 .iter()
                 .any(|item| item.kind == Kind::Secret && item.metadata.name == place.secret);
             // A mistyped Node or Agency never gets a key.
             let is_new = place.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
-                is_there || is_retired(manifests, &identity) || is_new,
+                exists || is_retired(manifests, &identity) || is_new,
                 "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing why \
                  says what it waits for",
                 place.secret

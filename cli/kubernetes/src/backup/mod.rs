@@ -17,12 +17,12 @@ use kube::api::{ApiResource, DynamicObject, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde_json::json;
 
-use crate::seen::{self, sentence};
+use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 use archive::{Archive, Item, Kind};
 
 #[derive(Debug, Args)]
-pub(crate) struct Backup {
+pub(crate) struct BackupArgs {
     /// The file to write; it must not exist
     file: PathBuf,
     /// An age or SSH public key to encrypt the backup to; may be given several times
@@ -31,7 +31,7 @@ pub(crate) struct Backup {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Restore {
+pub(crate) struct RestoreArgs {
     /// The backup file to restore
     file: PathBuf,
     /// The file with the private key of one of the backup's recipients
@@ -42,11 +42,11 @@ pub(crate) struct Restore {
     dry_run: bool,
 }
 
-pub(crate) async fn backup(target: &Target, options: &Backup, format: Format) -> anyhow::Result<bool> {
+pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
     let store = Store::connect(target).await?;
     let scope = Scope::Namespace(store.namespace.clone());
-    let seen = seen::look(&store.client, &scope).await?.into_iter().next();
-    let manifests = seen
+    let snapshot = snapshot::read(&store.client, &scope).await?.into_iter().next();
+    let manifests = snapshot
         .with_context(|| format!("no consortium, agency, group or node in {scope}"))?
         .manifests;
     let items = store.all().await?;
@@ -74,7 +74,7 @@ pub(crate) async fn backup(target: &Target, options: &Backup, format: Format) ->
     Ok(true)
 }
 
-pub(crate) async fn restore(target: &Target, options: &Restore, format: Format) -> anyhow::Result<bool> {
+pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let read = || Archive::parse(&age::decrypt(&fs::read(&options.file)?, &options.identity)?);
     let archive = read().with_context(|| format!("read {}", options.file.display()))?;
     let store = Store::connect(target).await?;
@@ -158,13 +158,13 @@ impl Store {
 
     async fn list(&self, kind: Kind) -> anyhow::Result<Vec<Item>> {
         let found = self.api(kind).list(&ListParams::default().labels(label::OWNER)).await;
-        let found = found.map_err(|error| anyhow!("list {kind:?}s: {}", sentence(&error)))?;
+        let found = found.map_err(|error| anyhow!("list {kind:?}s: {}", describe_api_error(&error)))?;
         found.iter().map(|object| item(kind, object)).collect()
     }
 
     async fn get(&self, wanted: &Item) -> anyhow::Result<Option<Item>> {
         let found = self.api(wanted.kind).get_opt(&wanted.metadata.name).await;
-        let found = found.map_err(|error| anyhow!("read {}: {}", wanted.title(), sentence(&error)))?;
+        let found = found.map_err(|error| anyhow!("read {}: {}", wanted.title(), describe_api_error(&error)))?;
         found.map(|object| item(wanted.kind, &object)).transpose()
     }
 
@@ -179,7 +179,7 @@ impl Store {
             .await;
         created
             .map(drop)
-            .map_err(|error| anyhow!("create {}: {}", item.title(), sentence(&error)))
+            .map_err(|error| anyhow!("create {}: {}", item.title(), describe_api_error(&error)))
     }
 }
 

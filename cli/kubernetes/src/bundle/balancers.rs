@@ -7,7 +7,7 @@ use k8s_openapi::api::core::v1::Service;
 use kube::{Api, Client};
 
 /// Addresses of load balancers that no manifest names. Omitted if the user may not read Services.
-pub(super) async fn offered<'a>(
+pub(super) async fn unadvertised_addresses<'a>(
     client: &Client,
     namespace: &str,
     nodes: impl Iterator<Item = (&'a NodeName, &'a Node)>,
@@ -22,7 +22,7 @@ pub(super) async fn offered<'a>(
             continue;
         }
         let service = api.get_opt(&names::external_service(name)).await.ok().flatten();
-        if let Some(address) = service.as_ref().and_then(balanced_at) {
+        if let Some(address) = service.as_ref().and_then(load_balancer_address) {
             notes.push(format!(
                 "Node/{name}: its load balancer answers at {address}: spec.p2p.advertise: \"{address}\""
             ));
@@ -32,7 +32,7 @@ pub(super) async fn offered<'a>(
 }
 
 /// The name or address a load balancer gave a Service, with the Service's first port.
-fn balanced_at(service: &Service) -> Option<String> {
+fn load_balancer_address(service: &Service) -> Option<String> {
     let port = service.spec.as_ref()?.ports.as_ref()?.first()?.port;
     let ingress = service
         .status
@@ -62,7 +62,7 @@ mod tests {
             let service = json!({
                 "spec": {"ports": [{"name": "p2p", "port": 30300}]}, "status": {"loadBalancer": {"ingress": [ingress]}},
             });
-            balanced_at(&serde_json::from_value(service).unwrap())
+            load_balancer_address(&serde_json::from_value(service).unwrap())
         };
         let name = service(json!({"hostname": "lb.example", "ip": "192.0.2.7"}));
         assert_eq!(name.as_deref(), Some("lb.example:30300"));

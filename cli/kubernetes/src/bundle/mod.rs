@@ -3,7 +3,7 @@
 mod balancers;
 mod cluster;
 
-use althing_cli::bundle::{Export, Import, Inspect, inspect};
+use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
 use althing_cli::output::Format;
 use clap::Subcommand;
 
@@ -21,29 +21,29 @@ pub(crate) enum Command {
     /// The operator signs the facts with the agency's key; facts that are not signed yet are left out. A group needs no pinned hash once
     /// the signed hashes of all its agencies are present. A request for a first certificate is not signed: the registrar compares its
     /// fingerprint with you over another channel.
-    Export(Export),
+    Export(ExportArgs),
     /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     ///
     /// Needs no cluster. The check fails if a certificate does not match its nodeID, a node's certificate was not issued by its agency, a
     /// certificate has expired, or the bundle contains data that must not leave a namespace.
-    Inspect(Inspect),
+    Inspect(InspectArgs),
     /// Show the changes that importing a bundle would make, by object and field, and the objects it would refuse
     ///
     /// Nothing is written. An import refuses private keys, your own objects, unsupported kinds, invalid or outdated attestations, a
     /// different key or nodeID under an existing name, and groups in which you do not take part.
-    Diff(Import),
+    Diff(ImportArgs),
     /// Apply a bundle to the namespace; nothing is applied unless every check of diff passes
     ///
     /// Objects are applied as by `kubectl apply --server-side`. An existing Group is compared and left unchanged.
-    Import(Import),
+    Import(ImportArgs),
 }
 
 /// Carries a command out; false when something is wrong with a bundle.
 pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> anyhow::Result<bool> {
     match command {
-        Command::Export(wanted) => cluster::export(target, wanted, output).await,
-        Command::Inspect(wanted) => inspect::run(wanted, output),
-        Command::Diff(wanted) => cluster::compare(target, wanted, output).await,
-        Command::Import(wanted) => cluster::import(target, wanted, output).await,
+        Command::Export(args) => cluster::export(target, args, output).await,
+        Command::Inspect(args) => inspect::run(args, output),
+        Command::Diff(args) => cluster::compare(target, args, output).await,
+        Command::Import(args) => cluster::import(target, args, output).await,
     }
 }

@@ -7,9 +7,9 @@ use althing_operator::name::NodeName;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, MemberState, Membership, NodeBranch, Tree};
-use crate::heard::{GroupHeard, Heard};
-use crate::seen::Seen;
-use crate::state::{State, state};
+use crate::reports::{GroupReport, NodeReports};
+use crate::snapshot::NamespaceSnapshot;
+use crate::state::{ObjectState, state};
 
 /// The state of an object of one of the kinds.
 macro_rules! state_of {
@@ -24,9 +24,9 @@ macro_rules! state_of {
 }
 
 /// The tree of a namespace.
-pub(crate) fn tree(seen: &Seen, heard: &Heard) -> Tree {
-    let builder = Builder { seen, heard };
-    let manifests = &seen.manifests;
+pub(crate) fn tree(snapshot: &NamespaceSnapshot, reports: &NodeReports) -> Tree {
+    let builder = Builder { snapshot, reports };
+    let manifests = &snapshot.manifests;
     // Referenced but missing objects get a branch too, so that their dependants are shown.
     let mut names: BTreeSet<&str> = manifests.consortiums.keys().map(|name| name.as_str()).collect();
     names.extend(
@@ -36,7 +36,7 @@ pub(crate) fn tree(seen: &Seen, heard: &Heard) -> Tree {
             .map(|agency| agency.spec.consortium.as_str()),
     );
     names.extend(manifests.groups.values().map(|group| group.spec.consortium.as_str()));
-    if !builder.lost_agencies().is_empty() && names.is_empty() {
+    if !builder.missing_agencies().is_empty() && names.is_empty() {
         names.insert("?");
     }
     let first = names.iter().next().copied();
@@ -51,14 +51,14 @@ pub(crate) fn tree(seen: &Seen, heard: &Heard) -> Tree {
 }
 
 struct Builder<'a> {
-    seen: &'a Seen,
-    heard: &'a Heard,
+    snapshot: &'a NamespaceSnapshot,
+    reports: &'a NodeReports,
 }
 
 impl<'a> Builder<'a> {
     /// `is_first` takes the nodes whose agency is not there.
     fn consortium(&self, name: &str, is_first: bool) -> ConsortiumBranch {
-        let manifests = &self.seen.manifests;
+        let manifests = &self.snapshot.manifests;
         let object = manifests.consortiums.get(name);
         let status = object.and_then(|object| object.status.as_ref());
         let own = manifests
@@ -67,7 +67,11 @@ impl<'a> Builder<'a> {
             .filter(|(_, agency)| agency.spec.consortium == name);
         let mut agencies: Vec<_> = own.map(|(of, agency)| self.agency(of.as_str(), Some(agency))).collect();
         if is_first {
-            agencies.extend(self.lost_agencies().into_iter().map(|lost| self.agency(lost, None)));
+            agencies.extend(
+                self.missing_agencies()
+                    .into_iter()
+                    .map(|missing| self.agency(missing, None)),
+            );
         }
         let groups = manifests
             .groups
@@ -77,18 +81,18 @@ impl<'a> Builder<'a> {
             name: name.to_owned(),
             state: match object {
                 Some(object) => state_of!(object),
-                None => State::missing("agencies or groups name it, and it is not in this namespace".to_owned()),
+                None => ObjectState::missing("agencies or groups name it, and it is not in this namespace".to_owned()),
             },
             chain_id: object.map(|object| object.spec.chain_id),
-            certificate_not_after: end(status.and_then(|status| status.certificate_not_after.as_ref())),
+            certificate_not_after: timestamp(status.and_then(|status| status.certificate_not_after.as_ref())),
             agencies,
             groups: groups.map(|(of, group)| self.group(of.as_str(), group)).collect(),
         }
     }
 
     /// Agencies that nodes name and that are not there.
-    fn lost_agencies(&self) -> BTreeSet<&'a str> {
-        let manifests = &self.seen.manifests;
+    fn missing_agencies(&self) -> BTreeSet<&'a str> {
+        let manifests = &self.snapshot.manifests;
         let named = manifests.nodes.values().map(|node| node.spec.agency.as_str());
         named.filter(|name| !manifests.agencies.contains_key(*name)).collect()
     }
@@ -96,7 +100,7 @@ impl<'a> Builder<'a> {
     fn agency(&self, name: &str, object: Option<&Agency>) -> AgencyBranch {
         let status = object.and_then(|object| object.status.as_ref());
         let nodes = self
-            .seen
+            .snapshot
             .manifests
             .nodes
             .iter()
@@ -105,29 +109,29 @@ impl<'a> Builder<'a> {
             name: name.to_owned(),
             state: match object {
                 Some(object) => state_of!(object),
-                None => State::missing("nodes name it, and it is not in this namespace".to_owned()),
+                None => ObjectState::missing("nodes name it, and it is not in this namespace".to_owned()),
             },
             external: object.is_some_and(|object| object.spec.external.is_some()),
-            certificate_not_after: end(status.and_then(|status| status.certificate_not_after.as_ref())),
+            certificate_not_after: timestamp(status.and_then(|status| status.certificate_not_after.as_ref())),
             nodes: nodes.map(|(of, node)| self.node(of, node)).collect(),
         }
     }
 
     fn node(&self, name: &NodeName, object: &Node) -> NodeBranch {
         let status = object.status.as_ref();
-        let heard = self.heard.get(name).and_then(|answer| answer.as_ref().ok());
+        let report = self.reports.get(name).and_then(|answer| answer.as_ref().ok());
         let declared: Vec<&String> = status.iter().flat_map(|status| &status.groups).collect();
         let mut groups: Vec<Membership> = declared
             .iter()
             .map(|group| {
                 let id = self
-                    .seen
+                    .snapshot
                     .manifests
                     .groups
                     .get(group.as_str())
                     .map(|group| group.spec.group_id);
-                let found = id.and_then(|id| heard?.groups.get(&u32::try_from(id).ok()?));
-                self.membership((*group).clone(), id, object, found, heard.is_some())
+                let found = id.and_then(|id| report?.groups.get(&u32::try_from(id).ok()?));
+                self.membership((*group).clone(), id, object, found, report.is_some())
             })
             .collect();
         // Also show groups that the node runs but no manifest assigns to it.
@@ -135,9 +139,9 @@ impl<'a> Builder<'a> {
             .iter()
             .filter_map(|group| u32::try_from(group.group_id?).ok())
             .collect();
-        let others = heard
+        let others = report
             .iter()
-            .flat_map(|heard| &heard.groups)
+            .flat_map(|report| &report.groups)
             .filter(|(id, _)| !known.contains(*id));
         let others: Vec<_> = others
             .map(|(id, found)| self.membership(id.to_string(), i32::try_from(*id).ok(), object, Some(found), true))
@@ -148,7 +152,7 @@ impl<'a> Builder<'a> {
             state: state_of!(object),
             external: object.spec.external.is_some(),
             node_id: status.and_then(|status| status.node_id.clone()),
-            certificate_not_after: end(status.and_then(|status| status.certificate_not_after.as_ref())),
+            certificate_not_after: timestamp(status.and_then(|status| status.certificate_not_after.as_ref())),
             groups,
         }
     }
@@ -158,8 +162,8 @@ impl<'a> Builder<'a> {
         group: String,
         id: Option<i32>,
         node: &Node,
-        found: Option<&GroupHeard>,
-        is_asked: bool,
+        found: Option<&GroupReport>,
+        has_report: bool,
     ) -> Membership {
         let highest = id.and_then(|id| self.highest(id));
         let height = found.and_then(|found| found.height);
@@ -169,16 +173,16 @@ impl<'a> Builder<'a> {
                 // A group that cannot start reports no role.
                 Some(found) if found.is_halted => self.recorded_role(&group, node),
                 Some(found) if found.is_sealer => Some("sealer"),
-                Some(found) if found.is_outside => Some("free"),
+                Some(found) if found.is_free => Some("free"),
                 Some(_) => Some("observer"),
                 None => self.recorded_role(&group, node),
             },
             state: match found {
                 Some(found) if found.is_halted => Some(MemberState::Halted),
-                Some(found) if found.is_outside => Some(MemberState::NotMember),
+                Some(found) if found.is_free => Some(MemberState::NotMember),
                 Some(found) if found.is_in_sync => Some(MemberState::InSync),
                 Some(_) => Some(MemberState::NotReady),
-                None if is_asked => Some(MemberState::NotRunning),
+                None if has_report => Some(MemberState::NotRunning),
                 None => None,
             },
             height,
@@ -192,7 +196,7 @@ impl<'a> Builder<'a> {
 
     /// The role that the status of the group shows, for a node that does not say.
     fn recorded_role(&self, group: &str, node: &Node) -> Option<&'static str> {
-        let status = self.seen.manifests.groups.get(group)?.status.as_ref()?;
+        let status = self.snapshot.manifests.groups.get(group)?.status.as_ref()?;
         let id = node.status.as_ref()?.node_id.as_ref()?;
         match (status.sealers.contains(id), status.observers.contains(id)) {
             (true, _) => Some("sealer"),
@@ -202,18 +206,18 @@ impl<'a> Builder<'a> {
     }
 
     /// Everything that nodes said of a group.
-    fn heard_of(&self, id: i32) -> impl Iterator<Item = &'a GroupHeard> + use<'a> {
-        let answers = self.heard.values().filter_map(|answer| answer.as_ref().ok());
+    fn group_reports(&self, id: i32) -> impl Iterator<Item = &'a GroupReport> + use<'a> {
+        let answers = self.reports.values().filter_map(|answer| answer.as_ref().ok());
         let id = u32::try_from(id).ok();
-        answers.filter_map(move |heard| heard.groups.get(&id?))
+        answers.filter_map(move |report| report.groups.get(&id?))
     }
 
     fn highest(&self, id: i32) -> Option<u64> {
-        self.heard_of(id).filter_map(|found| found.height).max()
+        self.group_reports(id).filter_map(|found| found.height).max()
     }
 
     fn sealers_live(&self, id: i32) -> Option<u64> {
-        self.heard_of(id).filter_map(|found| found.sealers_live).max()
+        self.group_reports(id).filter_map(|found| found.sealers_live).max()
     }
 
     fn group(&self, name: &str, object: &Group) -> GroupBranch {
@@ -237,7 +241,7 @@ impl<'a> Builder<'a> {
     /// Lists the nodes that could not be queried, one line per cause.
     fn unknown(&self) -> Vec<String> {
         let mut causes: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for (node, answer) in self.heard {
+        for (node, answer) in self.reports {
             if let Err(why) = answer {
                 causes.entry(why.message()).or_default().push(node.as_str());
             }
@@ -245,7 +249,7 @@ impl<'a> Builder<'a> {
         let silent = causes
             .into_iter()
             .map(|(why, nodes)| format!("{}: {why}", nodes.join(", ")));
-        silent.chain(self.seen.gaps.iter().cloned()).collect()
+        silent.chain(self.snapshot.read_errors.iter().cloned()).collect()
     }
 }
 
@@ -259,21 +263,21 @@ pub(crate) fn at_risk(group: &Group) -> Option<String> {
     (status.faults_tolerable != Some(0)).then(|| found.message.clone())
 }
 
-fn end(time: Option<&Time>) -> Option<jiff::Timestamp> {
+fn timestamp(time: Option<&Time>) -> Option<jiff::Timestamp> {
     time.map(|time| time.0)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::heard::FetchError;
-    use crate::testing::{condition, node_name, says, whole};
+    use crate::reports::FetchError;
+    use crate::testing::{condition, healthy, node_name, set_condition};
 
     #[test]
     fn a_whole_consortium_is_well() {
-        let (seen, heard) = whole();
-        let tree = tree(&seen, &heard);
-        assert!(tree.is_well() && tree.unknown.is_empty(), "{tree:#?}");
+        let (snapshot, reports) = healthy();
+        let tree = tree(&snapshot, &reports);
+        assert!(tree.is_healthy() && tree.unknown.is_empty(), "{tree:#?}");
         let [consortium] = tree.consortiums.as_slice() else {
             panic!("one consortium")
         };
@@ -284,25 +288,25 @@ mod tests {
 
     #[test]
     fn sealer_is_subtracted_once_when_it_abstains() {
-        let (seen, mut heard) = whole();
+        let (snapshot, mut reports) = healthy();
         for node in 0..4 {
-            let answer = heard.get_mut(&node_name(node)).unwrap().as_mut().unwrap();
+            let answer = reports.get_mut(&node_name(node)).unwrap().as_mut().unwrap();
             let group = answer.groups.get_mut(&1).unwrap();
             (group.is_in_sync, group.sealers_live) = (node >= 2, Some(2));
         }
-        assert_eq!(tree(&seen, &heard).consortiums[0].groups[0].sealers_live, Some(2));
+        assert_eq!(tree(&snapshot, &reports).consortiums[0].groups[0].sealers_live, Some(2));
     }
 
     #[test]
     fn a_silent_node_has_its_recorded_role_and_a_line_that_says_why() {
-        let (seen, mut heard) = whole();
+        let (snapshot, mut reports) = healthy();
         for node in [1, 2] {
-            heard.insert(
+            reports.insert(
                 node_name(node),
                 Err(FetchError::Node("its pod does not run".to_owned())),
             );
         }
-        heard
+        reports
             .get_mut(&node_name(3))
             .unwrap()
             .as_mut()
@@ -311,7 +315,7 @@ mod tests {
             .get_mut(&1)
             .unwrap()
             .height = Some(5);
-        let tree = tree(&seen, &heard);
+        let tree = tree(&snapshot, &reports);
         assert_eq!(tree.unknown, ["node-1, node-2: its pod does not run"]);
         let nodes = &tree.consortiums[0].agencies[0].nodes;
         let of = |node: usize| {
@@ -327,52 +331,56 @@ mod tests {
 
     #[test]
     fn what_hangs_on_something_that_is_not_there_is_shown_under_it() {
-        let (mut seen, heard) = whole();
-        seen.manifests.agencies.clear();
-        let mut found = tree(&seen, &heard);
+        let (mut snapshot, reports) = healthy();
+        snapshot.manifests.agencies.clear();
+        let mut found = tree(&snapshot, &reports);
         assert_eq!(found.consortiums[0].agencies[0].name, "agency-a");
         assert_eq!(found.consortiums[0].agencies[0].nodes.len(), 4);
-        assert!(!found.is_well());
-        seen.manifests.consortiums.clear();
-        seen.manifests.groups.clear();
-        found = tree(&seen, &heard);
+        assert!(!found.is_healthy());
+        snapshot.manifests.consortiums.clear();
+        snapshot.manifests.groups.clear();
+        found = tree(&snapshot, &reports);
         assert_eq!(found.consortiums[0].name, "?");
     }
 
     #[test]
     fn a_stalled_node_makes_the_whole_not_well() {
-        let (mut seen, heard) = whole();
-        says(
-            &mut seen,
+        let (mut snapshot, reports) = healthy();
+        set_condition(
+            &mut snapshot,
             2,
             condition("Stalled", "True", "KeyMissing", "the key is missing"),
         );
-        assert!(!tree(&seen, &heard).is_well());
+        assert!(!tree(&snapshot, &reports).is_healthy());
     }
 
     #[test]
     fn group_shows_no_ledger_when_it_has_no_genesis() {
-        let (mut seen, heard) = whole();
-        seen.manifests.groups.values_mut().for_each(|group| group.status = None);
-        let group = &tree(&seen, &heard).consortiums[0].groups[0];
+        let (mut snapshot, reports) = healthy();
+        snapshot
+            .manifests
+            .groups
+            .values_mut()
+            .for_each(|group| group.status = None);
+        let group = &tree(&snapshot, &reports).consortiums[0].groups[0];
         assert_eq!((group.height, group.sealers_live), (None, None));
     }
 
     #[test]
     fn sealer_keeps_its_role_when_its_group_cannot_start() {
-        let (seen, mut heard) = whole();
-        let halted = GroupHeard {
+        let (snapshot, mut reports) = healthy();
+        let halted = GroupReport {
             is_halted: true,
-            ..GroupHeard::default()
+            ..GroupReport::default()
         };
-        heard
+        reports
             .get_mut(&node_name(0))
             .unwrap()
             .as_mut()
             .unwrap()
             .groups
             .insert(1, halted);
-        let node = &tree(&seen, &heard).consortiums[0].agencies[0].nodes[0];
+        let node = &tree(&snapshot, &reports).consortiums[0].agencies[0].nodes[0];
         assert_eq!(node.groups[0].role, Some("sealer"));
     }
 }

@@ -5,11 +5,11 @@ mod model;
 mod render;
 
 use althing_cli::output::{self, Format};
-use althing_cli::paint::Paint;
+use althing_cli::paint::Painter;
 use futures::future::join_all;
 
-use crate::heard;
-use crate::seen;
+use crate::reports;
+use crate::snapshot;
 use crate::target::Target;
 use crate::warnings;
 
@@ -19,12 +19,12 @@ use model::Tree;
 /// Prints the trees of the scope; false when something of it is not as it should be.
 pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
-    let seen = seen::look(&client, &scope).await?;
-    let heard = join_all(seen.iter().map(|seen| heard::ask(&client, seen))).await;
-    let trees: Vec<Tree> = seen
+    let snapshot = snapshot::read(&client, &scope).await?;
+    let reports = join_all(snapshot.iter().map(|snapshot| reports::fetch_all(&client, snapshot))).await;
+    let trees: Vec<Tree> = snapshot
         .iter()
-        .zip(&heard)
-        .map(|(seen, heard)| build::tree(seen, heard))
+        .zip(&reports)
+        .map(|(snapshot, reports)| build::tree(snapshot, reports))
         .collect();
     match output {
         Format::Json => output::json(&trees)?,
@@ -34,11 +34,11 @@ pub(crate) async fn run(target: &Target, output: Format) -> anyhow::Result<bool>
         Format::Table => {
             let texts: Vec<String> = trees
                 .iter()
-                .map(|tree| render::text(tree, Paint::for_stdout()))
+                .map(|tree| render::text(tree, Painter::for_stdout()))
                 .collect();
             output::text(&texts.join("\n"))?;
         }
     }
-    let is_current = warnings::print(&client, &seen).await;
-    Ok(is_current && trees.iter().all(Tree::is_well))
+    let is_current = warnings::print(&client, &snapshot).await;
+    Ok(is_current && trees.iter().all(Tree::is_healthy))
 }

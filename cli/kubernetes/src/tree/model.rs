@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::state::State;
+use crate::state::ObjectState;
 
 /// One namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -22,7 +22,7 @@ pub(crate) struct Tree {
 pub(crate) struct ConsortiumBranch {
     pub name: String,
     #[serde(flatten)]
-    pub state: State,
+    pub state: ObjectState,
     pub chain_id: Option<i64>,
     /// End of the chain certificate.
     pub certificate_not_after: Option<Timestamp>,
@@ -35,7 +35,7 @@ pub(crate) struct ConsortiumBranch {
 pub(crate) struct AgencyBranch {
     pub name: String,
     #[serde(flatten)]
-    pub state: State,
+    pub state: ObjectState,
     /// Somebody else's.
     pub external: bool,
     /// End of the agency certificate.
@@ -48,7 +48,7 @@ pub(crate) struct AgencyBranch {
 pub(crate) struct NodeBranch {
     pub name: String,
     #[serde(flatten)]
-    pub state: State,
+    pub state: ObjectState,
     /// Somebody else's.
     pub external: bool,
     pub node_id: Option<String>,
@@ -107,7 +107,7 @@ pub(crate) struct GroupBranch {
     pub name: String,
     pub group_id: i32,
     #[serde(flatten)]
-    pub state: State,
+    pub state: ObjectState,
     pub sealers: usize,
     /// Sealers that are connected and in sync, as the best connected node sees it.
     pub sealers_live: Option<u64>,
@@ -121,13 +121,13 @@ pub(crate) struct GroupBranch {
 
 impl Tree {
     /// Whether every object is healthy. Failed queries do not count as problems.
-    pub(crate) fn is_well(&self) -> bool {
-        self.consortiums.iter().all(ConsortiumBranch::is_well)
+    pub(crate) fn is_healthy(&self) -> bool {
+        self.consortiums.iter().all(ConsortiumBranch::is_healthy)
     }
 }
 
 impl ConsortiumBranch {
-    fn is_well(&self) -> bool {
+    fn is_healthy(&self) -> bool {
         let agency = |agency: &AgencyBranch| {
             let mut nodes = agency.nodes.iter();
             agency.state.is_ready() && nodes.all(|node| node.state.is_ready())

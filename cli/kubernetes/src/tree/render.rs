@@ -2,11 +2,11 @@
 
 use std::fmt::Display;
 
-use althing_cli::paint::{Hue, Paint};
+use althing_cli::paint::{Painter, Style};
 use althing_cli::wrap::{WIDTH, shortened, wrap};
 
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, MemberState, Membership, NodeBranch, Tree};
-use crate::state::State;
+use crate::state::ObjectState;
 
 /// Columns of what follows the tree: role, state, height, lag, end of the certificate.
 const COLUMNS: [usize; 5] = [8, 12, 9, 5, 10];
@@ -16,7 +16,7 @@ const GROUP_COLUMNS: [usize; 6] = [12, 7, 4, 16, 9, 14];
 const GAP: usize = 2;
 
 /// The text of one namespace.
-pub(crate) fn text(tree: &Tree, paint: Paint) -> String {
+pub(crate) fn text(tree: &Tree, paint: Painter) -> String {
     let mut rows = vec![];
     for consortium in &tree.consortiums {
         consortium_rows(consortium, &mut rows);
@@ -31,12 +31,12 @@ pub(crate) fn text(tree: &Tree, paint: Paint) -> String {
         .max(tree.namespace.chars().count())
         .min(WIDTH - taken);
     let mut lines = vec![];
-    let headers = ["ROLE", "STATE", "HEIGHT", "LAG", "CERT UNTIL"].map(|header| (header.to_owned(), Hue::Dim));
-    lines.push(line((&tree.namespace, Hue::Strong), first, &COLUMNS, &headers, paint));
+    let headers = ["ROLE", "STATE", "HEIGHT", "LAG", "CERT UNTIL"].map(|header| (header.to_owned(), Style::Dim));
+    lines.push(line((&tree.namespace, Style::Strong), first, &COLUMNS, &headers, paint));
     for row in &rows {
         match &row.cells {
-            Some(cells) => lines.push(line((&row.label, Hue::Plain), first, &COLUMNS, cells, paint)),
-            None => lines.push(format!("{}{}", row.label, paint.paint(row.hue, &row.note))),
+            Some(cells) => lines.push(line((&row.label, Style::Plain), first, &COLUMNS, cells, paint)),
+            None => lines.push(format!("{}{}", row.label, paint.paint(row.style, &row.note))),
         }
     }
     group_lines(tree, paint, &mut lines);
@@ -47,33 +47,33 @@ pub(crate) fn text(tree: &Tree, paint: Paint) -> String {
 /// One line of the tree: an object with its cells, or a note under one.
 struct Row {
     label: String,
-    cells: Option<[(String, Hue); 5]>,
+    cells: Option<[(String, Style); 5]>,
     note: String,
-    hue: Hue,
+    style: Style,
 }
 
-type Cell = (String, Hue);
+type Cell = (String, Style);
 
 fn cell(value: Option<impl Display>) -> Cell {
     (
         value.map_or_else(|| "?".to_owned(), |value| value.to_string()),
-        Hue::Plain,
+        Style::Plain,
     )
 }
 
-fn nothing() -> Cell {
-    (String::new(), Hue::Plain)
+fn empty_cell() -> Cell {
+    (String::new(), Style::Plain)
 }
 
 fn date(moment: Option<jiff::Timestamp>) -> Cell {
     (
         moment.map_or_else(String::new, |moment| moment.strftime("%Y-%m-%d").to_string()),
-        Hue::Plain,
+        Style::Plain,
     )
 }
 
-fn word(state: &State) -> Cell {
-    (state.state.as_str().to_owned(), state.state.hue())
+fn state_cell(state: &ObjectState) -> Cell {
+    (state.state.as_str().to_owned(), state.state.style())
 }
 
 fn consortium_rows(consortium: &ConsortiumBranch, rows: &mut Vec<Row>) {
@@ -81,7 +81,13 @@ fn consortium_rows(consortium: &ConsortiumBranch, rows: &mut Vec<Row>) {
     let until = date(consortium.certificate_not_after);
     rows.push(object(
         label,
-        [nothing(), word(&consortium.state), nothing(), nothing(), until],
+        [
+            empty_cell(),
+            state_cell(&consortium.state),
+            empty_cell(),
+            empty_cell(),
+            until,
+        ],
     ));
     let bar = if consortium.agencies.is_empty() { "   " } else { "│  " };
     notes(&consortium.state, bar, rows);
@@ -93,10 +99,10 @@ fn consortium_rows(consortium: &ConsortiumBranch, rows: &mut Vec<Row>) {
 fn agency_rows(agency: &AgencyBranch, is_last: bool, rows: &mut Vec<Row>) {
     let (branch, bar) = branch(is_last);
     let until = date(agency.certificate_not_after);
-    let role = whose(agency.external);
+    let role = ownership_cell(agency.external);
     rows.push(object(
         format!("{branch}Agency/{}", agency.name),
-        [role, word(&agency.state), nothing(), nothing(), until],
+        [role, state_cell(&agency.state), empty_cell(), empty_cell(), until],
     ));
     let deeper = if agency.nodes.is_empty() { "   " } else { "│  " };
     notes(&agency.state, &format!("{bar}{deeper}"), rows);
@@ -108,13 +114,13 @@ fn agency_rows(agency: &AgencyBranch, is_last: bool, rows: &mut Vec<Row>) {
 fn node_rows(node: &NodeBranch, above: &str, is_last: bool, rows: &mut Vec<Row>) {
     let (branch, bar) = branch(is_last);
     let role = match (node.external, node.groups.is_empty()) {
-        (false, true) => ("free".to_owned(), Hue::Plain),
-        (external, _) => whose(external),
+        (false, true) => ("free".to_owned(), Style::Plain),
+        (external, _) => ownership_cell(external),
     };
     let until = date(node.certificate_not_after);
     rows.push(object(
         format!("{above}{branch}Node/{}", node.name),
-        [role, word(&node.state), nothing(), nothing(), until],
+        [role, state_cell(&node.state), empty_cell(), empty_cell(), until],
     ));
     let deeper = if node.groups.is_empty() { "   " } else { "│  " };
     notes(&node.state, &format!("{above}{bar}{deeper}"), rows);
@@ -127,17 +133,17 @@ fn node_rows(node: &NodeBranch, above: &str, is_last: bool, rows: &mut Vec<Row>)
 fn membership_rows(found: &Membership, external: bool, above: &str, is_last: bool, rows: &mut Vec<Row>) {
     let (branch, bar) = branch(is_last);
     // External nodes cannot be queried.
-    let known = |value: Option<u64>| if external { nothing() } else { cell(value) };
+    let known = |value: Option<u64>| if external { empty_cell() } else { cell(value) };
     let state = match found.state {
-        None if external => nothing(),
-        None => ("?".to_owned(), Hue::Waiting),
+        None if external => empty_cell(),
+        None => ("?".to_owned(), Style::Waiting),
         Some(state) => {
-            let hue = match state {
-                MemberState::InSync => Hue::Good,
-                MemberState::Halted => Hue::Bad,
-                MemberState::NotReady | MemberState::NotMember | MemberState::NotRunning => Hue::Waiting,
+            let style = match state {
+                MemberState::InSync => Style::Good,
+                MemberState::Halted => Style::Bad,
+                MemberState::NotReady | MemberState::NotMember | MemberState::NotRunning => Style::Waiting,
             };
-            (<&str>::from(state).to_owned(), hue)
+            (<&str>::from(state).to_owned(), style)
         }
     };
     rows.push(object(
@@ -147,16 +153,16 @@ fn membership_rows(found: &Membership, external: bool, above: &str, is_last: boo
             state,
             known(found.height),
             known(found.lag),
-            nothing(),
+            empty_cell(),
         ],
     ));
     if let Some(message) = &found.message {
-        note(message, &format!("{above}{bar}   "), Hue::Waiting, rows);
+        note(message, &format!("{above}{bar}   "), Style::Waiting, rows);
     }
 }
 
-fn whose(external: bool) -> Cell {
-    (if external { "external" } else { "" }.to_owned(), Hue::Dim)
+fn ownership_cell(external: bool) -> Cell {
+    (if external { "external" } else { "" }.to_owned(), Style::Dim)
 }
 
 const fn branch(is_last: bool) -> (&'static str, &'static str) {
@@ -171,18 +177,18 @@ fn object(label: String, cells: [Cell; 5]) -> Row {
         label,
         cells: Some(cells),
         note: String::new(),
-        hue: Hue::Plain,
+        style: Style::Plain,
     }
 }
 
 /// Why an object is not as it should be, under it.
-fn notes(state: &State, bars: &str, rows: &mut Vec<Row>) {
-    if let Some(text) = reasoned(state) {
-        note(&text, bars, state.state.hue(), rows);
+fn notes(state: &ObjectState, bars: &str, rows: &mut Vec<Row>) {
+    if let Some(text) = reason_and_message(state) {
+        note(&text, bars, state.state.style(), rows);
     }
 }
 
-fn reasoned(state: &State) -> Option<String> {
+fn reason_and_message(state: &ObjectState) -> Option<String> {
     let message = state.message.as_ref()?;
     Some(match &state.reason {
         Some(reason) => format!("{reason}: {message}"),
@@ -190,38 +196,38 @@ fn reasoned(state: &State) -> Option<String> {
     })
 }
 
-fn note(text: &str, bars: &str, hue: Hue, rows: &mut Vec<Row>) {
+fn note(text: &str, bars: &str, style: Style, rows: &mut Vec<Row>) {
     for text in wrap(text, WIDTH.saturating_sub(bars.chars().count())) {
         rows.push(Row {
             label: bars.to_owned(),
             cells: None,
             note: text,
-            hue,
+            style,
         });
     }
 }
 
 /// A name and its cells, each as wide as its column; nothing after the last word.
-fn line(name: (&str, Hue), first: usize, columns: &[usize], cells: &[Cell], paint: Paint) -> String {
+fn line(name: (&str, Style), first: usize, columns: &[usize], cells: &[Cell], paint: Painter) -> String {
     let mut text = String::new();
     // Spaces are written only before the next word.
-    let mut owed = 0;
-    for (width, (word, hue)) in std::iter::once(&first)
+    let mut padding = 0;
+    for (width, (word, style)) in std::iter::once(&first)
         .chain(columns)
         .zip(std::iter::once(&(name.0.to_owned(), name.1)).chain(cells))
     {
         let word = shortened(word, *width);
         if !word.is_empty() {
-            text.extend(std::iter::repeat_n(' ', owed));
-            owed = 0;
-            text.push_str(&paint.paint(*hue, &word));
+            text.extend(std::iter::repeat_n(' ', padding));
+            padding = 0;
+            text.push_str(&paint.paint(*style, &word));
         }
-        owed += width - word.chars().count() + GAP;
+        padding += width - word.chars().count() + GAP;
     }
     text
 }
 
-fn group_lines(tree: &Tree, paint: Paint, lines: &mut Vec<String>) {
+fn group_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
     let groups: Vec<&GroupBranch> = tree
         .consortiums
         .iter()
@@ -235,12 +241,12 @@ fn group_lines(tree: &Tree, paint: Paint, lines: &mut Vec<String>) {
     let longest = groups.iter().map(|group| label(group).chars().count()).max();
     let first = longest.unwrap_or(0).min(WIDTH - taken);
     let headers = ["STATE", "SEALERS", "LIVE", "FAULTS TOLERATED", "HEIGHT", "GENESIS"];
-    let headers = headers.map(|header| (header.to_owned(), Hue::Dim));
+    let headers = headers.map(|header| (header.to_owned(), Style::Dim));
     lines.push(String::new());
-    lines.push(line(("GROUP", Hue::Dim), first, &GROUP_COLUMNS, &headers, paint));
+    lines.push(line(("GROUP", Style::Dim), first, &GROUP_COLUMNS, &headers, paint));
     for group in groups {
         let cells = [
-            word(&group.state),
+            state_cell(&group.state),
             cell(Some(group.sealers)),
             cell(group.sealers_live),
             cell(group.faults_tolerable),
@@ -252,33 +258,39 @@ fn group_lines(tree: &Tree, paint: Paint, lines: &mut Vec<String>) {
                     .map(|hash| hash.chars().take(14).collect::<String>()),
             ),
         ];
-        lines.push(line((&label(group), Hue::Plain), first, &GROUP_COLUMNS, &cells, paint));
-        let state = reasoned(&group.state).map(|text| (text, group.state.state.hue()));
+        lines.push(line(
+            (&label(group), Style::Plain),
+            first,
+            &GROUP_COLUMNS,
+            &cells,
+            paint,
+        ));
+        let state = reason_and_message(&group.state).map(|text| (text, group.state.state.style()));
         let risk = group
             .at_risk
             .as_ref()
-            .map(|text| (format!("quorum at risk: {text}"), Hue::Waiting));
-        for (text, hue) in state.into_iter().chain(risk) {
-            let said = wrap(&text, WIDTH - 3).into_iter();
-            lines.extend(said.map(|text| format!("   {}", paint.paint(hue, &text))));
+            .map(|text| (format!("quorum at risk: {text}"), Style::Waiting));
+        for (text, style) in state.into_iter().chain(risk) {
+            let message = wrap(&text, WIDTH - 3).into_iter();
+            lines.extend(message.map(|text| format!("   {}", paint.paint(style, &text))));
         }
     }
 }
 
-fn unknown_lines(tree: &Tree, paint: Paint, lines: &mut Vec<String>) {
+fn unknown_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
     if !tree.unknown.is_empty() {
         lines.push(String::new());
     }
     for text in &tree.unknown {
         for (position, text) in wrap(text, WIDTH - 2).into_iter().enumerate() {
             let mark = if position == 0 { "? " } else { "  " };
-            lines.push(format!("{mark}{}", paint.paint(Hue::Dim, &text)));
+            lines.push(format!("{mark}{}", paint.paint(Style::Dim, &text)));
         }
     }
-    if !tree.is_well() {
+    if !tree.is_healthy() {
         lines.push(String::new());
         let hint = format!("kubectl althing why -n {} says what would change it", tree.namespace);
-        lines.push(paint.paint(Hue::Dim, &hint));
+        lines.push(paint.paint(Style::Dim, &hint));
     }
 }
 
@@ -288,13 +300,13 @@ mod tests {
 
     use super::super::build;
     use super::*;
-    use crate::heard::FetchError;
-    use crate::testing::{condition, node_name, says, whole};
+    use crate::reports::FetchError;
+    use crate::testing::{condition, healthy, node_name, set_condition};
 
     #[test]
     fn a_whole_consortium_reads_as_a_tree() {
-        let (seen, heard) = whole();
-        let text = text(&build::tree(&seen, &heard), Paint::OFF);
+        let (snapshot, reports) = healthy();
+        let text = text(&build::tree(&snapshot, &reports), Painter::OFF);
         let expected = "\
 trade               ROLE      STATE         HEIGHT     LAG    CERT UNTIL
 Consortium/trade              Ready
@@ -316,11 +328,11 @@ Group/group-1 (1)  Ready         4        4     1                 7          0xa
 
     #[test]
     fn problems_follow_their_object_and_unknowns_come_last() {
-        let (mut seen, mut heard) = whole();
-        let said = "the key of node node-1 is missing, but its public half is recorded: it is never made again; put it back from a backup";
-        says(&mut seen, 1, condition("Stalled", "True", "KeyMissing", said));
-        heard.insert(node_name(1), Err(FetchError::Node("its pod does not run".to_owned())));
-        let text = text(&build::tree(&seen, &heard), Paint::OFF);
+        let (mut snapshot, mut reports) = healthy();
+        let message = "the key of node node-1 is missing, but its public half is recorded: it is never made again; put it back from a backup";
+        set_condition(&mut snapshot, 1, condition("Stalled", "True", "KeyMissing", message));
+        reports.insert(node_name(1), Err(FetchError::Node("its pod does not run".to_owned())));
+        let text = text(&build::tree(&snapshot, &reports), Painter::OFF);
         let wanted = "
    ├─ Node/node-1             Stalled                         2027-02-19
    │  │  KeyMissing: the key of node node-1 is missing, but its public half is recorded: it is never
@@ -334,36 +346,37 @@ Group/group-1 (1)  Ready         4        4     1                 7          0xa
 
     #[test]
     fn a_group_at_risk_says_so_under_its_line() {
-        let (mut seen, heard) = whole();
-        let group = seen.manifests.groups.values_mut().next().unwrap();
-        let said = "1 of 4 sealers may fail; 1 are down and 3 must be live";
-        let risk = condition("QuorumAtRisk", "True", "NoFaultTolerable", said);
+        let (mut snapshot, reports) = healthy();
+        let group = snapshot.manifests.groups.values_mut().next().unwrap();
+        let message = "1 of 4 sealers may fail; 1 are down and 3 must be live";
+        let risk = condition("QuorumAtRisk", "True", "NoFaultTolerable", message);
         group.status.as_mut().unwrap().conditions.push(risk);
-        let found = build::tree(&seen, &heard);
-        let text = text(&found, Paint::OFF);
-        assert!(text.ends_with(&format!("\n   quorum at risk: {said}\n")), "{text}");
-        assert!(found.is_well(), "its part is done");
+        let found = build::tree(&snapshot, &reports);
+        let text = text(&found, Painter::OFF);
+        assert!(text.ends_with(&format!("\n   quorum at risk: {message}\n")), "{text}");
+        assert!(found.is_healthy(), "its part is done");
     }
 
     #[test]
     fn lines_fit_100_columns_when_names_are_long() {
-        let (mut seen, heard) = whole();
+        let (mut snapshot, reports) = healthy();
         let long = "n".repeat(40);
-        let mut node = seen.manifests.nodes.remove("node-0").unwrap();
+        let mut node = snapshot.manifests.nodes.remove("node-0").unwrap();
         node.metadata.name = Some(long.clone());
         node.status.as_mut().unwrap().groups = vec!["g".repeat(40)];
-        seen.manifests.nodes.insert(NodeName::new(long).unwrap(), node);
-        let mut group = seen.manifests.groups.remove("group-1").unwrap();
+        snapshot.manifests.nodes.insert(NodeName::new(long).unwrap(), node);
+        let mut group = snapshot.manifests.groups.remove("group-1").unwrap();
         group.spec.group_id = 32767;
-        seen.manifests
+        snapshot
+            .manifests
             .groups
             .insert(GroupName::new("g".repeat(40)).unwrap(), group);
-        says(
-            &mut seen,
+        set_condition(
+            &mut snapshot,
             1,
             condition("Ready", "False", "Progressing", &"very ".repeat(80)),
         );
-        let text = text(&build::tree(&seen, &heard), Paint::OFF);
+        let text = text(&build::tree(&snapshot, &reports), Painter::OFF);
         for line in text.lines() {
             assert!(line.chars().count() <= WIDTH, "{line}");
         }

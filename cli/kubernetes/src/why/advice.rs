@@ -5,31 +5,35 @@ use althing_operator::status::Reason;
 
 /// The party that acts next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Next {
+pub(crate) enum NextActor {
     /// The operator, by itself.
-    Alone,
+    Operator,
     /// The operator, which tries again and again with growing pauses.
-    Again,
+    OperatorWithBackoff,
     /// Kubernetes, which tries again and again with growing pauses.
-    Cluster,
+    Kubernetes,
     /// The operator, as soon as a person has put it right.
-    AfterPerson,
+    User,
     /// Somebody of another agency.
-    Others,
+    OtherAgencies,
     /// No action is pending.
-    Nobody,
+    Idle,
 }
 
-impl Next {
+impl NextActor {
     /// When something is tried next, in words.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
-            Self::Alone => "by itself: the operator looks again at every change and, while something waits, every 5 s",
-            Self::Again => "by itself: the operator tries again, after 1 s at first, after 5 min at most",
-            Self::Cluster => "by itself: Kubernetes tries again with growing pauses, after 17 min at most",
-            Self::AfterPerson => "as soon as it is put right, by itself within 10 s",
-            Self::Others => "by itself, as soon as the votes or the other agency's facts that are missing have arrived",
-            Self::Nobody => "nothing waits",
+            Self::Operator => {
+                "by itself: the operator looks again at every change and, while something waits, every 5 s"
+            }
+            Self::OperatorWithBackoff => "by itself: the operator tries again, after 1 s at first, after 5 min at most",
+            Self::Kubernetes => "by itself: Kubernetes tries again with growing pauses, after 17 min at most",
+            Self::User => "as soon as it is put right, by itself within 10 s",
+            Self::OtherAgencies => {
+                "by itself, as soon as the votes or the other agency's facts that are missing have arrived"
+            }
+            Self::Idle => "nothing waits",
         }
     }
 }
@@ -38,7 +42,7 @@ impl Next {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Advice {
     pub unblock: &'static str,
-    pub next: Next,
+    pub next: NextActor,
 }
 
 /// The advice for a reason, by its name in a condition; of one that is not known here, to read the message.
@@ -48,7 +52,7 @@ pub(crate) fn advice(reason: &str) -> Advice {
     known.map_or(
         Advice {
             unblock: "the message says what is missing",
-            next: Next::Alone,
+            next: NextActor::Operator,
         },
         |reason| of(*reason),
     )
@@ -110,99 +114,109 @@ pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
 }
 
 fn of(reason: Reason) -> Advice {
-    use Next::{AfterPerson, Again, Alone, Cluster, Nobody, Others};
+    use NextActor::{Idle, Kubernetes, Operator, OperatorWithBackoff, OtherAgencies, User};
     let (unblock, next) = match reason {
-        Reason::Progressing => ("nothing: it is being worked on", Alone),
-        Reason::ReferenceMissing => ("apply the object that is named, or correct the name", Alone),
-        Reason::DependencyNotReady => ("make the object that is named ready: ask why of it", Alone),
+        Reason::Progressing => ("nothing: it is being worked on", Operator),
+        Reason::ReferenceMissing => ("apply the object that is named, or correct the name", Operator),
+        Reason::DependencyNotReady => ("make the object that is named ready: ask why of it", Operator),
         Reason::InvalidSpec => (
             "correct the field that is named and apply the manifest again; a new object whose field is immutable is deleted first",
-            AfterPerson,
+            User,
         ),
         Reason::KeyUnreadable => (
             "correct the Secret as the message says, or put it back from a backup",
-            AfterPerson,
+            User,
         ),
-        Reason::KeyMissing | Reason::KeyMismatch => {
-            ("put the Secret with the first key back from a backup", AfterPerson)
-        }
-        Reason::CertificateInvalid => ("correct the certificate that is named", AfterPerson),
+        Reason::KeyMissing | Reason::KeyMismatch => ("put the Secret with the first key back from a backup", User),
+        Reason::CertificateInvalid => ("correct the certificate that is named", User),
         Reason::AttestationInvalid | Reason::AttestationMissing => {
-            ("take the agency's bundle again, from the agency itself", AfterPerson)
+            ("take the agency's bundle again, from the agency itself", User)
         }
-        Reason::CertificateExpired => ("make its issuer ready: certificates are renewed before they end", Alone),
+        Reason::CertificateExpired => (
+            "make its issuer ready: certificates are renewed before they end",
+            Operator,
+        ),
         Reason::AwaitingCertificate => (
             "give status.certificateSigningRequest of the agency to the registrar, and put the answer into spec.certificate",
-            Others,
+            OtherAgencies,
         ),
         Reason::GenesisHashDiffers => (
             "compare spec.genesis and the Consortium's spec.chainId with the other agencies' field by field",
-            AfterPerson,
+            User,
         ),
         Reason::GenesisUnconfirmed => (
             "compare the genesis hash with the other agencies' and pin it: spec.genesis.hash",
-            AfterPerson,
+            User,
         ),
-        Reason::GenesisRecordDiffers => ("write into spec.genesis what the record says, which holds", AfterPerson),
-        Reason::DisruptionBlocked => ("follow the message", Alone),
-        Reason::NotRunning => ("see what its pod lacks", Alone),
+        Reason::GenesisRecordDiffers => ("write into spec.genesis what the record says, which holds", User),
+        Reason::DisruptionBlocked => ("follow the message", Operator),
+        Reason::NotRunning => ("see what its pod lacks", Operator),
         Reason::NotInSync => (
             "bring back the members that are not connected; a node that is behind catches up; for a sealer that abstains, follow its message",
-            Alone,
+            Operator,
         ),
         Reason::ChainDiffers => (
             "cast a vote of yours that is missing (kubectl althing vote), or wait for the others' and for what a step lacks; a change number that is stale or too early has to be corrected",
-            Others,
+            OtherAgencies,
         ),
         Reason::RevocationWaits => (
             "have the group vote: spec.agreed.members of the Group takes the sealer out; spec.revocations.force cuts it off at once",
-            Others,
+            OtherAgencies,
         ),
         Reason::RolloverWaits => (
             "bring the nodes that are named back, or carry the registrar's status.trusted and certificates to their agencies; \
              spec.trust.waivers names an agency that is not waited for",
-            Others,
+            OtherAgencies,
         ),
         Reason::BoughtElsewhere => (
             "have the next chain certificate issued (docs/operations/rotate.md)",
-            AfterPerson,
+            User,
         ),
         Reason::VolumeDeleted => (
             "set the reclaim policy of its volume to Retain, and go on as docs/operations/lost.md says",
-            AfterPerson,
+            User,
         ),
         Reason::VotedOut => (
             "if that was agreed, give the node role Free in spec.agreed.members; else ask the other agencies, whose votes alone bring it back (docs/operations/changes.md)",
-            Others,
+            OtherAgencies,
         ),
         Reason::NoQuorum => (
             "bring the named sealers back in sync; if they are lost for good: kubectl althing recover",
-            Alone,
+            Operator,
         ),
-        Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Alone),
+        Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Operator),
         Reason::GroupUndeclared => (
             "apply the group's manifest again; if the group is to end here, annotate the ConfigMap GROUP-genesis althing.dev/ended=true",
-            AfterPerson,
+            User,
         ),
         Reason::Halted => (
             "after a full disk, raise spec.storage.size: the group goes on by itself. Remove any other cause that is named, then kubectl rollout \
              restart its StatefulSet: it starts again with its data. Where the data are damaged, read docs/operations/lost.md before the volume is deleted",
-            AfterPerson,
+            User,
         ),
-        Reason::ImageCannotBePulled => ("correct spec.image, or push the image", Again),
+        Reason::ImageCannotBePulled => ("correct spec.image, or push the image", OperatorWithBackoff),
         Reason::VolumeCannotBind => (
             "check the claim's events, its storage class and the machine of its volume",
-            Again,
+            OperatorWithBackoff,
         ),
-        Reason::PodCannotStart => ("see to the volume, the Secret or the network that is named", Cluster),
-        Reason::PodRefused => ("look at the namespace's quota and admission policies", Cluster),
-        Reason::ContainerCrashes => ("kubectl logs of its pod says why", Again),
-        Reason::Unschedulable => ("uncordon a machine, make room, or lower spec.resources", Again),
-        Reason::NameTaken => ("remove the other object, or give this one another name", Again),
-        Reason::ApplyRefused => ("correct the field that is named, or the policy that refused it", Again),
+        Reason::PodCannotStart => ("see to the volume, the Secret or the network that is named", Kubernetes),
+        Reason::PodRefused => ("look at the namespace's quota and admission policies", Kubernetes),
+        Reason::ContainerCrashes => ("kubectl logs of its pod says why", OperatorWithBackoff),
+        Reason::Unschedulable => (
+            "uncordon a machine, make room, or lower spec.resources",
+            OperatorWithBackoff,
+        ),
+        Reason::NameTaken => (
+            "remove the other object, or give this one another name",
+            OperatorWithBackoff,
+        ),
+        Reason::ApplyRefused => (
+            "correct the field that is named, or the policy that refused it",
+            OperatorWithBackoff,
+        ),
         Reason::NotObserved => (
             "see whether an operator watches this namespace and reaches its pods",
-            Alone,
+            Operator,
         ),
         Reason::Done
         | Reason::NotStalled
@@ -210,7 +224,7 @@ fn of(reason: Reason) -> Advice {
         | Reason::CertificatesCurrent
         | Reason::InSync
         | Reason::FaultsTolerable
-        | Reason::SealersShareMachine => ("nothing", Nobody),
+        | Reason::SealersShareMachine => ("nothing", Idle),
     };
     Advice { unblock, next }
 }
@@ -223,7 +237,7 @@ mod tests {
     fn every_reason_that_may_stand_in_the_way_has_its_own_advice() {
         for reason in REASONS {
             let found = advice(reason.as_str());
-            assert_ne!(found.next, Next::Nobody, "{reason:?}");
+            assert_ne!(found.next, NextActor::Idle, "{reason:?}");
             assert!(found.unblock.len() > 10, "{reason:?}");
         }
         assert_eq!(advice("SomethingNew").unblock, "the message says what is missing");

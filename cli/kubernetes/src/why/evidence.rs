@@ -9,14 +9,14 @@ use futures::future::join_all;
 use kube::Client;
 
 use super::subject::Subject;
-use crate::seen::{self, Presence, Seen};
+use crate::snapshot::{self, NamespaceSnapshot, Presence};
 
 /// Warnings shown of one object.
 const WARNINGS_MAX: usize = 3;
 
 /// The Secrets, claim and warnings related to one object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Around {
+pub(crate) struct RelatedObjects {
     /// The Secrets with its keys, by name.
     pub secrets: BTreeMap<String, Presence>,
     /// Of a node: its volume claim.
@@ -26,32 +26,32 @@ pub(crate) struct Around {
 }
 
 /// Asks for what belongs to an object by name.
-pub(crate) async fn gather(client: &Client, seen: &Seen, subject: &Subject) -> Around {
-    let namespace = seen.manifests.namespace.as_str();
-    let secrets = key_places(&seen.manifests);
+pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &Subject) -> RelatedObjects {
+    let namespace = snapshot.manifests.namespace.as_str();
+    let secrets = key_places(&snapshot.manifests);
     let own = secrets
         .into_iter()
         .filter(|(identity, _)| names::owner_of(identity) == *subject);
     let secrets = own.map(|(_, place)| async move {
-        let found = seen::secret(client, namespace, &place.secret).await;
+        let found = snapshot::secret(client, namespace, &place.secret).await;
         (place.secret, found)
     });
     let secrets = join_all(secrets).await.into_iter().collect();
-    let mut around = Around {
+    let mut related = RelatedObjects {
         secrets,
-        ..Around::default()
+        ..RelatedObjects::default()
     };
     if let ObjectRef::Node(node) = subject
-        && seen
+        && snapshot
             .manifests
             .nodes
             .get(node)
             .is_some_and(|object| object.spec.external.is_none())
     {
         let claim = names::data(node);
-        around.claim = Some((claim.clone(), seen::claim(client, namespace, &claim).await));
+        related.claim = Some((claim.clone(), snapshot::claim(client, namespace, &claim).await));
         let about = [names::node(node), names::pod(node), claim];
-        around.warnings = seen::warnings(client, namespace, &about, seen.pods.get(node), WARNINGS_MAX).await;
+        related.warnings = snapshot::warnings(client, namespace, &about, snapshot.pods.get(node), WARNINGS_MAX).await;
     }
-    around
+    related
 }

@@ -8,11 +8,11 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::advice::{advice, rule_remedy};
-use super::evidence::Around;
+use super::evidence::RelatedObjects;
 use super::subject::{Subject, state_of};
-use crate::heard::Heard;
-use crate::seen::{Presence, Seen};
-use crate::state::{State, Word};
+use crate::reports::NodeReports;
+use crate::snapshot::{NamespaceSnapshot, Presence};
+use crate::state::{ObjectState, Phase};
 use crate::tree::at_risk;
 
 /// Whether something is in the way.
@@ -35,7 +35,7 @@ pub(crate) struct Explanation {
     /// `Kind/name`.
     pub object: String,
     pub verdict: Verdict,
-    pub state: Word,
+    pub state: Phase,
     /// The reason of the condition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -56,10 +56,16 @@ pub(crate) struct Explanation {
 }
 
 /// Explains one object of the namespace.
-pub(crate) fn explain(seen: &Seen, heard: &Heard, around: &Around, subject: &Subject) -> Explanation {
-    let state = state_of(&seen.manifests, subject).unwrap_or_else(|| State::missing("it is not there".to_owned()));
+pub(crate) fn explain(
+    snapshot: &NamespaceSnapshot,
+    reports: &NodeReports,
+    related: &RelatedObjects,
+    subject: &Subject,
+) -> Explanation {
+    let state =
+        state_of(&snapshot.manifests, subject).unwrap_or_else(|| ObjectState::missing("it is not there".to_owned()));
     let mut explanation = Explanation {
-        namespace: seen.manifests.namespace.to_string(),
+        namespace: snapshot.manifests.namespace.to_string(),
         object: subject.to_string(),
         verdict: verdict(&state),
         state: state.state,
@@ -72,26 +78,30 @@ pub(crate) fn explain(seen: &Seen, heard: &Heard, around: &Around, subject: &Sub
         since: state.since,
     };
     if state.is_ready() {
-        explanation.what = well(&seen.manifests, subject);
+        explanation.what = describe_healthy(&snapshot.manifests, subject);
         return explanation;
     }
     explanation.what = state.message.clone().unwrap_or_default();
-    add_advice(&mut explanation, &state, blocking_rule(&seen.manifests, subject));
-    let found = Found { seen, heard, around };
+    add_advice(&mut explanation, &state, blocking_rule(&snapshot.manifests, subject));
+    let found = EvidenceContext {
+        snapshot,
+        reports,
+        related,
+    };
     explanation.evidence.extend(found.of(subject, &state));
     explanation
 }
 
-fn verdict(state: &State) -> Verdict {
+fn verdict(state: &ObjectState) -> Verdict {
     match state.state {
-        Word::Ready => Verdict::Fine,
-        Word::Stalled | Word::Missing => Verdict::Stuck,
+        Phase::Ready => Verdict::Fine,
+        Phase::Stalled | Phase::Missing => Verdict::Stuck,
         _ => Verdict::Waits,
     }
 }
 
 /// One line for what is well. A group that tolerates no fault is well, and that is worth knowing.
-fn well(manifests: &NamespaceManifests, subject: &Subject) -> String {
+fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
     match subject {
         ObjectRef::Node(name) => match manifests.nodes.get(name) {
             Some(node) if node.spec.external.is_some() => "somebody else's node; its facts are in use".to_owned(),
@@ -119,8 +129,8 @@ fn blocking_rule(manifests: &NamespaceManifests, subject: &Subject) -> Option<Ru
     Rule::ALL.into_iter().find(|rule| rule.id() == id)
 }
 
-fn add_advice(explanation: &mut Explanation, state: &State, rule: Option<Rule>) {
-    if state.state == Word::NotSeen {
+fn add_advice(explanation: &mut Explanation, state: &ObjectState, rule: Option<Rule>) {
+    if state.state == Phase::NotSeen {
         let remedy = "check that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator";
         explanation.unblock = Some(remedy.to_owned());
     } else if let Some(reason) = &state.reason {
@@ -134,21 +144,21 @@ fn add_advice(explanation: &mut Explanation, state: &State, rule: Option<Rule>) 
 }
 
 /// Everything that evidence is taken from.
-struct Found<'a> {
-    seen: &'a Seen,
-    heard: &'a Heard,
-    around: &'a Around,
+struct EvidenceContext<'a> {
+    snapshot: &'a NamespaceSnapshot,
+    reports: &'a NodeReports,
+    related: &'a RelatedObjects,
 }
 
-impl Found<'_> {
-    fn of(&self, subject: &Subject, state: &State) -> Vec<String> {
+impl EvidenceContext<'_> {
+    fn of(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let mut lines = self.missing_references(subject);
         lines.extend(self.missing_secrets());
         match subject {
             ObjectRef::Node(name) => lines.extend(self.node(name)),
             ObjectRef::Group(name) => {
                 let members = self
-                    .seen
+                    .snapshot
                     .manifests
                     .groups
                     .get(name)
@@ -157,13 +167,13 @@ impl Found<'_> {
                     .unwrap_or_default()
                     .into_iter()
                     .filter_map(|member| NodeName::new(member).ok());
-                lines.extend(members.flat_map(|member| self.trouble_of(&member)));
+                lines.extend(members.flat_map(|member| self.node_problems(&member)));
                 lines.extend(self.refused_recoveries(name));
             }
             ObjectRef::Consortium(_) | ObjectRef::Agency(_) => {}
         }
         lines.extend(self.named_nodes(subject, state));
-        lines.extend(self.around.warnings.iter().cloned());
+        lines.extend(self.related.warnings.iter().cloned());
         lines.dedup();
         lines
     }
@@ -171,12 +181,12 @@ impl Found<'_> {
     /// One line for each node that has refused the group's recovery document.
     fn refused_recoveries(&self, name: &GroupName) -> impl Iterator<Item = String> {
         let id = self
-            .seen
+            .snapshot
             .manifests
             .groups
             .get(name)
             .and_then(althing_operator::group_id);
-        self.heard.iter().filter_map(move |(node, report)| {
+        self.reports.iter().filter_map(move |(node, report)| {
             let group = report.as_ref().ok()?.groups.get(&id?.get())?;
             group.is_recovery_refused.then(|| {
                 format!(
@@ -188,7 +198,7 @@ impl Found<'_> {
 
     /// Referenced objects that do not exist in the namespace.
     fn missing_references(&self, subject: &Subject) -> Vec<String> {
-        let manifests = &self.seen.manifests;
+        let manifests = &self.snapshot.manifests;
         let consortium = |name: &str| (!manifests.consortiums.contains_key(name)).then(|| format!("Consortium/{name}"));
         let agency = |name: &str| (!manifests.agencies.contains_key(name)).then(|| format!("Agency/{name}"));
         let node = |name: &str| (!manifests.nodes.contains_key(name)).then(|| format!("Node/{name}"));
@@ -227,18 +237,18 @@ impl Found<'_> {
 
     fn missing_secrets(&self) -> Vec<String> {
         let line = |(name, presence): (&String, &Presence)| match presence {
-            Presence::There(_) => None,
+            Presence::Present(_) => None,
             Presence::Missing => Some(format!("Secret/{name} is not there")),
             Presence::Unknown(why) => Some(format!("? Secret/{name}: {why}")),
         };
-        self.around.secrets.iter().filter_map(line).collect()
+        self.related.secrets.iter().filter_map(line).collect()
     }
 
     fn node(&self, name: &NodeName) -> Vec<String> {
         let mut lines = vec![];
-        match &self.around.claim {
+        match &self.related.claim {
             Some((claim, Presence::Missing)) => lines.push(format!("PersistentVolumeClaim/{claim} is not there")),
-            Some((claim, Presence::There(phase))) if phase != "Bound" => {
+            Some((claim, Presence::Present(phase))) if phase != "Bound" => {
                 lines.push(format!("PersistentVolumeClaim/{claim} is {phase}"));
             }
             _ => {}
@@ -251,7 +261,7 @@ impl Found<'_> {
     /// The problem with the node's pod, if any.
     fn pod(&self, name: &NodeName) -> Option<String> {
         let is_own = self
-            .seen
+            .snapshot
             .manifests
             .nodes
             .get(name)
@@ -259,7 +269,7 @@ impl Found<'_> {
         if !is_own {
             return None;
         }
-        let Some(pod) = self.seen.pods.get(name) else {
+        let Some(pod) = self.snapshot.pods.get(name) else {
             return Some(format!("Pod/{name}-0 is not there"));
         };
         if pod.is_ready {
@@ -269,7 +279,10 @@ impl Found<'_> {
             0 => String::new(),
             restarts => format!(", started again {restarts} times"),
         };
-        let why = pod.waits.as_ref().map_or_else(String::new, |why| format!(": {why}"));
+        let why = pod
+            .waiting_reason
+            .as_ref()
+            .map_or_else(String::new, |why| format!(": {why}"));
         let phase = if pod.is_running {
             "Running, not ready"
         } else {
@@ -280,17 +293,17 @@ impl Found<'_> {
 
     /// The problems that the node reports about its groups.
     fn groups(&self, name: &NodeName) -> Vec<String> {
-        match self.heard.get(name) {
+        match self.reports.get(name) {
             None => vec![],
             // That its pod does not run is said of the pod.
-            Some(Err(_)) if self.seen.pods.get(name).is_none_or(|pod| !pod.is_running) => vec![],
+            Some(Err(_)) if self.snapshot.pods.get(name).is_none_or(|pod| !pod.is_running) => vec![],
             Some(Err(why)) => vec![format!("? {name} could not be asked: {}", why.message())],
-            Some(Ok(heard)) => {
-                let late = heard
+            Some(Ok(report)) => {
+                let late = report
                     .groups
                     .iter()
                     .filter(|(_, group)| !group.is_in_sync || group.is_halted);
-                let line = |(id, group): (&u32, &crate::heard::GroupHeard)| {
+                let line = |(id, group): (&u32, &crate::reports::GroupReport)| {
                     let words = match (group.is_halted, &group.not_ready) {
                         (_, Some(words)) => words.clone(),
                         (true, None) => "halted".to_owned(),
@@ -309,9 +322,9 @@ impl Found<'_> {
     }
 
     /// The problems in another node's state or pod.
-    fn trouble_of(&self, name: &NodeName) -> Vec<String> {
+    fn node_problems(&self, name: &NodeName) -> Vec<String> {
         let object = ObjectRef::Node(name.clone());
-        let Some(state) = state_of(&self.seen.manifests, &object).filter(|state| !state.is_ready()) else {
+        let Some(state) = state_of(&self.snapshot.manifests, &object).filter(|state| !state.is_ready()) else {
             return vec![];
         };
         let message = state.message.unwrap_or_default();
@@ -324,12 +337,12 @@ impl Found<'_> {
     }
 
     /// The problems of the other nodes that the message names.
-    fn named_nodes(&self, subject: &Subject, state: &State) -> Vec<String> {
+    fn named_nodes(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let message = state.message.as_deref().unwrap_or_default();
         let is_part = |c: char| c.is_ascii_alphanumeric() || c == '-';
         let words: std::collections::BTreeSet<&str> = message.split(|c| !is_part(c)).collect();
         let named = self
-            .seen
+            .snapshot
             .manifests
             .nodes
             .keys()
@@ -338,7 +351,7 @@ impl Found<'_> {
         let of_group = matches!(subject, ObjectRef::Group(_));
         others
             .filter(|_| !of_group)
-            .flat_map(|name| self.trouble_of(name))
+            .flat_map(|name| self.node_problems(name))
             .collect()
     }
 }
@@ -347,8 +360,8 @@ impl Found<'_> {
 mod tests {
     use super::super::subject::subjects;
     use super::*;
-    use crate::heard::FetchError;
-    use crate::testing::{condition, node_name, says, whole};
+    use crate::reports::FetchError;
+    use crate::testing::{condition, healthy, node_name, set_condition};
 
     fn node(number: usize) -> Subject {
         ObjectRef::Node(node_name(number))
@@ -356,9 +369,9 @@ mod tests {
 
     #[test]
     fn nothing_is_in_the_way_of_a_whole_consortium() {
-        let (seen, heard) = whole();
-        for subject in subjects(&seen.manifests) {
-            let found = explain(&seen, &heard, &Around::default(), &subject);
+        let (snapshot, reports) = healthy();
+        for subject in subjects(&snapshot.manifests) {
+            let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
             assert_eq!(found.verdict, Verdict::Fine, "{found:?}");
             assert!(
                 found.what.contains("nothing is in its way") && found.evidence.is_empty(),
@@ -369,14 +382,14 @@ mod tests {
 
     #[test]
     fn blocking_rule_is_named_with_finding_and_remedy() {
-        let (mut seen, heard) = whole();
+        let (mut snapshot, reports) = healthy();
         let text = "a restart for its image or resources waits: quorum first: group group-1 needs 3 live sealers and would \
             have 2 without node-0; bring back node-2, or set spec.local.pauseUntil on the group to let it stand still";
-        says(&mut seen, 0, condition("Ready", "False", "DisruptionBlocked", text));
-        let blocked = seen.manifests.nodes.get_mut("node-0").unwrap();
+        set_condition(&mut snapshot, 0, condition("Ready", "False", "DisruptionBlocked", text));
+        let blocked = snapshot.manifests.nodes.get_mut("node-0").unwrap();
         blocked.status.as_mut().unwrap().blocked_by = Some(Rule::QuorumFirst.id().to_owned());
-        says(
-            &mut seen,
+        set_condition(
+            &mut snapshot,
             2,
             condition(
                 "Ready",
@@ -385,8 +398,8 @@ mod tests {
                 "its image cannot be pulled: no such image",
             ),
         );
-        seen.pods.get_mut(&node_name(2)).unwrap().is_ready = false;
-        let found = explain(&seen, &heard, &Around::default(), &node(0));
+        snapshot.pods.get_mut(&node_name(2)).unwrap().is_ready = false;
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
         assert_eq!(found.verdict, Verdict::Waits);
         assert_eq!(found.rule.as_deref(), Some("quorum first"));
         assert_eq!(found.what, text);
@@ -408,17 +421,17 @@ mod tests {
 
     #[test]
     fn a_missing_key_names_its_secret_and_is_a_person_s_business() {
-        let (mut seen, heard) = whole();
-        let said = "the key of node/node-1 is missing: it is never made again; put it back from a backup";
-        says(&mut seen, 1, condition("Stalled", "True", "KeyMissing", said));
-        let around = Around {
+        let (mut snapshot, reports) = healthy();
+        let message = "the key of node/node-1 is missing: it is never made again; put it back from a backup";
+        set_condition(&mut snapshot, 1, condition("Stalled", "True", "KeyMissing", message));
+        let related = RelatedObjects {
             secrets: [("node-1-key".to_owned(), Presence::Missing)].into(),
-            ..Around::default()
+            ..RelatedObjects::default()
         };
-        let found = explain(&seen, &heard, &around, &node(1));
+        let found = explain(&snapshot, &reports, &related, &node(1));
         assert_eq!(found.verdict, Verdict::Stuck);
         assert_eq!(found.evidence, ["Secret/node-1-key is not there"]);
-        assert_eq!(found.what, said);
+        assert_eq!(found.what, message);
         assert_eq!(
             found.unblock.as_deref(),
             Some("put the Secret with the first key back from a backup")
@@ -427,19 +440,19 @@ mod tests {
 
     #[test]
     fn what_may_not_be_asked_is_marked_as_not_known() {
-        let (mut seen, mut heard) = whole();
-        says(
-            &mut seen,
+        let (mut snapshot, mut reports) = healthy();
+        set_condition(
+            &mut snapshot,
             1,
             condition("InSync", "False", "NotInSync", "group 1: it reaches 0 peers"),
         );
-        heard.insert(node_name(1), Err(FetchError::PortForward("you may not".to_owned())));
-        let around = Around {
+        reports.insert(node_name(1), Err(FetchError::PortForward("you may not".to_owned())));
+        let related = RelatedObjects {
             secrets: [("node-1-key".to_owned(), Presence::Unknown("forbidden".to_owned()))].into(),
-            ..Around::default()
+            ..RelatedObjects::default()
         };
-        let found = explain(&seen, &heard, &around, &node(1));
-        assert_eq!(found.state, Word::NotInSync);
+        let found = explain(&snapshot, &reports, &related, &node(1));
+        assert_eq!(found.state, Phase::NotInSync);
         assert_eq!(
             found.evidence,
             [
@@ -451,13 +464,13 @@ mod tests {
 
     #[test]
     fn group_names_the_node_that_refused_its_recovery() {
-        let (mut seen, mut heard) = whole();
-        let group = seen.manifests.groups.get_mut("group-1").unwrap();
+        let (mut snapshot, mut reports) = healthy();
+        let group = snapshot.manifests.groups.get_mut("group-1").unwrap();
         group.status.as_mut().unwrap().conditions = vec![condition("Ready", "False", "NoQuorum", "no quorum")];
-        let report = heard.get_mut("node-2").unwrap().as_mut().unwrap();
+        let report = reports.get_mut("node-2").unwrap().as_mut().unwrap();
         report.groups.get_mut(&1).unwrap().is_recovery_refused = true;
         let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
-        let [line] = explain(&seen, &heard, &Around::default(), &subject)
+        let [line] = explain(&snapshot, &reports, &RelatedObjects::default(), &subject)
             .evidence
             .try_into()
             .unwrap();
@@ -466,10 +479,10 @@ mod tests {
 
     #[test]
     fn references_that_are_not_there_are_found() {
-        let (mut seen, heard) = whole();
-        seen.manifests.agencies.clear();
-        seen.manifests.nodes.remove("node-3");
-        let group = seen.manifests.groups.values_mut().next().unwrap();
+        let (mut snapshot, reports) = healthy();
+        snapshot.manifests.agencies.clear();
+        snapshot.manifests.nodes.remove("node-3");
+        let group = snapshot.manifests.groups.values_mut().next().unwrap();
         let status = group.status.as_mut().unwrap();
         status.conditions = vec![condition(
             "Ready",
@@ -477,11 +490,11 @@ mod tests {
             "ReferenceMissing",
             "spec: Node node-3 is not there",
         )];
-        let subject = subjects(&seen.manifests)
+        let subject = subjects(&snapshot.manifests)
             .into_iter()
             .find(|it| matches!(it, ObjectRef::Group(_)))
             .unwrap();
-        let found = explain(&seen, &heard, &Around::default(), &subject);
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
         assert_eq!(
             found.evidence,
             [
@@ -493,10 +506,10 @@ mod tests {
 
     #[test]
     fn an_object_that_no_operator_has_seen_asks_for_one() {
-        let (mut seen, heard) = whole();
-        seen.manifests.nodes.get_mut("node-0").unwrap().metadata.generation = Some(2);
-        let found = explain(&seen, &heard, &Around::default(), &node(0));
-        assert_eq!((found.verdict, found.state), (Verdict::Waits, Word::NotSeen));
+        let (mut snapshot, reports) = healthy();
+        snapshot.manifests.nodes.get_mut("node-0").unwrap().metadata.generation = Some(2);
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
+        assert_eq!((found.verdict, found.state), (Verdict::Waits, Phase::NotSeen));
         assert!(
             found
                 .unblock

@@ -14,42 +14,47 @@ mod subject;
 
 use althing_cli::doctor::Finding;
 use althing_cli::output::{self, Format};
-use althing_cli::paint::Paint;
+use althing_cli::paint::Painter;
 use clap::Args;
 use futures::future::join_all;
 use kube::Client;
 
-use self::evidence::Around;
+use self::evidence::RelatedObjects;
 use self::explain::{Explanation, Verdict, explain};
 use self::subject::{Subject, find, subjects};
-use crate::heard::{self, Heard};
-use crate::seen::{self, Seen};
+use crate::reports::{self, NodeReports};
+use crate::snapshot::{self, NamespaceSnapshot};
 use crate::target::Target;
 use crate::warnings;
 
 /// Arguments of `why`.
 #[derive(Debug, Args)]
-pub(crate) struct Asked {
+pub(crate) struct WhyArgs {
     /// KIND/NAME, such as node/node-0, or an unambiguous name [default: every object that has a problem]
     #[arg(value_name = "KIND/NAME")]
     pub object: Option<String>,
 }
 
 /// Explains; false when something is in the way.
-pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyhow::Result<bool> {
+pub(crate) async fn run(target: &Target, args: &WhyArgs, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
-    let seen = seen::look(&client, &scope).await?;
-    let wanted: Vec<(&Seen, Vec<Subject>)> = match &asked.object {
-        Some(text) => find(&seen, text, &scope)?,
-        None => seen.iter().map(|seen| (seen, subjects(&seen.manifests))).collect(),
+    let snapshot = snapshot::read(&client, &scope).await?;
+    let wanted: Vec<(&NamespaceSnapshot, Vec<Subject>)> = match &args.object {
+        Some(text) => find(&snapshot, text, &scope)?,
+        None => snapshot
+            .iter()
+            .map(|snapshot| (snapshot, subjects(&snapshot.manifests)))
+            .collect(),
     };
-    let examined = wanted.iter().map(|(seen, subjects)| examine(&client, seen, subjects));
+    let examined = wanted
+        .iter()
+        .map(|(snapshot, subjects)| examine(&client, snapshot, subjects));
     let mut found: Vec<Explanation> = join_all(examined).await.into_iter().flatten().collect();
     let count = found.len();
-    if asked.object.is_none() {
+    if args.object.is_none() {
         found.retain(|one| one.verdict != Verdict::Fine);
     }
-    let is_current = warnings::print(&client, &seen).await;
+    let is_current = warnings::print(&client, &snapshot).await;
     match output {
         Format::Json => output::json(&found)?,
         Format::Table if found.is_empty() && count == 0 => {
@@ -61,14 +66,16 @@ pub(crate) async fn run(target: &Target, asked: &Asked, output: Format) -> anyho
                 "{count} objects in {scope}: all ready and in sync, nothing waits\n"
             ))?;
         }
-        Format::Table => output::text(&render::text(&found, Paint::for_stdout()))?,
+        Format::Table => output::text(&render::text(&found, Painter::for_stdout()))?,
     }
     Ok(is_current && found.iter().all(|one| one.verdict == Verdict::Fine))
 }
 
 /// The explanations of the objects that are not as they should be, as problems.
-pub(crate) async fn findings(client: &Client, seen: &Seen) -> Vec<Finding> {
-    let explained = examine(client, seen, &subjects(&seen.manifests)).await.into_iter();
+pub(crate) async fn findings(client: &Client, snapshot: &NamespaceSnapshot) -> Vec<Finding> {
+    let explained = examine(client, snapshot, &subjects(&snapshot.manifests))
+        .await
+        .into_iter();
     let problems = explained.filter(|one| one.verdict != Verdict::Fine).map(|one| {
         let place = format!("{} {}", one.namespace, one.object);
         Finding::problem(
@@ -82,21 +89,22 @@ pub(crate) async fn findings(client: &Client, seen: &Seen) -> Vec<Finding> {
 }
 
 /// Looks around whatever is not as it should be.
-async fn examine(client: &Client, seen: &Seen, subjects: &[Subject]) -> Vec<Explanation> {
-    let is_well = |subject: &Subject| subject::state_of(&seen.manifests, subject).is_some_and(|state| state.is_ready());
-    let unwell: Vec<&Subject> = subjects.iter().filter(|subject| !is_well(subject)).collect();
-    let heard = match unwell.is_empty() {
-        true => Heard::new(),
-        false => heard::ask(client, seen).await,
+async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subject]) -> Vec<Explanation> {
+    let is_healthy =
+        |subject: &Subject| subject::state_of(&snapshot.manifests, subject).is_some_and(|state| state.is_ready());
+    let unhealthy: Vec<&Subject> = subjects.iter().filter(|subject| !is_healthy(subject)).collect();
+    let reports = match unhealthy.is_empty() {
+        true => NodeReports::new(),
+        false => reports::fetch_all(client, snapshot).await,
     };
     let explained = subjects.iter().map(|subject| {
-        let (heard, is_unwell) = (&heard, unwell.contains(&subject));
+        let (reports, is_unhealthy) = (&reports, unhealthy.contains(&subject));
         async move {
-            let around = match is_unwell {
-                true => evidence::gather(client, seen, subject).await,
-                false => Around::default(),
+            let related = match is_unhealthy {
+                true => evidence::fetch(client, snapshot, subject).await,
+                false => RelatedObjects::default(),
             };
-            explain(seen, heard, &around, subject)
+            explain(snapshot, reports, &related, subject)
         }
     });
     join_all(explained).await

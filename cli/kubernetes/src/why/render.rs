@@ -1,6 +1,6 @@
 //! Explanations → text of at most 100 columns. Pure.
 
-use althing_cli::paint::{Hue, Paint};
+use althing_cli::paint::{Painter, Style};
 use althing_cli::wrap::{WIDTH, wrap};
 
 use super::explain::{Explanation, Verdict};
@@ -9,14 +9,14 @@ use super::explain::{Explanation, Verdict};
 const MARGIN: usize = 9;
 
 /// One block an object, an empty line between two.
-pub(crate) fn text(found: &[Explanation], paint: Paint) -> String {
+pub(crate) fn text(found: &[Explanation], paint: Painter) -> String {
     let blocks: Vec<String> = found.iter().map(|one| block(one, paint)).collect();
     // A healthy object takes one line.
     let is_short = found.iter().all(|one| one.verdict == Verdict::Fine);
     blocks.join(if is_short { "" } else { "\n" })
 }
 
-fn block(found: &Explanation, paint: Paint) -> String {
+fn block(found: &Explanation, paint: Painter) -> String {
     let name = format!("{} in {}", found.object, found.namespace);
     if found.verdict == Verdict::Fine {
         let lines = wrap(&format!("{name}: {}", found.what), WIDTH);
@@ -28,31 +28,31 @@ fn block(found: &Explanation, paint: Paint) -> String {
     };
     let mut text = format!(
         "{}: {}\n",
-        paint.paint(Hue::Strong, &name),
-        paint.paint(found.state.hue(), &state)
+        paint.paint(Style::Strong, &name),
+        paint.paint(found.state.style(), &state)
     );
-    let mut say = |label: &str, words: &str| {
+    let mut push_field = |label: &str, words: &str| {
         for (position, line) in wrap(words, WIDTH - MARGIN).into_iter().enumerate() {
             let label = if position == 0 { label } else { "" };
-            let label = paint.paint(Hue::Dim, &format!("  {label:<width$}", width = MARGIN - 2));
+            let label = paint.paint(Style::Dim, &format!("  {label:<width$}", width = MARGIN - 2));
             text.push_str(&format!("{label}{line}\n"));
         }
     };
-    say("what", &found.what);
+    push_field("what", &found.what);
     if let Some(rule) = &found.rule {
-        say("rule", rule);
+        push_field("rule", rule);
     }
     for (position, line) in found.evidence.iter().enumerate() {
-        say(if position == 0 { "found" } else { "" }, line);
+        push_field(if position == 0 { "found" } else { "" }, line);
     }
     if let Some(unblock) = &found.unblock {
-        say("do", unblock);
+        push_field("do", unblock);
     }
     if let Some(next) = &found.next {
-        say("next", next);
+        push_field("next", next);
     }
     if let Some(since) = found.since {
-        say("since", &since.strftime("%Y-%m-%d %H:%M:%SZ").to_string());
+        push_field("since", &since.strftime("%Y-%m-%d %H:%M:%SZ").to_string());
     }
     text
 }
@@ -60,7 +60,7 @@ fn block(found: &Explanation, paint: Paint) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::Word;
+    use crate::state::Phase;
 
     #[test]
     fn an_explanation_reads_from_what_to_do_to_when() {
@@ -68,7 +68,7 @@ mod tests {
             namespace: "trade".to_owned(),
             object: "Node/node-0".to_owned(),
             verdict: Verdict::Waits,
-            state: Word::Reconciling,
+            state: Phase::Reconciling,
             reason: Some("DisruptionBlocked".to_owned()),
             what: "a restart for its image or resources waits".to_owned(),
             rule: Some("quorum first".to_owned()),
@@ -77,7 +77,7 @@ mod tests {
             next: Some("by itself".to_owned()),
             since: Some(jiff::Timestamp::UNIX_EPOCH),
         };
-        let shown = text(std::slice::from_ref(&found), Paint::OFF);
+        let shown = text(std::slice::from_ref(&found), Painter::OFF);
         let wanted = "\
 Node/node-0 in trade: Reconciling (DisruptionBlocked)
   what   a restart for its image or resources waits
@@ -94,7 +94,7 @@ Node/node-0 in trade: Reconciling (DisruptionBlocked)
             ..found
         };
         assert_eq!(
-            text(&[fine], Paint::OFF),
+            text(&[fine], Painter::OFF),
             "Node/node-0 in trade: ready; nothing is in its way\n"
         );
     }

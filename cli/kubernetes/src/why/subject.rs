@@ -5,8 +5,8 @@ use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::status::ObjectRef;
 use anyhow::bail;
 
-use crate::seen::Seen;
-use crate::state::{State, state};
+use crate::snapshot::NamespaceSnapshot;
+use crate::state::{ObjectState, state};
 use crate::target::Scope;
 
 /// One object of a namespace.
@@ -30,7 +30,7 @@ pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
 }
 
 /// Where an object stands; none when it is not there.
-pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<State> {
+pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
     macro_rules! state_of {
         ($objects:ident, $name:expr) => {{
             let object = manifests.$objects.get($name)?;
@@ -51,12 +51,16 @@ pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Opt
 }
 
 /// The objects meant by `KIND/NAME` or `NAME`, in every namespace that has one.
-pub(crate) fn find<'a>(seen: &'a [Seen], text: &str, scope: &Scope) -> anyhow::Result<Vec<(&'a Seen, Vec<Subject>)>> {
+pub(crate) fn find<'a>(
+    snapshot: &'a [NamespaceSnapshot],
+    text: &str,
+    scope: &Scope,
+) -> anyhow::Result<Vec<(&'a NamespaceSnapshot, Vec<Subject>)>> {
     let (kind, name) = match text.split_once('/') {
         Some((kind, name)) => (Some(kind_named(kind)?), name),
         None => (None, text),
     };
-    let meant = |manifests: &NamespaceManifests| -> Vec<Subject> {
+    let matching = |manifests: &NamespaceManifests| -> Vec<Subject> {
         let candidates = [
             ConsortiumName::new(name)
                 .ok()
@@ -78,9 +82,9 @@ pub(crate) fn find<'a>(seen: &'a [Seen], text: &str, scope: &Scope) -> anyhow::R
         let of_kind = |subject: &Subject| kind.is_none_or(|kind| subject.kind() == kind);
         candidates.into_iter().flatten().filter(of_kind).collect()
     };
-    let found: Vec<_> = seen
+    let found: Vec<_> = snapshot
         .iter()
-        .map(|seen| (seen, meant(&seen.manifests)))
+        .map(|snapshot| (snapshot, matching(&snapshot.manifests)))
         .filter(|(_, found)| !found.is_empty())
         .collect();
     if found.is_empty() {
@@ -107,13 +111,13 @@ fn kind_named(text: &str) -> anyhow::Result<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::whole;
+    use crate::testing::healthy;
 
     fn found(text: &str) -> Result<String, String> {
-        let (seen, _) = whole();
+        let (snapshot, _) = healthy();
         let scope = Scope::Namespace("trade".to_owned());
-        let seen = [seen];
-        let found = find(&seen, text, &scope).map_err(|error| error.to_string())?;
+        let snapshot = [snapshot];
+        let found = find(&snapshot, text, &scope).map_err(|error| error.to_string())?;
         Ok(found[0].1[0].to_string())
     }
 

@@ -17,12 +17,12 @@ use althing_types::NodeId;
 use serde_json::json;
 
 use super::super::export::takes_part;
-use super::{Terms, differences, fields};
+use super::{ImportContext, differences, fields};
 
 /// A bundle beside what it is judged by.
 #[derive(Clone, Copy)]
 pub(super) struct Checks<'a> {
-    pub(super) terms: Terms<'a>,
+    pub(super) context: ImportContext<'a>,
     pub(super) bundle: &'a NamespaceManifests,
 }
 
@@ -45,13 +45,13 @@ impl Refusals {
         self.all.push(text);
     }
 
-    fn held(&mut self, hold: Hold) {
+    fn add_obstacle(&mut self, hold: Hold) {
         let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
         self.all.push(obstacle.message);
     }
 
     /// The certificate, when it can be read; what is wrong with its dates.
-    fn certificate(&mut self, pem: &str, terms: Terms<'_>) -> Option<CertificateFacts> {
+    fn certificate(&mut self, pem: &str, context: ImportContext<'_>) -> Option<CertificateFacts> {
         const CERTIFICATE: &str = "spec.external.certificate";
         let found = match first(pem) {
             Ok(found) => found,
@@ -60,7 +60,7 @@ impl Refusals {
                 return None;
             }
         };
-        if !found.is_valid_at(terms.now) {
+        if !found.is_valid_at(context.now) {
             let dates = format!("one that holds from {} to {}", found.not_before, found.not_after);
             self.refuse(
                 CERTIFICATE,
@@ -76,7 +76,7 @@ impl Checks<'_> {
     pub(super) fn agency(&self, name: &AgencyName, agency: &Agency) -> Vec<String> {
         let mut found = Refusals::of("Agency", name.as_str());
         self.consortium(&agency.spec.consortium, &mut found);
-        let known = self.terms.known.agencies.get(name);
+        let known = self.context.known.agencies.get(name);
         let Some(external) = &agency.spec.external else {
             found.refuse(
                 "spec.external",
@@ -95,7 +95,7 @@ impl Checks<'_> {
             found.refuse("spec.external.certificateSigningRequest", &error.to_string(), accepted);
         }
         let certificate = external.certificate.as_deref();
-        let certificate = certificate.and_then(|pem| Some((pem, found.certificate(pem, self.terms)?)));
+        let certificate = certificate.and_then(|pem| Some((pem, found.certificate(pem, self.context)?)));
         if let Some((pem, facts)) = &certificate {
             if !facts.is_ca {
                 found.refuse(
@@ -104,11 +104,11 @@ impl Checks<'_> {
                     "an agency certificate",
                 );
             }
-            self.under_chain(&agency.spec.consortium, pem, &mut found);
-            same_account(external, facts, &mut found);
+            self.check_trusted(&agency.spec.consortium, pem, &mut found);
+            check_same_account(external, facts, &mut found);
         }
         let key = certificate.and_then(|(_, facts)| facts.key());
-        same_key(known, key, &mut found);
+        check_same_key(known, key, &mut found);
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
         // First contact: the registrar confirms the request by its fingerprint, over another channel.
         let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
@@ -116,18 +116,18 @@ impl Checks<'_> {
             let before = Baseline { key, newest };
             let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
             let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
-            checked.err().into_iter().for_each(|hold| found.held(hold));
+            checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         }
         let checked = check_genesis(&external.genesis, key);
-        checked.err().into_iter().for_each(|hold| found.held(hold));
+        checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         let checked = check_wishes(name.as_str(), &external.wishes, key, |node| self.owner(node));
-        checked.err().into_iter().for_each(|hold| found.held(hold));
+        checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         found.all
     }
 
     pub(super) fn node(&self, name: &NodeName, node: &Node) -> Vec<String> {
         let mut found = Refusals::of("Node", name.as_str());
-        let known = self.terms.known.nodes.get(name);
+        let known = self.context.known.nodes.get(name);
         let Some(external) = &node.spec.external else {
             found.refuse(
                 "spec.external",
@@ -150,12 +150,12 @@ impl Checks<'_> {
             return found.all;
         };
         if let Some(pem) = &external.certificate {
-            let facts = found.certificate(pem, self.terms);
+            let facts = found.certificate(pem, self.context);
             if let Err(error) = verify_issued_by(pem, issuer) {
                 let accepted = format!("one by Agency/{}", node.spec.agency);
                 found.refuse("spec.external.certificate", &format!("one that is {error}"), &accepted);
             }
-            same_id(external, facts.and_then(|facts| facts.public_key), &mut found);
+            check_same_id(external, facts.and_then(|facts| facts.public_key), &mut found);
         }
         self.known_id(name, external, &mut found);
         let key = first(issuer).ok().and_then(|facts| facts.key());
@@ -163,7 +163,7 @@ impl Checks<'_> {
         let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
         let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
-        checked.err().into_iter().for_each(|hold| found.held(hold));
+        checked.err().into_iter().for_each(|hold| found.add_obstacle(hold));
         found.all
     }
 
@@ -182,27 +182,27 @@ impl Checks<'_> {
                 );
             }
         }
-        let known = self.terms.known.groups.get(name);
-        let is_joined = self.terms.joins.iter().any(|join| join == name.as_str());
+        let known = self.context.known.groups.get(name);
+        let is_joined = self.context.joins.iter().any(|join| join == name.as_str());
         if known.is_none() && !is_joined && !self.has_part(group) {
             let accepted =
                 format!("a group in which an own agency has a seat or an own node seals; to join it, --join {name}");
             found.refuse("spec.genesis", "a group that you have no part in", &accepted);
         }
         if let Some(known) = known {
-            as_known(known, group, &mut found);
+            check_same_genesis(known, group, &mut found);
         }
         found.all
     }
 
     fn consortium(&self, named: &str, found: &mut Refusals) {
-        let known = &self.terms.known.consortiums;
+        let known = &self.context.known.consortiums;
         if known.keys().all(|name| name.as_str() != named) {
             let names: Vec<_> = known.keys().map(|name| name.as_str()).collect();
             let accepted = match names.is_empty() {
                 true => format!(
                     "a Consortium of {}; apply its manifest first",
-                    self.terms.known.namespace
+                    self.context.known.namespace
                 ),
                 false => names.join(", "),
             };
@@ -211,8 +211,8 @@ impl Checks<'_> {
     }
 
     /// The certificate is under one of the chain certificates that are trusted here, where any is known.
-    fn under_chain(&self, consortium: &str, pem: &str, found: &mut Refusals) {
-        let Some(known) = self.terms.known.consortiums.get(consortium) else {
+    fn check_trusted(&self, consortium: &str, pem: &str, found: &mut Refusals) {
+        let Some(known) = self.context.known.consortiums.get(consortium) else {
             return;
         };
         let listed = known.spec.trust.iter().flat_map(|trust| &trust.certificates);
@@ -241,7 +241,7 @@ impl Checks<'_> {
     fn issuer(&self, agency: &str) -> Option<&str> {
         let of_bundle = self.bundle.agencies.get(agency);
         let of_bundle = of_bundle.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_deref());
-        let known = self.terms.known.agencies.get(agency);
+        let known = self.context.known.agencies.get(agency);
         let known = known.filter(|known| known.spec.external.is_some());
         let accepted = known.and_then(|known| known.status.as_ref()?.certificate.as_deref());
         of_bundle.or(accepted)
@@ -253,7 +253,7 @@ impl Checks<'_> {
             .bundle
             .nodes
             .get(node)
-            .or_else(|| self.terms.known.nodes.get(node))?;
+            .or_else(|| self.context.known.nodes.get(node))?;
         Some(found.spec.agency.as_str())
     }
 
@@ -261,7 +261,7 @@ impl Checks<'_> {
     fn known_id(&self, name: &NodeName, external: &ExternalNode, found: &mut Refusals) {
         const ID: &str = "spec.external.nodeId";
         let Some(id) = external_id(external) else { return };
-        for (other, node) in &self.terms.known.nodes {
+        for (other, node) in &self.context.known.nodes {
             let Some(taken) = known_id(node) else { continue };
             match (other == name, taken == id) {
                 (true, false) => {
@@ -275,7 +275,7 @@ impl Checks<'_> {
     }
 
     fn has_part(&self, group: &Group) -> bool {
-        let known = self.terms.known;
+        let known = self.context.known;
         let own = known
             .agencies
             .iter()
@@ -286,7 +286,7 @@ impl Checks<'_> {
 }
 
 /// The account is the one that the certificate names.
-fn same_account(external: &ExternalAgency, certificate: &CertificateFacts, found: &mut Refusals) {
+fn check_same_account(external: &ExternalAgency, certificate: &CertificateFacts, found: &mut Refusals) {
     let (Some(signed), Some(stated)) = (certificate.governance_account, &external.governance_account) else {
         return;
     };
@@ -297,7 +297,7 @@ fn same_account(external: &ExternalAgency, certificate: &CertificateFacts, found
 }
 
 /// The key is the one that is known under this name.
-fn same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Refusals) {
+fn check_same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Refusals) {
     let known = known.and_then(|known| known.status.as_ref()?.certificate.as_deref());
     let known = known.and_then(|pem| first(pem).ok()?.key());
     if let (Some(known), Some(key)) = (known, key)
@@ -311,7 +311,7 @@ fn same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Refusals
     }
 }
 
-fn same_id(external: &ExternalNode, certified: Option<NodeId>, found: &mut Refusals) {
+fn check_same_id(external: &ExternalNode, certified: Option<NodeId>, found: &mut Refusals) {
     let (Some(stated), Some(certified)) = (&external.node_id, certified) else {
         return;
     };
@@ -322,13 +322,13 @@ fn same_id(external: &ExternalNode, certified: Option<NodeId>, found: &mut Refus
 }
 
 fn known_id(node: &Node) -> Option<NodeId> {
-    let told = || node.status.as_ref()?.node_id.as_ref()?.parse().ok();
+    let reported = || node.status.as_ref()?.node_id.as_ref()?.parse().ok();
     let external = node.spec.external.as_ref().and_then(external_id);
-    external.or_else(told)
+    external.or_else(reported)
 }
 
 /// Block 0 is immutable, so an existing group must have the same genesis in the bundle.
-fn as_known(known: &Group, group: &Group, found: &mut Refusals) {
+fn check_same_genesis(known: &Group, group: &Group, found: &mut Refusals) {
     let fixed = |group: &Group| {
         let mut genesis = group.spec.genesis.clone();
         genesis.hash = None;

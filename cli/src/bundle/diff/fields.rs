@@ -22,21 +22,21 @@ pub(crate) struct Field {
 /// The non-empty fields of a spec, by path.
 pub(crate) fn fields(spec: &Value) -> BTreeMap<String, Field> {
     let mut found = BTreeMap::new();
-    put(spec, "spec", &mut found);
+    flatten(spec, "spec", &mut found);
     found
 }
 
-fn put(value: &Value, at: &str, found: &mut BTreeMap<String, Field>) {
+fn flatten(value: &Value, at: &str, found: &mut BTreeMap<String, Field>) {
     match value {
         Value::Null => {}
         Value::Object(fields) => fields
             .iter()
-            .for_each(|(name, field)| put(field, &format!("{at}.{name}"), found)),
+            .for_each(|(name, field)| flatten(field, &format!("{at}.{name}"), found)),
         Value::Array(items) if items.iter().all(Value::is_object) => {
             for (number, item) in items.iter().enumerate() {
                 let key = KEYS.iter().find_map(|key| item.get(key)?.as_str());
                 let key = key.map_or_else(|| number.to_string(), str::to_owned);
-                put(item, &format!("{at}[{key}]"), found);
+                flatten(item, &format!("{at}[{key}]"), found);
             }
         }
         Value::Array(items) => {
@@ -116,12 +116,12 @@ mod tests {
             "genesis": [{"group": "group-2", "hash": "0x03"}],
         }}));
         let found = differences(&before, &after);
-        let told = found.iter().map(|change| {
+        let reported = found.iter().map(|change| {
             let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
             format!("{} {} {}", change.field, text(&change.before), text(&change.after))
         });
         assert_eq!(
-            told.collect::<Vec<_>>(),
+            reported.collect::<Vec<_>>(),
             [
                 "spec.external.address - b:30300",
                 "spec.external.genesis[group-1].group group-1 -",

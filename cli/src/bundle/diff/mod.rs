@@ -22,7 +22,7 @@ const VALUE_WIDTH_MIN: usize = 40;
 /// The outcome of an import for one object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Fate {
+pub(super) enum Outcome {
     /// It is not here yet.
     Added,
     /// It is here with other fields.
@@ -49,7 +49,7 @@ pub struct FieldChange {
 pub(super) struct Change {
     /// `Kind/name`.
     pub(super) object: String,
-    pub(super) fate: Fate,
+    pub(super) outcome: Outcome,
     /// The fields that are added, changed or removed.
     pub(super) fields: Vec<FieldChange>,
     /// Why it is refused: object, field, what was found, what is accepted.
@@ -58,7 +58,7 @@ pub(super) struct Change {
 
 /// The context against which a bundle is validated.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Terms<'a> {
+pub(super) struct ImportContext<'a> {
     /// The namespace's current objects, including statuses.
     pub(super) known: &'a NamespaceManifests,
     /// Groups that are accepted though no own agency or node is in them yet.
@@ -68,15 +68,15 @@ pub(super) struct Terms<'a> {
 }
 
 /// Every object of the bundle, agencies first, in the order in which they would be applied.
-pub(super) fn diff(terms: Terms<'_>, bundle: &Manifests) -> Vec<Change> {
+pub(super) fn diff(context: ImportContext<'_>, bundle: &Manifests) -> Vec<Change> {
     let mut changes = vec![];
     for found in bundle.namespaces.values() {
-        let elsewhere = found.namespace != terms.known.namespace;
-        let of_namespace = of(terms, found).into_iter().map(|mut change| {
+        let elsewhere = found.namespace != context.known.namespace;
+        let of_namespace = of(context, found).into_iter().map(|mut change| {
             if elsewhere {
                 let text = format!(
                     "{}: metadata.namespace: found {}; accepted: none, or {}",
-                    change.object, found.namespace, terms.known.namespace
+                    change.object, found.namespace, context.known.namespace
                 );
                 change.refuse(vec![text]);
             }
@@ -87,8 +87,8 @@ pub(super) fn diff(terms: Terms<'_>, bundle: &Manifests) -> Vec<Change> {
     changes
 }
 
-fn of(terms: Terms<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
-    let (known, checks) = (terms.known, Checks { terms, bundle });
+fn of(context: ImportContext<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
+    let (known, checks) = (context.known, Checks { context, bundle });
     let mut changes = vec![];
     for name in bundle.consortiums.keys() {
         let text = format!(
@@ -128,14 +128,14 @@ fn of_spec(spec: &impl Serialize) -> BTreeMap<String, Field> {
 impl Change {
     fn between(object: String, before: Option<&BTreeMap<String, Field>>, after: &BTreeMap<String, Field>) -> Self {
         let changed = differences(before.unwrap_or(&BTreeMap::new()), after);
-        let fate = match (before, changed.is_empty()) {
-            (None, _) => Fate::Added,
-            (Some(_), false) => Fate::Changed,
-            (Some(_), true) => Fate::Same,
+        let outcome = match (before, changed.is_empty()) {
+            (None, _) => Outcome::Added,
+            (Some(_), false) => Outcome::Changed,
+            (Some(_), true) => Outcome::Same,
         };
         Self {
             object,
-            fate,
+            outcome,
             fields: changed,
             refusals: vec![],
         }
@@ -143,14 +143,14 @@ impl Change {
 
     fn refuse(&mut self, refusals: Vec<String>) {
         if !refusals.is_empty() {
-            self.fate = Fate::Refused;
+            self.outcome = Outcome::Refused;
             self.refusals.extend(refusals);
         }
     }
 
     /// Whether it would be written.
     pub(super) fn is_written(&self) -> bool {
-        matches!(self.fate, Fate::Added | Fate::Changed)
+        matches!(self.outcome, Outcome::Added | Outcome::Changed)
     }
 }
 
@@ -158,15 +158,15 @@ impl Change {
 pub(super) fn text(changes: &[Change]) -> String {
     let mut all = String::new();
     for change in changes {
-        let fate = match change.fate {
-            Fate::Added => "added",
-            Fate::Changed => "changed",
-            Fate::Same => "same",
-            Fate::Refused => "REFUSED",
+        let outcome = match change.outcome {
+            Outcome::Added => "added",
+            Outcome::Changed => "changed",
+            Outcome::Same => "same",
+            Outcome::Refused => "REFUSED",
         };
-        all += &format!("{}: {fate}\n", change.object);
+        all += &format!("{}: {outcome}\n", change.object);
         // Of what is refused the reason is all that matters.
-        let fields = change.fields.iter().filter(|_| change.fate != Fate::Refused);
+        let fields = change.fields.iter().filter(|_| change.outcome != Outcome::Refused);
         let width = fields.clone().map(|one| label(&one.field).chars().count());
         let width = width.max().unwrap_or(0);
         for one in fields {

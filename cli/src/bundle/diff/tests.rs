@@ -3,9 +3,9 @@ use althing_operator::manifest::SourceFile;
 use althing_operator::name::{AgencyName, Namespace, NodeName};
 use serde_json::json;
 
-use super::super::export::{Documents, documents};
-use super::super::testing::{Signed, certified};
-use super::super::{Export, read};
+use super::super::export::{GenesisDocuments, documents};
+use super::super::testing::{SignedManifests, certified};
+use super::super::{ExportArgs, read};
 use super::*;
 
 const JOINS: &[String] = &[];
@@ -15,14 +15,14 @@ fn ours() -> Namespace {
 }
 
 /// Exports agency-a, its nodes and the given groups.
-fn bundle(giver: &Signed, groups: &[&str]) -> Vec<Value> {
-    let wanted = Export {
+fn bundle(exporter: &SignedManifests, groups: &[&str]) -> Vec<Value> {
+    let args = ExportArgs {
         agencies: vec![],
         groups: groups.iter().map(|group| (*group).to_owned()).collect(),
-        reader: None,
+        recipient: None,
     };
-    let (mut notes, genesis) = (vec![], Documents::new());
-    let found = documents(&giver.manifests, &wanted, &genesis, &mut notes);
+    let (mut notes, genesis) = (vec![], GenesisDocuments::new());
+    let found = documents(&exporter.manifests, &args, &genesis, &mut notes);
     assert_eq!(notes, Vec::<String>::new());
     found
 }
@@ -71,15 +71,15 @@ fn imported(mut known: NamespaceManifests, documents: &[Value]) -> NamespaceMani
     known
 }
 
-fn judged(known: &NamespaceManifests, joins: &[String], documents: &[Value]) -> Vec<Change> {
+fn plan_import(known: &NamespaceManifests, joins: &[String], documents: &[Value]) -> Vec<Change> {
     let now = Timestamp::now();
-    diff(Terms { known, joins, now }, &read_all(documents))
+    diff(ImportContext { known, joins, now }, &read_all(documents))
 }
 
-fn fates(changes: &[Change]) -> Vec<(&str, Fate)> {
+fn outcomes(changes: &[Change]) -> Vec<(&str, Outcome)> {
     changes
         .iter()
-        .map(|change| (change.object.as_str(), change.fate))
+        .map(|change| (change.object.as_str(), change.outcome))
         .collect()
 }
 
@@ -93,9 +93,9 @@ fn refusal(changes: &[Change]) -> &str {
 
 #[test]
 fn what_is_new_is_added_and_what_is_here_is_the_same() {
-    let giver = certified();
-    let (known, given) = (namespace(&giver.certificate), bundle(&giver, &[]));
-    let changes = judged(&known, JOINS, &given);
+    let exporter = certified();
+    let (known, given) = (namespace(&exporter.certificate), bundle(&exporter, &[]));
+    let changes = plan_import(&known, JOINS, &given);
     let names = [
         "Agency/agency-a",
         "Node/node-0",
@@ -103,7 +103,7 @@ fn what_is_new_is_added_and_what_is_here_is_the_same() {
         "Node/node-2",
         "Node/node-3",
     ];
-    assert_eq!(fates(&changes), names.map(|name| (name, Fate::Added)));
+    assert_eq!(outcomes(&changes), names.map(|name| (name, Outcome::Added)));
     let text = text(&changes);
     assert!(
         text.contains("Node/node-0: added\n") && text.contains("+ address "),
@@ -112,21 +112,21 @@ fn what_is_new_is_added_and_what_is_here_is_the_same() {
     assert!(text.lines().all(|line| line.chars().count() <= 100), "{text}");
     let known = imported(known, &given);
     assert_eq!(
-        fates(&judged(&known, JOINS, &given)),
-        names.map(|name| (name, Fate::Same))
+        outcomes(&plan_import(&known, JOINS, &given)),
+        names.map(|name| (name, Outcome::Same))
     );
 }
 
 #[test]
 fn a_node_that_moved_is_changed_in_its_address_and_attestation() {
-    let mut giver = certified();
-    let known = imported(namespace(&giver.certificate), &bundle(&giver, &[]));
-    let node = giver.manifests.nodes.get_mut("node-1").unwrap();
+    let mut exporter = certified();
+    let known = imported(namespace(&exporter.certificate), &bundle(&exporter, &[]));
+    let node = exporter.manifests.nodes.get_mut("node-1").unwrap();
     node.status.as_mut().unwrap().address = Some("moved.example:30300".to_owned());
-    giver.sign(2);
-    let changes = judged(&known, JOINS, &bundle(&giver, &[]));
+    exporter.sign(2);
+    let changes = plan_import(&known, JOINS, &bundle(&exporter, &[]));
     let node = changes.iter().find(|change| change.object == "Node/node-1").unwrap();
-    assert_eq!(node.fate, Fate::Changed, "{node:#?}");
+    assert_eq!(node.outcome, Outcome::Changed, "{node:#?}");
     let fields: Vec<_> = node.fields.iter().map(|change| change.field.as_str()).collect();
     let expected = ["address", "attestation.sequence", "attestation.signature"];
     assert_eq!(fields, expected.map(|field| format!("spec.external.{field}")));
@@ -135,12 +135,12 @@ fn a_node_that_moved_is_changed_in_its_address_and_attestation() {
 
 #[test]
 fn an_older_attestation_is_refused_and_named() {
-    let mut giver = certified();
-    let old = bundle(&giver, &[]);
-    giver.sign(2);
-    let known = imported(namespace(&giver.certificate), &bundle(&giver, &[]));
-    let changes = judged(&known, JOINS, &old[1..2]);
-    assert_eq!(changes[0].fate, Fate::Refused);
+    let mut exporter = certified();
+    let old = bundle(&exporter, &[]);
+    exporter.sign(2);
+    let known = imported(namespace(&exporter.certificate), &bundle(&exporter, &[]));
+    let changes = plan_import(&known, JOINS, &old[1..2]);
+    assert_eq!(changes[0].outcome, Outcome::Refused);
     let text = refusal(&changes);
     assert!(
         text.starts_with("Node/node-0: spec.external.attestation.sequence: found 1")
@@ -151,23 +151,29 @@ fn an_older_attestation_is_refused_and_named() {
 
 #[test]
 fn facts_that_are_not_signed_as_they_are_are_refused() {
-    let giver = certified();
-    let known = namespace(&giver.certificate);
-    let mut given = bundle(&giver, &[]);
+    let exporter = certified();
+    let known = namespace(&exporter.certificate);
+    let mut given = bundle(&exporter, &[]);
     *given[1].pointer_mut("/spec/external/address").unwrap() = json!("elsewhere.example:30300");
-    let changes = judged(&known, JOINS, &given);
+    let changes = plan_import(&known, JOINS, &given);
     let text = refusal(&changes);
     assert!(
         text.starts_with("Node/node-0: spec.external.attestation.signature: found a signature of another key"),
         "{text}"
     );
-    assert_eq!(changes.iter().filter(|change| change.fate == Fate::Refused).count(), 1);
+    assert_eq!(
+        changes
+            .iter()
+            .filter(|change| change.outcome == Outcome::Refused)
+            .count(),
+        1
+    );
 }
 
 #[test]
 fn an_own_object_is_never_taken_for_somebody_else_s() {
-    let giver = certified();
-    let mut known = namespace(&giver.certificate);
+    let exporter = certified();
+    let mut known = namespace(&exporter.certificate);
     known.agencies.insert(
         AgencyName::new("agency-a").unwrap(),
         Agency::new("agency-a", known.agencies["agency-b"].spec.clone()),
@@ -176,10 +182,10 @@ fn an_own_object_is_never_taken_for_somebody_else_s() {
         NodeName::new("node-0").unwrap(),
         Node::new("node-0", known.nodes["node-9"].spec.clone()),
     );
-    let given = bundle(&giver, &[]);
-    let changes = judged(&known, JOINS, &given[..2]);
+    let given = bundle(&exporter, &[]);
+    let changes = plan_import(&known, JOINS, &given[..2]);
     for change in &changes {
-        assert_eq!(change.fate, Fate::Refused);
+        assert_eq!(change.outcome, Outcome::Refused);
         assert!(
             change.refusals[0].contains("spec.external: found facts; accepted:"),
             "{change:?}"
@@ -190,67 +196,67 @@ fn an_own_object_is_never_taken_for_somebody_else_s() {
 
 #[test]
 fn import_refuses_own_and_misplaced_objects() {
-    let giver = certified();
-    let known = namespace(&giver.certificate);
-    let mut elsewhere = bundle(&giver, &[])[0].clone();
+    let exporter = certified();
+    let known = namespace(&exporter.certificate);
+    let mut elsewhere = bundle(&exporter, &[])[0].clone();
     elsewhere["metadata"]["namespace"] = json!("theirs");
     let own = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "agency-x"}, "spec": {"consortium": "trade"}});
     let consortium = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Consortium", "metadata": {"name": "trade"},
         "spec": {"chainId": 20260, "registrar": {"managed": {}}}});
     let other = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "agency-x"},
-        "spec": {"consortium": "barter", "external": giver_external(&giver)}});
-    for (document, says) in [
+        "spec": {"consortium": "barter", "external": exporter_external(&exporter)}});
+    for (document, expected) in [
         (elsewhere, "metadata.namespace: found theirs; accepted: none, or ours"),
         (own, "it would become an own agency"),
         (consortium, "accepted: Agency, Node and Group"),
         (other, "spec.consortium: found barter; accepted: trade"),
     ] {
-        let changes = judged(&known, JOINS, &[document]);
-        assert_eq!(changes[0].fate, Fate::Refused);
+        let changes = plan_import(&known, JOINS, &[document]);
+        assert_eq!(changes[0].outcome, Outcome::Refused);
         assert!(
-            changes[0].refusals.iter().any(|text| text.contains(says)),
+            changes[0].refusals.iter().any(|text| text.contains(expected)),
             "{changes:#?}"
         );
     }
 }
 
-fn giver_external(giver: &Signed) -> Value {
-    bundle(giver, &[])[0].pointer("/spec/external").unwrap().clone()
+fn exporter_external(exporter: &SignedManifests) -> Value {
+    bundle(exporter, &[])[0].pointer("/spec/external").unwrap().clone()
 }
 
 #[test]
 fn another_key_or_nodeid_under_a_known_name_is_refused() {
-    let (giver, other) = (certified(), certified());
-    let known = imported(namespace(&giver.certificate), &bundle(&giver, &[]));
-    let changes = judged(&known, JOINS, &bundle(&other, &[])[..1]);
+    let (exporter, other) = (certified(), certified());
+    let known = imported(namespace(&exporter.certificate), &bundle(&exporter, &[]));
+    let changes = plan_import(&known, JOINS, &bundle(&other, &[])[..1]);
     let all = changes[0].refusals.join("\n");
     assert!(all.contains("two agencies claim one name"), "{all}");
     assert!(all.contains("accepted: one under a trusted chain certificate"), "{all}");
 
-    let mut given = bundle(&giver, &[])[1].clone();
+    let mut given = bundle(&exporter, &[])[1].clone();
     given["metadata"]["name"] = json!("node-7");
-    let all = judged(&known, JOINS, &[given])[0].refusals.join("\n");
+    let all = plan_import(&known, JOINS, &[given])[0].refusals.join("\n");
     assert!(all.contains("spec.external.nodeId: found that of Node/node-0"), "{all}");
-    let mut given = bundle(&giver, &[])[1].clone();
+    let mut given = bundle(&exporter, &[])[1].clone();
     *given.pointer_mut("/spec/external/nodeId").unwrap() = json!("7".repeat(128));
-    let all = judged(&known, JOINS, &[given])[0].refusals.join("\n");
+    let all = plan_import(&known, JOINS, &[given])[0].refusals.join("\n");
     assert!(all.contains("another key is another node"), "{all}");
 }
 
 #[test]
 fn a_node_whose_agency_is_unknown_is_refused() {
-    let giver = certified();
-    let known = namespace(&giver.certificate);
-    let changes = judged(&known, JOINS, &bundle(&giver, &[])[1..2]);
+    let exporter = certified();
+    let known = namespace(&exporter.certificate);
+    let changes = plan_import(&known, JOINS, &bundle(&exporter, &[])[1..2]);
     assert!(refusal(&changes).starts_with("Node/node-0: spec.agency: found agency-a; accepted: "));
 }
 
 #[test]
 fn group_needs_membership_or_join_and_never_changes() {
-    let giver = certified();
-    let known = namespace(&giver.certificate);
-    let given = bundle(&giver, &["group-1"]);
-    let text = judged(&known, JOINS, &given);
+    let exporter = certified();
+    let known = namespace(&exporter.certificate);
+    let given = bundle(&exporter, &["group-1"]);
+    let text = plan_import(&known, JOINS, &given);
     let text = refusal(&text);
     assert!(
         text.starts_with("Group/group-1: spec.genesis: found a group that you have no part in")
@@ -258,21 +264,21 @@ fn group_needs_membership_or_join_and_never_changes() {
         "{text}"
     );
     let joins = ["group-1".to_owned()];
-    let changes = judged(&known, &joins, &given);
-    assert_eq!(changes.last().map(|change| change.fate), Some(Fate::Added));
+    let changes = plan_import(&known, &joins, &given);
+    assert_eq!(changes.last().map(|change| change.outcome), Some(Outcome::Added));
 
     let mut known = imported(known, &given);
     let group = known.groups.get_mut("group-1").unwrap();
     group.spec.genesis.hash = None;
-    let changes = judged(&known, JOINS, &given);
+    let changes = plan_import(&known, JOINS, &given);
     assert_eq!(
-        changes.last().map(|change| change.fate),
-        Some(Fate::Same),
+        changes.last().map(|change| change.outcome),
+        Some(Outcome::Same),
         "a group that is here is this namespace's own"
     );
     let mut other = given.clone();
     other.last_mut().unwrap()["spec"]["genesis"]["gasLimit"] = json!(200_000_000);
-    let changes = judged(&known, JOINS, &other);
+    let changes = plan_import(&known, JOINS, &other);
     let text = refusal(&changes);
     assert!(
         text.contains("spec.genesis.gasLimit: found 200000000; accepted: 300000000, as it is known here"),
@@ -285,7 +291,7 @@ fn group_needs_membership_or_join_and_never_changes() {
         .status
         .get_or_insert_default()
         .genesis_hash = Some(format!("0x{}", "cd".repeat(32)));
-    let changes = judged(&known, JOINS, &given);
+    let changes = plan_import(&known, JOINS, &given);
     assert!(
         refusal(&changes).contains("spec.genesis.hash: found 0xabab"),
         "{changes:?}"
@@ -294,11 +300,11 @@ fn group_needs_membership_or_join_and_never_changes() {
 
 #[test]
 fn what_a_namespace_wants_to_hold_is_in_no_bundle() {
-    let giver = certified();
-    let known = namespace(&giver.certificate);
-    let mut given = bundle(&giver, &["group-1"]).pop().unwrap();
+    let exporter = certified();
+    let known = namespace(&exporter.certificate);
+    let mut given = bundle(&exporter, &["group-1"]).pop().unwrap();
     given["spec"]["agreed"] = json!({"members": [{"node": "node-0", "role": "Free", "change": 1}]});
     let joins = ["group-1".to_owned()];
-    let changes = judged(&known, &joins, &[given]);
+    let changes = plan_import(&known, &joins, &[given]);
     assert!(refusal(&changes).starts_with("Group/group-1: spec.agreed: found entries; accepted: none"));
 }

@@ -5,7 +5,7 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_governance::{ChangeRequest, Role};
 
 use super::{COMMITTEE, CONSENSUS, Call, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
-use crate::console::table::Argument;
+use crate::console::argument::Argument;
 
 sol! {
     function setValueByKey(string key, string value) returns (int256);

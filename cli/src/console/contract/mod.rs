@@ -44,7 +44,8 @@ mod tests {
     use alloy_primitives::hex;
     use althing_types::{GroupId, NodeId};
 
-    use super::super::table::{self, Argument, Kind, Verb};
+    use super::super::argument::Argument;
+    use super::super::table::{self, Action, Kind};
     use super::*;
 
     /// One argument of each kind.
@@ -62,9 +63,9 @@ mod tests {
     fn input(name: &str) -> String {
         let row = table::find(name).unwrap();
         let arguments: Vec<Argument> = row.parameters.iter().map(|parameter| sample(parameter.kind)).collect();
-        let call = match row.verb {
-            Verb::Send(function) => function.call(&arguments),
-            Verb::Read(view) => view.call(&arguments),
+        let call = match row.action {
+            Action::Send(function) => function.call(&arguments),
+            Action::Read(view) => view.call(&arguments),
             other => panic!("{name} is {other:?}"),
         };
         let call = call.unwrap();
@@ -122,7 +123,7 @@ mod tests {
 
     #[test]
     fn every_command_that_calls_a_contract_is_among_them() {
-        let calls = table::rows().filter(|row| matches!(row.verb, Verb::Send(_) | Verb::Read(_)));
+        let calls = table::rows().filter(|row| matches!(row.action, Action::Send(_) | Action::Read(_)));
         for row in calls {
             assert!(SELECTORS.iter().any(|(name, _)| *name == row.name), "{}", row.name);
         }
@@ -133,7 +134,7 @@ mod tests {
         let find = |name: &str, text: &str| {
             let row = table::find(name).unwrap();
             let arguments: Vec<Argument> = row.parameters.iter().map(|parameter| sample(parameter.kind)).collect();
-            let Verb::Send(function) = row.verb else {
+            let Action::Send(function) = row.action else {
                 panic!("{name} sends nothing");
             };
             let input = function.call(&arguments).unwrap().input;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{COMMITTEE, Call, LIFE_CYCLE, PERMISSION};
-use crate::console::table::Argument;
+use crate::console::argument::Argument;
 
 sol! {
     function listCommitteeMembers() view returns (string);

@@ -5,15 +5,19 @@ use serde_json::{Value, json};
 
 use super::Session;
 use crate::console::answer::{Answer, Reply};
+use crate::console::argument::Argument;
+use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::Refusal;
-use crate::console::place::{Access, Place, RunningNode};
-use crate::console::table::Argument;
 
 /// FISCO's code of what is done.
 const DONE: &str = "0x0";
 
-impl<P: Place> Session<P> {
-    pub(super) async fn ask_of_group(&self, method: &'static str, arguments: &[Argument]) -> Result<Reply, Refusal> {
+impl<P: ConsoleBackend> Session<P> {
+    pub(super) async fn administer_group(
+        &self,
+        method: &'static str,
+        arguments: &[Argument],
+    ) -> Result<Reply, Refusal> {
         let Some((Argument::EndPoint(name), rest)) = arguments.split_first() else {
             return Err(anyhow!("{method} takes an endPoint first").into());
         };
@@ -28,13 +32,13 @@ impl<P: Place> Session<P> {
             // FISCO writes it as decimal text.
             params.push(json!({"timestamp": timestamp.to_string(), "sealers": sealers}));
         }
-        let told = self
+        let response = self
             .call_as(&node, "/", method, Value::Array(params), Access::Admin)
             .await?;
-        let is_refused = told.get("code").and_then(Value::as_str) != Some(DONE);
+        let is_refused = response.get("code").and_then(Value::as_str) != Some(DONE);
         Ok(Reply {
             note: (!is_refused).then(|| note(method, group, &node)).flatten(),
-            answer: Answer::Json(told),
+            answer: Answer::Json(response),
             is_refused,
         })
     }
@@ -77,10 +81,10 @@ mod tests {
             groups: vec![(1, GroupName::new("group-1").unwrap())],
         };
         for method in ["stopGroup", "removeGroup"] {
-            let told = note(method, 1, &node).unwrap();
+            let response = note(method, 1, &node).unwrap();
             assert!(
-                told.contains("Group group-1") && told.contains("spec.agreed.members"),
-                "{told}"
+                response.contains("Group group-1") && response.contains("spec.agreed.members"),
+                "{response}"
             );
             assert_eq!(note(method, 2, &node), None);
         }

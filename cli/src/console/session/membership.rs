@@ -4,21 +4,21 @@ use althing_types::NodeId;
 use serde_json::{Value, json};
 
 use super::Session;
+use crate::console::argument::Argument;
+use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::codes::{NOT_CONNECTED, NOT_IN_GROUP, OBSERVER_ALREADY, SEALER_ALREADY};
 use crate::console::contract::Function;
 use crate::console::error::Refusal;
-use crate::console::place::{Place, RunningNode};
-use crate::console::table::Argument;
 
 /// Peers and members as reported by one node.
 #[derive(Debug, Default)]
-struct Lists {
+struct NodeLists {
     connected: Vec<String>,
     sealers: Vec<String>,
     observers: Vec<String>,
 }
 
-impl<P: Place> Session<P> {
+impl<P: ConsoleBackend> Session<P> {
     /// Refuses what could not do what is asked for.
     pub(super) async fn check_membership(
         &self,
@@ -29,14 +29,14 @@ impl<P: Place> Session<P> {
         let [Argument::Node(wanted)] = arguments else {
             return Ok(());
         };
-        let mut lists = Lists::default();
+        let mut lists = NodeLists::default();
         for (method, list) in [
             ("getNodeIDList", &mut lists.connected),
             ("getSealerList", &mut lists.sealers),
             ("getObserverList", &mut lists.observers),
         ] {
-            let told: Value = self.call_at(node, method, json!([self.group])).await?;
-            *list = serde_json::from_value(told).unwrap_or_default();
+            let response: Value = self.call_at(node, method, json!([self.group])).await?;
+            *list = serde_json::from_value(response).unwrap_or_default();
         }
         match refusal(function, wanted, &lists) {
             Some(code) => Err(Refusal::Code(code)),
@@ -45,7 +45,7 @@ impl<P: Place> Session<P> {
     }
 }
 
-fn refusal(function: Function, node: &NodeId, lists: &Lists) -> Option<i64> {
+fn refusal(function: Function, node: &NodeId, lists: &NodeLists) -> Option<i64> {
     let node = node.to_string();
     let is_in = |list: &[String]| list.contains(&node);
     match function {
@@ -67,7 +67,7 @@ mod tests {
         let node = |byte: u8| NodeId::new([byte; 64]);
         let [sealer, observer, free, away] = [1, 2, 3, 4].map(node);
         let listed = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect();
-        let lists = Lists {
+        let lists = NodeLists {
             connected: listed(&[sealer, observer, free]),
             sealers: listed(&[sealer]),
             observers: listed(&[observer]),

@@ -7,9 +7,9 @@
 //!                                      └─ send    an account's transaction to a contract
 //! ```
 
-mod ask;
 mod group;
 mod membership;
+mod query;
 mod read;
 mod send;
 #[cfg(test)]
@@ -22,17 +22,19 @@ use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
 
 use super::answer::{Answer, Reply};
-use super::complete::Words;
+use super::args::ConsoleArgs;
+use super::argument::Argument;
+use super::backend::{ConsoleBackend, RunningNode};
+use super::complete::Completions;
 use super::error::Refusal;
+use super::help;
 use super::parse::Command;
-use super::place::{Place, RunningNode};
-use super::table::{Argument, Verb};
-use super::{Choice, help};
+use super::table::Action;
 
 /// The selected node, group and agency, kept between commands.
 #[derive(Debug)]
 pub(super) struct Session<P> {
-    place: P,
+    backend: P,
     /// The node that `--node` names; without it any node that runs the group is asked.
     node: Option<NodeName>,
     /// The agency that `--as` names.
@@ -40,24 +42,24 @@ pub(super) struct Session<P> {
     group: u32,
 }
 
-impl<P: Place> Session<P> {
+impl<P: ConsoleBackend> Session<P> {
     /// A session with what the command line chose; an error names what is not there.
-    pub(super) fn new(place: P, choice: &Choice) -> anyhow::Result<Self> {
+    pub(super) fn new(backend: P, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
-            place,
+            backend,
             node: None,
             agency: None,
             group: 1,
         };
-        if let Some(name) = &choice.node {
+        if let Some(name) = &options.node {
             session.node = Some(session.running(name)?.name);
         }
-        if let Some(name) = &choice.agency {
+        if let Some(name) = &options.agency {
             session.agency = Some(session.own_agency(name)?);
         }
         let declared = |node: RunningNode| node.groups.into_iter().map(|(id, _)| id).min();
         let first = || session.candidates().ok()?.into_iter().filter_map(declared).min();
-        session.group = choice.group.or_else(first).unwrap_or(1);
+        session.group = options.group.or_else(first).unwrap_or(1);
         Ok(session)
     }
 
@@ -68,40 +70,40 @@ impl<P: Place> Session<P> {
 
     /// The names of the namespace's Nodes and Agencies.
     pub(super) fn names(&self) -> Names<'_> {
-        let known = self.place.known();
+        let index = self.backend.index();
         Names {
-            nodes: &known.nodes,
-            accounts: &known.accounts,
+            nodes: &index.nodes,
+            accounts: &index.accounts,
         }
     }
 
     /// Carries a command out. `quit` answers nothing.
-    pub(super) async fn carry_out(&mut self, command: &Command) -> Result<Reply, Refusal> {
+    pub(super) async fn execute(&mut self, command: &Command) -> Result<Reply, Refusal> {
         let arguments = command.arguments.as_slice();
-        match command.row.verb {
-            Verb::Ask(question) => self.ask_question(question, arguments).await.map(Reply::from),
-            Verb::Group(method) => self.ask_of_group(method, arguments).await,
-            Verb::Send(function) => self.send(command.row.name, function, arguments).await,
-            Verb::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
-            Verb::Connections => self.connections().map(Reply::from),
-            Verb::CryptoType => self.crypto_type().await.map(Reply::from),
-            Verb::CurrentAccount => self.current_account().map(Reply::from),
-            Verb::Accounts => Ok(self.accounts().into()),
-            Verb::Switch => self.switch(arguments).await.map(Reply::from),
-            Verb::Help => {
+        match command.row.action {
+            Action::Query(request) => self.query(request, arguments).await.map(Reply::from),
+            Action::Group(method) => self.administer_group(method, arguments).await,
+            Action::Send(function) => self.send(command.row.name, function, arguments).await,
+            Action::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
+            Action::Connections => self.connections().map(Reply::from),
+            Action::CryptoType => self.crypto_type().await.map(Reply::from),
+            Action::CurrentAccount => self.current_account().map(Reply::from),
+            Action::Accounts => Ok(self.accounts().into()),
+            Action::Switch => self.switch(arguments).await.map(Reply::from),
+            Action::Help => {
                 let name = match arguments {
                     [Argument::Text(name)] => Some(name.as_str()),
                     _ => None,
                 };
                 Ok(help::answer(name).into())
             }
-            Verb::Quit => Ok(Answer::Nothing("").into()),
+            Action::Quit => Ok(Answer::Nothing("").into()),
         }
     }
 
     /// The node of this name or `IP:Port`, which must run here.
     fn running(&self, name: &str) -> anyhow::Result<RunningNode> {
-        let nodes = self.place.nodes()?;
+        let nodes = self.backend.nodes()?;
         let found = nodes
             .iter()
             .find(|node| node.name.as_str() == name || node.end_point == name);
@@ -111,24 +113,24 @@ impl<P: Place> Session<P> {
                 .map(|node| format!("{} ({})", node.name, node.end_point))
                 .collect();
             let known_or_none = match known.as_slice() {
-                [] => format!("none; {}", self.place.known().remedy),
+                [] => format!("none; {}", self.backend.index().remedy),
                 known => known.join(", "),
             };
             format!(
                 "no node {name:?} runs in {}; those that do: {known_or_none}",
-                self.place.known().namespace
+                self.backend.index().namespace
             )
         })
     }
 
     fn own_agency(&self, name: &str) -> anyhow::Result<AgencyName> {
-        let known = self.place.known();
-        let found = known.own.iter().find(|agency| agency.as_str() == name);
+        let index = self.backend.index();
+        let found = index.own.iter().find(|agency| agency.as_str() == name);
         found.cloned().with_context(|| {
-            let own: Vec<_> = known.own.iter().map(AgencyName::as_str).collect();
+            let own: Vec<_> = index.own.iter().map(AgencyName::as_str).collect();
             format!(
                 "--as {name}: no governance key of it is in {}; accepted: {}",
-                known.namespace,
+                index.namespace,
                 own.join(", ")
             )
         })
@@ -139,17 +141,17 @@ impl<P: Place> Session<P> {
         if let Some(name) = &self.node {
             return Ok(vec![self.running(name.as_str())?]);
         }
-        let mut nodes = self.place.nodes()?;
-        let known = self.place.known();
+        let mut nodes = self.backend.nodes()?;
+        let index = self.backend.index();
         if nodes.is_empty() {
-            return Err(anyhow!("no node of {} runs; {}", known.namespace, known.remedy));
+            return Err(anyhow!("no node of {} runs; {}", index.namespace, index.remedy));
         }
         nodes.sort_by_key(|node| !node.groups.iter().any(|(id, _)| *id == self.group));
         Ok(nodes)
     }
 
     fn connections(&self) -> Result<Answer, Refusal> {
-        let nodes = self.place.nodes()?;
+        let nodes = self.backend.nodes()?;
         let lines = nodes.iter().map(|node| format!("{} {}", node.end_point, node.name));
         let value = nodes
             .iter()
@@ -158,7 +160,7 @@ impl<P: Place> Session<P> {
     }
 
     async fn crypto_type(&self) -> Result<Answer, Refusal> {
-        let kind = match self.place.cryptography().await? {
+        let kind = match self.backend.cryptography().await? {
             Cryptography::Standard => "ECDSA",
             Cryptography::Sm => "SM",
         };
@@ -168,14 +170,14 @@ impl<P: Place> Session<P> {
 
     /// The agency that signs: the one that was chosen, else the only one.
     fn current_agency(&self) -> anyhow::Result<AgencyName> {
-        let known = self.place.known();
-        let own: Vec<&AgencyName> = known.own.iter().collect();
+        let index = self.backend.index();
+        let own: Vec<&AgencyName> = index.own.iter().collect();
         match (&self.agency, own.as_slice()) {
             (Some(agency), _) => Ok(agency.clone()),
             (None, [only]) => Ok((*only).clone()),
             (None, []) => Err(anyhow!(
                 "no agency's governance key is in {}: this console only reads",
-                known.namespace
+                index.namespace
             )),
             (None, several) => {
                 let names: Vec<_> = several.iter().map(|agency| agency.as_str()).collect();
@@ -188,7 +190,7 @@ impl<P: Place> Session<P> {
     }
 
     fn account_of(&self, agency: &AgencyName) -> anyhow::Result<althing_types::Address> {
-        let account = self.place.known().accounts.get(agency).copied();
+        let account = self.backend.index().accounts.get(agency).copied();
         account.with_context(|| format!("agency {agency} has no governance account yet"))
     }
 
@@ -199,11 +201,11 @@ impl<P: Place> Session<P> {
 
     fn accounts(&self) -> Answer {
         let current = self.current_agency().ok();
-        let known = self.place.known();
-        let mut rows: Vec<_> = known
+        let index = self.backend.index();
+        let mut rows: Vec<_> = index
             .accounts
             .iter()
-            .filter(|(agency, _)| known.own.contains(*agency))
+            .filter(|(agency, _)| index.own.contains(*agency))
             .collect();
         rows.sort_by_key(|(agency, _)| current.as_ref() != Some(*agency));
         let lines = rows
@@ -228,8 +230,8 @@ impl<P: Place> Session<P> {
         };
         let before = std::mem::replace(&mut self.group, group.get());
         // Stays where it is when no node runs that group.
-        let heard: Result<Value, Refusal> = self.call("getBlockNumber", json!([group])).await;
-        if let Err(refusal) = heard {
+        let response: Result<Value, Refusal> = self.call("getBlockNumber", json!([group])).await;
+        if let Err(refusal) = response {
             self.group = before;
             return Err(refusal);
         }
@@ -240,11 +242,11 @@ impl<P: Place> Session<P> {
     }
 
     /// The current completion candidates. A failed query contributes none.
-    pub(super) async fn vocabulary(&self) -> Words {
-        let known = self.place.known();
+    pub(super) async fn completions(&self) -> Completions {
+        let index = self.backend.index();
         let connected = self.call("getNodeIDList", json!([self.group])).await;
         let groups = self.call("getGroupList", json!([])).await;
-        let nodes = self.place.nodes().unwrap_or_default();
+        let nodes = self.backend.nodes().unwrap_or_default();
         let texts = |value: Option<Value>| -> Vec<String> {
             let list = value.as_ref().and_then(Value::as_array).cloned().unwrap_or_default();
             let text = |one: &Value| one.as_str().map_or_else(|| one.to_string(), str::to_owned);
@@ -254,12 +256,12 @@ impl<P: Place> Session<P> {
                 .filter(|text| text.bytes().all(|byte| byte.is_ascii_alphanumeric()))
                 .collect()
         };
-        let own_ids = known.nodes.values().map(ToString::to_string);
-        Words {
-            nodes: known.nodes.keys().map(ToString::to_string).collect(),
+        let own_ids = index.nodes.values().map(ToString::to_string);
+        Completions {
+            nodes: index.nodes.keys().map(ToString::to_string).collect(),
             node_ids: own_ids.chain(texts(connected.ok())).collect(),
-            agencies: known.accounts.keys().map(ToString::to_string).collect(),
-            accounts: known.accounts.values().map(ToString::to_string).collect(),
+            agencies: index.accounts.keys().map(ToString::to_string).collect(),
+            accounts: index.accounts.values().map(ToString::to_string).collect(),
             groups: texts(groups.ok()),
             end_points: nodes
                 .iter()

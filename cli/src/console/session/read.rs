@@ -6,12 +6,12 @@ use serde_json::json;
 
 use super::Session;
 use crate::console::answer::Answer;
+use crate::console::argument::Argument;
+use crate::console::backend::{ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, Seen, View};
 use crate::console::error::Refusal;
-use crate::console::place::{Place, RunningNode};
-use crate::console::table::Argument;
 
-impl<P: Place> Session<P> {
+impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn read(
         &self,
         command: &'static str,
@@ -21,32 +21,32 @@ impl<P: Place> Session<P> {
         let call = view
             .call(arguments)
             .with_context(|| format!("{command}: its parameters are not its own"))?;
-        let (node, output) = self.try_call(None, &call, Address::ZERO).await?;
-        let told = output.and_then(|output| view.told(&output));
-        let told = told.ok_or_else(|| self.not_known(&node, command, &call))?;
-        self.shown(view, arguments, told)
+        let (node, output) = self.simulate(None, &call, Address::ZERO).await?;
+        let response = output.and_then(|output| view.told(&output));
+        let response = response.ok_or_else(|| self.unsupported(&node, command, &call))?;
+        self.to_answer(view, arguments, response)
     }
 
     /// Simulates a contract call. Returns the responding node and the output, which is absent if the call fails.
-    pub(super) async fn try_call(
+    pub(super) async fn simulate(
         &self,
         node: Option<&RunningNode>,
         call: &Call,
         from: Address,
     ) -> Result<(RunningNode, Option<Vec<u8>>), Refusal> {
         let params = json!([self.group, {"from": from, "to": call.to, "data": call.input}]);
-        let (node, told) = match node {
+        let (node, response) = match node {
             Some(node) => (node.clone(), self.call_at(node, "call", params).await?),
-            None => self.call_somewhere("call", params).await?,
+            None => self.call_any("call", params).await?,
         };
-        let is_well = told.get("status").and_then(super::ask::quantity) == Some(0);
-        let output = told.get("output").cloned().unwrap_or_default();
+        let is_success = response.get("status").and_then(super::query::quantity) == Some(0);
+        let output = response.get("output").cloned().unwrap_or_default();
         let output = serde_json::from_value::<alloy_primitives::Bytes>(output).ok();
-        Ok((node, output.filter(|_| is_well).map(|output| output.to_vec())))
+        Ok((node, output.filter(|_| is_success).map(|output| output.to_vec())))
     }
 
-    pub(super) fn not_known(&self, node: &RunningNode, command: &'static str, call: &Call) -> Refusal {
-        Refusal::NotKnown {
+    pub(super) fn unsupported(&self, node: &RunningNode, command: &'static str, call: &Call) -> Refusal {
+        Refusal::Unsupported {
             node: format!("Node {}", node.name),
             command,
             // Without the zeros: 0x1008, as FISCO's documents write it.
@@ -55,18 +55,18 @@ impl<P: Place> Session<P> {
         }
     }
 
-    fn shown(&self, view: View, arguments: &[Argument], told: Seen) -> Result<Answer, Refusal> {
+    fn to_answer(&self, view: View, arguments: &[Argument], response: Seen) -> Result<Answer, Refusal> {
         let about = match arguments {
             [Argument::Address(account)] => account.to_string(),
             _ => String::new(),
         };
         let agency = |account: &str| {
             let account: Address = account.parse().ok()?;
-            let accounts = &self.place.known().accounts;
+            let accounts = &self.backend.index().accounts;
             let found = accounts.iter().find(|(_, known)| **known == account);
             found.map(|(agency, _)| agency.to_string())
         };
-        Ok(match (view, told) {
+        Ok(match (view, response) {
             (_, Seen::Code(code)) => return Err(Refusal::Code(code)),
             (_, Seen::Grants(grants)) => Answer::Grants(
                 grants

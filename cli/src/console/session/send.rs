@@ -12,17 +12,17 @@ use anyhow::{Context, anyhow, bail};
 use serde_json::{Value, json};
 
 use super::Session;
-use super::ask::quantity;
-use crate::console::answer::{Answer, Reply, Sent, Tally};
+use super::query::quantity;
+use crate::console::answer::{Answer, Reply, SentTransaction, Tally};
+use crate::console::argument::Argument;
+use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::contract::{Call, Function, code};
 use crate::console::error::Refusal;
-use crate::console::place::{Access, Place, RunningNode};
-use crate::console::table::Argument;
 
 /// How long a transaction may take into a block.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait before looking again.
-const PAUSE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Letters of a change's identity.
 const ID_LETTERS: usize = 14;
 
@@ -32,7 +32,7 @@ struct Signer {
     key: PrivateKey,
 }
 
-impl<P: Place> Session<P> {
+impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn send(
         &self,
         command: &'static str,
@@ -44,19 +44,19 @@ impl<P: Place> Session<P> {
             .with_context(|| format!("{command}: its parameters are not its own"))?;
         let signer = self.signer().await?;
         // Simulate first, so that a refused or unsupported call sends no transaction.
-        let (node, output) = self.try_call(None, &call, signer.account).await?;
+        let (node, output) = self.simulate(None, &call, signer.account).await?;
         self.check_membership(&node, function, arguments).await?;
-        self.understood(&node, command, &call, output.as_deref())?;
+        self.result_code(&node, command, &call, output.as_deref())?;
         let hash = self.submit(&node, &call, &signer).await?;
         let output = self.output_of(&node, &hash).await?;
-        let code = self.understood(&node, command, &call, output.as_deref())?;
+        let code = self.result_code(&node, command, &call, output.as_deref())?;
         let wish = function.wish(arguments);
-        let mut sent = Sent { hash, vote: None };
+        let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
         if let Some(wish) = &wish {
             match code {
                 0 => sent.vote = Some(self.tally(&node, command, wish).await?),
-                _ => note = self.what_follows(wish),
+                _ => note = self.describe_effect(wish),
             }
         }
         Ok(Reply {
@@ -68,7 +68,7 @@ impl<P: Place> Session<P> {
 
     async fn signer(&self) -> anyhow::Result<Signer> {
         let agency = self.current_agency()?;
-        let key = self.place.key(&agency).await?;
+        let key = self.backend.key(&agency).await?;
         let Some(account) = key.public().account() else {
             bail!("the governance key of {agency} is no account's");
         };
@@ -76,7 +76,7 @@ impl<P: Place> Session<P> {
     }
 
     /// The code in an output; an error when it is a refusal, or none.
-    fn understood(
+    fn result_code(
         &self,
         node: &RunningNode,
         command: &'static str,
@@ -84,7 +84,7 @@ impl<P: Place> Session<P> {
         output: Option<&[u8]>,
     ) -> Result<i64, Refusal> {
         match output.and_then(code) {
-            None => Err(self.not_known(node, command, call)),
+            None => Err(self.unsupported(node, command, call)),
             Some(code) if code < 0 => Err(Refusal::Code(code)),
             Some(code) => Ok(code),
         }
@@ -126,53 +126,53 @@ impl<P: Place> Session<P> {
                 .call_at(node, "getTransactionReceipt", json!([self.group, hash]))
                 .await?;
             if !receipt.is_null() {
-                let is_well = receipt.get("status").and_then(quantity) == Some(0);
+                let is_success = receipt.get("status").and_then(quantity) == Some(0);
                 let output = receipt.get("output").cloned().unwrap_or_default();
                 let output = serde_json::from_value::<alloy_primitives::Bytes>(output);
                 let output = output.context("read the output in a receipt")?;
-                return Ok(is_well.then(|| output.to_vec()));
+                return Ok(is_success.then(|| output.to_vec()));
             }
             let elapsed = started.elapsed();
-            if elapsed >= PATIENCE {
+            if elapsed >= TIMEOUT {
                 return Err(anyhow!(
                     "transaction {hash} was sent and is in no block after {} s; getTransactionReceipt says when it is",
                     elapsed.as_secs()
                 )
                 .into());
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
     /// How far a vote that was recorded has come.
     async fn tally(&self, node: &RunningNode, command: &'static str, wish: &ChangeRequest) -> anyhow::Result<Tally> {
         let path = format!("/group/{}", self.group);
-        let told = self
-            .place
-            .ask(node, &path, &rpc::state_request(), Access::Anyone)
+        let response = self
+            .backend
+            .request(node, &path, &rpc::state_request(), Access::Public)
             .await?;
-        let view = rpc::parse_state(&told).context("read how the vote stands")?;
-        Ok(self.counted(&view, command, wish))
+        let view = rpc::parse_state(&response).context("read how the vote stands")?;
+        Ok(self.count_votes(&view, command, wish))
     }
 
-    fn counted(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
-        let (holds, names, program) = (&view.governance, self.names(), self.place.program());
-        let change = holds.change(wish, false);
+    fn count_votes(&self, view: &ChainView, command: &'static str, wish: &ChangeRequest) -> Tally {
+        let (governance, names, program) = (&view.governance, self.names(), self.backend.program());
+        let change = governance.change(wish, false);
         let (subject, to) = (wish.subject(), wish.to());
-        let (votes, _) = holds.tally(&subject, &to, false);
+        let (votes, _) = governance.tally(&subject, &to, false);
         let has_voted = |account: &&Address| {
-            let vote = holds.vote_of(&subject, account);
+            let vote = governance.vote_of(&subject, account);
             vote.is_some_and(|vote| vote.to == to && !vote.force)
         };
-        let (voted, missing): (Vec<&Address>, Vec<&Address>) = holds.seats().keys().partition(has_voted);
+        let (voted, missing): (Vec<&Address>, Vec<&Address>) = governance.seats().keys().partition(has_voted);
         let named = |accounts: Vec<&Address>| accounts.into_iter().map(|account| names.agency(account)).collect();
-        let id = holds
+        let id = governance
             .id_of(&change)
             .to_string()
             .chars()
             .take(ID_LETTERS)
             .collect::<String>();
-        let look = match wish {
+        let query_hint = match wish {
             ChangeRequest::Weight(..) => "queryVotesOfMember and ",
             ChangeRequest::Threshold(_) => "queryVotesOfThreshold and ",
             ChangeRequest::Role(..)
@@ -183,16 +183,18 @@ impl<P: Place> Session<P> {
         Tally {
             what: format!("{} is to be {}", names.subject(&subject), value_text(&to)),
             votes,
-            needed: holds.required_weight(),
+            needed: governance.required_weight(),
             voted: named(voted),
             missing: named(missing),
-            next: format!("others vote by {command} too, or by {program} vote {id}; see {look}{program} approvals"),
+            next: format!(
+                "others vote by {command} too, or by {program} vote {id}; see {query_hint}{program} approvals"
+            ),
             change: id,
         }
     }
 
     /// Describes the consequences of a vote that passed.
-    fn what_follows(&self, wish: &ChangeRequest) -> Option<String> {
+    fn describe_effect(&self, wish: &ChangeRequest) -> Option<String> {
         let name = self.names().subject(&wish.subject());
         match wish {
             ChangeRequest::Role(..) => Some(format!(

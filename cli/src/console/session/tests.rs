@@ -11,15 +11,15 @@ use althing_types::{Address, FiscoTransaction};
 use anyhow::bail;
 
 use super::*;
+use crate::console::backend::Access;
 use crate::console::parse;
-use crate::console::place::Access;
-use crate::vote::Known;
+use crate::vote::NamespaceIndex;
 
 type Answers = fn(&str, &str) -> Value;
 
 /// Nodes 0 and 1; `answers` says what a node answers to a method.
-struct Stage {
-    known: Known,
+struct FakeBackend {
+    index: NamespaceIndex,
     answers: Answers,
     asked: Mutex<Vec<String>>,
     /// The transactions that were sent.
@@ -27,14 +27,14 @@ struct Stage {
     cryptography: Cryptography,
 }
 
-impl Stage {
+impl FakeBackend {
     fn session(answers: Answers) -> Session<Self> {
         Self::session_in(Cryptography::Standard, answers)
     }
 
     fn session_in(cryptography: Cryptography, answers: Answers) -> Session<Self> {
         let agency = AgencyName::new("agency-a").unwrap();
-        let known = Known {
+        let index = NamespaceIndex {
             namespace: Namespace::new("trade").unwrap(),
             nodes: BTreeMap::new(),
             accounts: BTreeMap::from([(agency.clone(), Address::repeat_byte(1))]),
@@ -43,26 +43,26 @@ impl Stage {
             asks: BTreeMap::new(),
             remedy: "start them",
         };
-        let stage = Self {
-            known,
+        let backend = Self {
+            index,
             answers,
             asked: Mutex::default(),
             sent: Mutex::default(),
             cryptography,
         };
-        let choice = Choice {
+        let options = ConsoleArgs {
             node: None,
             group: Some(1),
             agency: None,
             command: vec![],
         };
-        Session::new(stage, &choice).unwrap()
+        Session::new(backend, &options).unwrap()
     }
 }
 
-impl Place for Stage {
-    fn known(&self) -> &Known {
-        &self.known
+impl ConsoleBackend for FakeBackend {
+    fn index(&self) -> &NamespaceIndex {
+        &self.index
     }
 
     fn program(&self) -> &'static str {
@@ -79,11 +79,11 @@ impl Place for Stage {
         Ok(vec![node(0), node(1)])
     }
 
-    async fn ask(&self, node: &RunningNode, _: &str, question: &Value, _: Access) -> anyhow::Result<Value> {
-        let method = question["method"].as_str().unwrap_or_default();
+    async fn request(&self, node: &RunningNode, _: &str, request: &Value, _: Access) -> anyhow::Result<Value> {
+        let method = request["method"].as_str().unwrap_or_default();
         self.asked.lock().unwrap().push(format!("{} {method}", node.name));
         if method == "sendRawTransaction" {
-            let raw = question["params"][1].as_str().unwrap_or_default();
+            let raw = request["params"][1].as_str().unwrap_or_default();
             self.sent.lock().unwrap().push(raw.to_owned());
         }
         match (self.answers)(node.name.as_str(), method) {
@@ -107,15 +107,15 @@ impl Place for Stage {
     }
 }
 
-fn carry_out(answers: Answers, line: &str) -> (Result<Reply, Refusal>, Vec<String>) {
-    let mut session = Stage::session(answers);
+fn execute(answers: Answers, line: &str) -> (Result<Reply, Refusal>, Vec<String>) {
+    let mut session = FakeBackend::session(answers);
     let command = parse::line(line, &session.names()).unwrap().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
-    let told = runtime.block_on(session.carry_out(&command));
-    (told, session.place.asked.into_inner().unwrap())
+    let response = runtime.block_on(session.execute(&command));
+    (response, session.backend.asked.into_inner().unwrap())
 }
 
 fn output(bytes: &[u8], status: &str) -> Value {
@@ -129,26 +129,29 @@ fn session_skips_unavailable_node_but_accepts_refusal() {
         "node-0" => json!({"error": {"code": -40_009, "message": "not in the group"}}),
         _ => json!({"result": "0x7"}),
     };
-    let (told, asked) = carry_out(answers, "getBlockNumber");
-    assert_eq!(told.unwrap().answer, Answer::Line(json!(7)));
+    let (response, asked) = execute(answers, "getBlockNumber");
+    assert_eq!(response.unwrap().answer, Answer::Line(json!(7)));
     assert_eq!(asked, ["node-0 getBlockNumber", "node-1 getBlockNumber"]);
 
     let silent: Answers = |node, _| match node {
         "node-0" => Value::Null,
         _ => json!({"result": "0x7"}),
     };
-    assert!(carry_out(silent, "getBlockNumber").0.is_ok());
+    assert!(execute(silent, "getBlockNumber").0.is_ok());
 
     let refused: Answers = |_, _| json!({"error": {"code": -40_008, "message": "no\u{1b}[31m such key"}});
-    let (told, asked) = carry_out(refused, "getSystemConfigByKey tx_gas_limit");
-    assert_eq!((told.unwrap_err().code(), asked.len()), (Some(-40_008), 1));
+    let (response, asked) = execute(refused, "getSystemConfigByKey tx_gas_limit");
+    assert_eq!((response.unwrap_err().code(), asked.len()), (Some(-40_008), 1));
 }
 
 #[test]
 fn error_names_first_node_when_none_answers() {
-    let (told, asked) = carry_out(|_, _| Value::Null, "getBlockNumber");
-    let told = told.unwrap_err().to_string();
-    assert!(told.contains("node-0") && told.contains("connection refused"), "{told}");
+    let (response, asked) = execute(|_, _| Value::Null, "getBlockNumber");
+    let response = response.unwrap_err().to_string();
+    assert!(
+        response.contains("node-0") && response.contains("connection refused"),
+        "{response}"
+    );
     assert_eq!(asked.len(), 2);
 }
 
@@ -167,14 +170,14 @@ fn session_sends_nothing_when_contract_is_unknown() {
             "grantCNSManager agency-a",
             "getAccountStatus agency-a",
         ] {
-            let (told, asked) = carry_out(answers, line);
-            let told = told.unwrap_err().to_string();
-            assert!(told.starts_with("Node node-0 does not know"), "{line}: {told}");
+            let (response, asked) = execute(answers, line);
+            let response = response.unwrap_err().to_string();
+            assert!(response.starts_with("Node node-0 does not know"), "{line}: {response}");
             assert_eq!(asked, ["node-0 call"], "{line}");
         }
     }
-    let (told, _) = carry_out(unknown[0], "freezeAccount agency-a");
-    assert!(told.unwrap_err().to_string().contains("0x1008"));
+    let (response, _) = execute(unknown[0], "freezeAccount agency-a");
+    assert!(response.unwrap_err().to_string().contains("0x1008"));
 }
 
 #[test]
@@ -183,8 +186,8 @@ fn what_the_contract_would_refuse_is_not_sent() {
         let code = alloy_primitives::I256::try_from(-52_006).unwrap();
         output(&code.abi_encode(), "0x0")
     };
-    let (told, asked) = carry_out(answers, "grantOperator agency-a");
-    assert_eq!(told.unwrap_err().code(), Some(-52_006));
+    let (response, asked) = execute(answers, "grantOperator agency-a");
+    assert_eq!(response.unwrap_err().code(), Some(-52_006));
     assert_eq!(asked, ["node-0 call"]);
 }
 
@@ -201,7 +204,7 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
         _ => json!({"result": "0x"}),
     };
     for (cryptography, bytes_of_v) in [(Cryptography::Standard, 1), (Cryptography::Sm, 64)] {
-        let mut session = Stage::session_in(cryptography, answers);
+        let mut session = FakeBackend::session_in(cryptography, answers);
         let command = parse::line("grantOperator agency-a", &session.names())
             .unwrap()
             .unwrap();
@@ -209,8 +212,8 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
             .enable_all()
             .build()
             .unwrap();
-        runtime.block_on(session.carry_out(&command)).unwrap();
-        let sent = session.place.sent.into_inner().unwrap();
+        runtime.block_on(session.execute(&command)).unwrap();
+        let sent = session.backend.sent.into_inner().unwrap();
         let [raw] = &sent[..] else { panic!("{sent:?}") };
         let sent = FiscoTransaction::decode(&alloy_primitives::hex::decode(raw).unwrap()).unwrap();
         let request = &sent.request;
@@ -223,20 +226,20 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
 #[test]
 fn an_answer_that_is_none_is_told_with_what_was_found() {
     let answers: Answers = |_, _| json!({"id": 1});
-    let (told, _) = carry_out(answers, "getSealerList");
-    assert!(told.unwrap_err().to_string().contains("is no answer to it"));
+    let (response, _) = execute(answers, "getSealerList");
+    assert!(response.unwrap_err().to_string().contains("is no answer to it"));
 }
 
 #[test]
 fn a_group_that_nobody_runs_is_not_switched_to() {
-    let mut session = Stage::session(|_, _| json!({"error": {"code": -40_001, "message": "no such group"}}));
+    let mut session = FakeBackend::session(|_, _| json!({"error": {"code": -40_001, "message": "no such group"}}));
     let command = parse::line("switch 9", &session.names()).unwrap().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .unwrap();
     assert_eq!(
-        runtime.block_on(session.carry_out(&command)).unwrap_err().code(),
+        runtime.block_on(session.execute(&command)).unwrap_err().code(),
         Some(-40_001)
     );
     assert_eq!(session.prompt(), "[group:1]> ");

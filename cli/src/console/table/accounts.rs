@@ -1,6 +1,7 @@
 //! Commands for permissions and for the life cycle of accounts and contracts.
 
-use super::{Kind, Parameter, Row, Section, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, Section};
 use crate::console::contract::{CNS, DEPLOY, Function, View};
 
 const ACCOUNT: &[Parameter] = &[Parameter::new("account", Kind::Account)];
@@ -17,8 +18,8 @@ const fn send(
     parameters: &'static [Parameter],
     function: Function,
     summary: &'static str,
-) -> Row {
-    Row::new(section, name, parameters, Verb::Send(function), summary)
+) -> CommandSpec {
+    CommandSpec::new(section, name, parameters, Action::Send(function), summary)
 }
 
 const fn read(
@@ -27,150 +28,150 @@ const fn read(
     parameters: &'static [Parameter],
     view: View,
     summary: &'static str,
-) -> Row {
-    Row::new(section, name, parameters, Verb::Read(view), summary)
+) -> CommandSpec {
+    CommandSpec::new(section, name, parameters, Action::Read(view), summary)
 }
 
-const MAY: Section = Section::Permissions;
-const LIFE: Section = Section::LifeCycle;
+const PERMISSIONS: Section = Section::Permissions;
+const LIFE_CYCLE: Section = Section::LifeCycle;
 
-pub(super) const ROWS: &[Row] = &[
+pub(super) const ROWS: &[CommandSpec] = &[
     send(
-        MAY,
+        PERMISSIONS,
         "grantOperator",
         ACCOUNT,
         Function::GrantOperator,
         "Makes an account an operator, who deploys contracts and registers names",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "revokeOperator",
         ACCOUNT,
         Function::RevokeOperator,
         "Makes an operator an account like any other",
     ),
-    read(MAY, "listOperators", &[], View::Operators, "The operators"),
+    read(PERMISSIONS, "listOperators", &[], View::Operators, "The operators"),
     send(
-        MAY,
+        PERMISSIONS,
         "grantDeployAndCreateManager",
         ADDRESS,
         Function::Grant(DEPLOY),
         "Lets an account deploy contracts and create tables",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "revokeDeployAndCreateManager",
         ADDRESS,
         Function::Revoke(DEPLOY),
         "Takes that back",
     ),
     read(
-        MAY,
+        PERMISSIONS,
         "listDeployAndCreateManager",
         &[],
         View::Granted(DEPLOY),
         "The accounts that may deploy contracts and create tables; none means all may",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "grantCNSManager",
         ADDRESS,
         Function::Grant(CNS),
         "Lets an account register names of contracts",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "revokeCNSManager",
         ADDRESS,
         Function::Revoke(CNS),
         "Takes that back",
     ),
     read(
-        MAY,
+        PERMISSIONS,
         "listCNSManager",
         &[],
         View::Granted(CNS),
         "The accounts that may register names; none means all may",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "grantContractWritePermission",
         CONTRACT_AND_USER,
         Function::GrantWrite,
         "Lets an account call what writes to a contract",
     ),
     send(
-        MAY,
+        PERMISSIONS,
         "revokeContractWritePermission",
         CONTRACT_AND_USER,
         Function::RevokeWrite,
         "Takes that back",
     ),
     read(
-        MAY,
+        PERMISSIONS,
         "listContractWritePermission",
         CONTRACT,
         View::GrantedWrite,
         "The accounts that may write to a contract; none means all may",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "freezeContract",
         CONTRACT,
         Function::FreezeContract,
         "Has calls of a contract refused",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "unfreezeContract",
         CONTRACT,
         Function::UnfreezeContract,
         "Has calls of a contract accepted again",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "grantContractStatusManager",
         CONTRACT_AND_USER,
         Function::GrantStatusManager,
         "Lets an account freeze and unfreeze a contract",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "revokeContractStatusManager",
         CONTRACT_AND_USER,
         Function::RevokeStatusManager,
         "Takes that back",
     ),
     read(
-        LIFE,
+        LIFE_CYCLE,
         "listContractStatusManager",
         CONTRACT,
         View::StatusManagers,
         "The accounts that may freeze a contract",
     ),
     read(
-        LIFE,
+        LIFE_CYCLE,
         "getContractStatus",
         CONTRACT,
         View::ContractStatus,
         "Whether a contract is frozen",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "freezeAccount",
         ACCOUNT,
         Function::FreezeAccount,
         "Has an account's transactions refused",
     ),
     send(
-        LIFE,
+        LIFE_CYCLE,
         "unfreezeAccount",
         ACCOUNT,
         Function::UnfreezeAccount,
         "Has an account's transactions accepted again",
     ),
     read(
-        LIFE,
+        LIFE_CYCLE,
         "getAccountStatus",
         ACCOUNT,
         View::AccountStatus,

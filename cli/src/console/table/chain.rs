@@ -1,6 +1,7 @@
 //! Commands that query nodes and ledgers.
 
-use super::{Kind, Parameter, Question, Row, Section, Shape, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, ResultFormat, RpcQuery, Section};
 
 const BLOCK_HASH: Parameter = Parameter::new("blockHash", Kind::Hash);
 const BLOCK_NUMBER: Parameter = Parameter::new("blockNumber", Kind::Number);
@@ -12,162 +13,182 @@ const NO_TRANSACTION: &str = "no block has a transaction of this hash";
 const FULL_OR_HASHES: &str = "boolean: true shows whole transactions, false or nothing their hashes.";
 
 /// About the group.
-const fn ask(name: &'static str, parameters: &'static [Parameter], shape: Shape, summary: &'static str) -> Row {
-    let question = Question {
+const fn group_query(
+    name: &'static str,
+    parameters: &'static [Parameter],
+    shape: ResultFormat,
+    summary: &'static str,
+) -> CommandSpec {
+    let request = RpcQuery {
         method: name,
         takes_group: true,
         shape,
     };
-    Row::new(Section::Chain, name, parameters, Verb::Ask(question), summary)
+    CommandSpec::new(Section::Chain, name, parameters, Action::Query(request), summary)
 }
 
 /// About the node, whatever the group.
-const fn of_node(name: &'static str, method: &'static str, shape: Shape, summary: &'static str) -> Row {
-    let question = Question {
+const fn node_query(
+    name: &'static str,
+    method: &'static str,
+    shape: ResultFormat,
+    summary: &'static str,
+) -> CommandSpec {
+    let request = RpcQuery {
         method,
         takes_group: false,
         shape,
     };
-    Row::new(Section::Chain, name, &[END_POINT], Verb::Ask(question), summary)
+    CommandSpec::new(Section::Chain, name, &[END_POINT], Action::Query(request), summary)
 }
 
-pub(super) const ROWS: &[Row] = &[
-    ask("getBlockNumber", &[], Shape::Number, "The number of the newest block"),
-    of_node(
+pub(super) const ROWS: &[CommandSpec] = &[
+    group_query(
+        "getBlockNumber",
+        &[],
+        ResultFormat::Number,
+        "The number of the newest block",
+    ),
+    node_query(
         "getNodeVersion",
         "getClientVersion",
-        Shape::Json,
+        ResultFormat::Json,
         "Which program the node is, and of which chain",
     ),
-    ask(
+    group_query(
         "getNodeIDList",
         &[],
-        Shape::Json,
+        ResultFormat::Json,
         "The nodeIDs of the node and of those connected to it",
     ),
-    ask(
+    group_query(
         "getPeers",
         &[END_POINT],
-        Shape::Json,
+        ResultFormat::Json,
         "The nodes connected to the node, with address, agency and name",
     ),
-    ask(
+    group_query(
         "getGroupPeers",
         &[END_POINT],
-        Shape::Json,
+        ResultFormat::Json,
         "The connected nodes that take part in the group",
     ),
-    ask("getSealerList", &[], Shape::Json, "The nodeIDs of those that seal"),
-    ask(
+    group_query(
+        "getSealerList",
+        &[],
+        ResultFormat::Json,
+        "The nodeIDs of those that seal",
+    ),
+    group_query(
         "getObserverList",
         &[],
-        Shape::Json,
+        ResultFormat::Json,
         "The nodeIDs of those that only follow",
     ),
-    ask(
+    group_query(
         "getPbftView",
         &[],
-        Shape::Number,
+        ResultFormat::Number,
         "The view that the node's consensus is in",
     ),
-    ask(
+    group_query(
         "getConsensusStatus",
         &[],
-        Shape::Json,
+        ResultFormat::Json,
         "Where the node's consensus stands, and the last view heard of each sealer",
     ),
-    ask(
+    group_query(
         "getSyncStatus",
         &[],
-        Shape::Json,
+        ResultFormat::Json,
         "The node's newest block and those that its peers announced",
     ),
-    of_node(
+    node_query(
         "getGroupList",
         "getGroupList",
-        Shape::Line,
+        ResultFormat::Line,
         "The groups that the node runs",
     ),
-    Row::new(
+    CommandSpec::new(
         Section::Chain,
         "getAvailableConnections",
         &[],
-        Verb::Connections,
+        Action::Connections,
         "The nodes that can be named as endPoint",
     ),
-    Row::new(
+    CommandSpec::new(
         Section::Chain,
         "getCryptoType",
         &[],
-        Verb::CryptoType,
+        Action::CryptoType,
         "The edition of the consortium's cryptography",
     ),
-    ask(
+    group_query(
         "getBlockByHash",
         &[BLOCK_HASH, FULL],
-        Shape::Json,
+        ResultFormat::Json,
         "A block, by its hash",
     )
-    .more(FULL_OR_HASHES),
-    ask(
+    .details(FULL_OR_HASHES),
+    group_query(
         "getBlockByNumber",
         &[BLOCK_NUMBER, FULL],
-        Shape::Json,
+        ResultFormat::Json,
         "A block, by its number",
     )
-    .more(FULL_OR_HASHES),
-    ask(
+    .details(FULL_OR_HASHES),
+    group_query(
         "getBlockHashByNumber",
         &[BLOCK_NUMBER],
-        Shape::Line,
+        ResultFormat::Line,
         "The hash of a block",
     ),
-    ask(
+    group_query(
         "getTransactionByHash",
         &[TRANSACTION],
-        Shape::OrNothing(NO_TRANSACTION),
+        ResultFormat::OrNothing(NO_TRANSACTION),
         "A transaction",
     ),
-    ask(
+    group_query(
         "getTransactionByBlockHashAndIndex",
         &[BLOCK_HASH, INDEX],
-        Shape::Json,
+        ResultFormat::Json,
         "A transaction, by its block's hash and its place in it",
     ),
-    ask(
+    group_query(
         "getTransactionByBlockNumberAndIndex",
         &[BLOCK_NUMBER, INDEX],
-        Shape::Json,
+        ResultFormat::Json,
         "A transaction, by its block's number and its place in it",
     ),
-    ask(
+    group_query(
         "getTransactionReceipt",
         &[TRANSACTION],
-        Shape::OrNothing(NO_TRANSACTION),
+        ResultFormat::OrNothing(NO_TRANSACTION),
         "What a transaction did",
     ),
-    ask(
+    group_query(
         "getPendingTransactions",
         &[],
-        Shape::Json,
+        ResultFormat::Json,
         "The transactions that wait for a block",
     ),
-    ask(
+    group_query(
         "getPendingTxSize",
         &[],
-        Shape::Number,
+        ResultFormat::Number,
         "How many transactions wait for a block",
     ),
-    ask(
+    group_query(
         "getTotalTransactionCount",
         &[],
-        Shape::Totals,
+        ResultFormat::Totals,
         "How many transactions the ledger has, and how many of them failed",
     ),
-    ask(
+    group_query(
         "getCode",
         &[Parameter::new("address", Kind::Contract)],
-        Shape::OrNothing("there is no contract at this address"),
+        ResultFormat::OrNothing("there is no contract at this address"),
         "The code of a contract",
     ),
 ];

@@ -1,20 +1,26 @@
 //! Commands for the committee's seats, weights and threshold.
 
-use super::{Kind, Parameter, Row, Section, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, Section};
 use crate::console::contract::{Function, View};
 
 const ACCOUNT: Parameter = Parameter::new("account", Kind::Account);
 const VOTES: &str = "A vote of this agency. When it passes, all open votes of the group are void.";
 
-const fn vote(name: &'static str, parameters: &'static [Parameter], function: Function, summary: &'static str) -> Row {
-    Row::new(Section::Governance, name, parameters, Verb::Send(function), summary).more(VOTES)
+const fn vote(
+    name: &'static str,
+    parameters: &'static [Parameter],
+    function: Function,
+    summary: &'static str,
+) -> CommandSpec {
+    CommandSpec::new(Section::Governance, name, parameters, Action::Send(function), summary).details(VOTES)
 }
 
-const fn read(name: &'static str, parameters: &'static [Parameter], view: View, summary: &'static str) -> Row {
-    Row::new(Section::Governance, name, parameters, Verb::Read(view), summary)
+const fn read(name: &'static str, parameters: &'static [Parameter], view: View, summary: &'static str) -> CommandSpec {
+    CommandSpec::new(Section::Governance, name, parameters, Action::Read(view), summary)
 }
 
-pub(super) const ROWS: &[Row] = &[
+pub(super) const ROWS: &[CommandSpec] = &[
     vote(
         "grantCommitteeMember",
         &[ACCOUNT],

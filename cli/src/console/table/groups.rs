@@ -1,17 +1,18 @@
 //! Which groups a node runs. Each node is asked by itself.
 
-use super::{Kind, Parameter, Row, Section, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, Section};
 
 const END_POINT: Parameter = Parameter::new("endPoint", Kind::EndPoint);
 const ONE: &[Parameter] = &[END_POINT, Parameter::optional("groupId", Kind::Group)];
 const CURRENT: &str = "Without groupId: the group of the prompt.";
 
-const fn change(name: &'static str, summary: &'static str) -> Row {
-    Row::new(Section::Groups, name, ONE, Verb::Group(name), summary).more(CURRENT)
+const fn change(name: &'static str, summary: &'static str) -> CommandSpec {
+    CommandSpec::new(Section::Groups, name, ONE, Action::Group(name), summary).details(CURRENT)
 }
 
-pub(super) const ROWS: &[Row] = &[
-    Row::new(
+pub(super) const ROWS: &[CommandSpec] = &[
+    CommandSpec::new(
         Section::Groups,
         "generateGroup",
         &[
@@ -20,10 +21,10 @@ pub(super) const ROWS: &[Row] = &[
             Parameter::new("timestamp", Kind::Timestamp),
             Parameter::several("sealer", Kind::NodeId),
         ],
-        Verb::Group("generateGroup"),
+        Action::Group("generateGroup"),
         "Makes the files of a group on a node; startGroup starts it",
     )
-    .more("Nodes that are asked for the same timestamp and sealers make the same group. It has no committee."),
+    .details("Nodes that are asked for the same timestamp and sealers make the same group. It has no committee."),
     change("startGroup", "Starts a group that was made or stopped"),
     change(
         "stopGroup",

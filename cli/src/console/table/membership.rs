@@ -1,6 +1,7 @@
 //! Commands for membership and block limits.
 
-use super::{Kind, Parameter, Question, Row, Section, Shape, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, ResultFormat, RpcQuery, Section};
 use crate::console::contract::Function;
 
 const NODE: &[Parameter] = &[Parameter::new("nodeId", Kind::NodeId)];
@@ -8,11 +9,11 @@ const KEY: Parameter = Parameter::new("key", Kind::Key);
 const VOTES: &str =
     "A vote of this agency. Enough votes carry it out, step by step and only while a quorum proves to live.";
 
-const fn role(name: &'static str, function: Function, summary: &'static str) -> Row {
-    Row::new(Section::Membership, name, NODE, Verb::Send(function), summary).more(VOTES)
+const fn role(name: &'static str, function: Function, summary: &'static str) -> CommandSpec {
+    CommandSpec::new(Section::Membership, name, NODE, Action::Send(function), summary).details(VOTES)
 }
 
-pub(super) const ROWS: &[Row] = &[
+pub(super) const ROWS: &[CommandSpec] = &[
     role("addSealer", Function::AddSealer, "Votes for a node to seal"),
     role(
         "addObserver",
@@ -24,22 +25,22 @@ pub(super) const ROWS: &[Row] = &[
         Function::RemoveNode,
         "Votes for a node to leave the group",
     ),
-    Row::new(
+    CommandSpec::new(
         Section::Configuration,
         "setSystemConfigByKey",
         &[KEY, Parameter::new("value", Kind::Setting)],
-        Verb::Send(Function::SetConfig),
+        Action::Send(Function::SetConfig),
         "Votes for a value of the system configuration",
     )
-    .more("A vote of this agency. The value holds from the block after the one that passed it."),
-    Row::new(
+    .details("A vote of this agency. The value holds from the block after the one that passed it."),
+    CommandSpec::new(
         Section::Configuration,
         "getSystemConfigByKey",
         &[KEY],
-        Verb::Ask(Question {
+        Action::Query(RpcQuery {
             method: "getSystemConfigByKey",
             takes_group: true,
-            shape: Shape::Line,
+            shape: ResultFormat::Line,
         }),
         "The value that the next block is held to",
     ),

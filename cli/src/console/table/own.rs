@@ -1,37 +1,38 @@
 //! Commands that control the console itself.
 
-use super::{Kind, Parameter, Row, Section, Verb};
+use super::parameter::{Kind, Parameter};
+use super::spec::{Action, CommandSpec, Section};
 
-pub(super) const ROWS: &[Row] = &[
-    Row::new(
+pub(super) const ROWS: &[CommandSpec] = &[
+    CommandSpec::new(
         Section::Accounts,
         "getCurrentAccount",
         &[],
-        Verb::CurrentAccount,
+        Action::CurrentAccount,
         "The governance account that signs; --as chooses it",
     ),
-    Row::new(
+    CommandSpec::new(
         Section::Accounts,
         "listAccount",
         &[],
-        Verb::Accounts,
+        Action::Accounts,
         "The agencies whose governance key is here",
     ),
-    Row::new(
+    CommandSpec::new(
         Section::Console,
         "switch",
         &[Parameter::new("groupId", Kind::Group)],
-        Verb::Switch,
+        Action::Switch,
         "Goes to another group",
     )
-    .also(&["s"]),
-    Row::new(
+    .with_aliases(&["s"]),
+    CommandSpec::new(
         Section::Console,
         "help",
         &[Parameter::optional("command", Kind::Command)],
-        Verb::Help,
+        Action::Help,
         "Lists the commands, or explains one",
     )
-    .also(&["h"]),
-    Row::new(Section::Console, "quit", &[], Verb::Quit, "Ends the console").also(&["q", "exit"]),
+    .with_aliases(&["h"]),
+    CommandSpec::new(Section::Console, "quit", &[], Action::Quit, "Ends the console").with_aliases(&["q", "exit"]),
 ];

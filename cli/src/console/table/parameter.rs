@@ -2,8 +2,9 @@
 
 use althing_governance::setting_names;
 use althing_operator::governance::Names;
-use althing_types::{Address, B256, GroupId, NodeId};
-use serde_json::{Value, json};
+use althing_types::{GroupId, NodeId};
+
+use crate::console::argument::Argument;
 
 /// One parameter of a command.
 #[derive(Clone, Copy, Debug)]
@@ -12,12 +13,12 @@ pub(crate) struct Parameter {
     pub name: &'static str,
     pub kind: Kind,
     /// How often it is given.
-    pub need: Need,
+    pub arity: Arity,
 }
 
 /// How often a parameter is given.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Need {
+pub(crate) enum Arity {
     /// Once.
     One,
     /// Once or not at all.
@@ -28,18 +29,18 @@ pub(crate) enum Need {
 
 impl Parameter {
     pub(super) const fn new(name: &'static str, kind: Kind) -> Self {
-        let need = Need::One;
-        Self { name, kind, need }
+        let arity = Arity::One;
+        Self { name, kind, arity }
     }
 
     pub(super) const fn optional(name: &'static str, kind: Kind) -> Self {
-        let need = Need::Optional;
-        Self { name, kind, need }
+        let arity = Arity::Optional;
+        Self { name, kind, arity }
     }
 
     pub(super) const fn several(name: &'static str, kind: Kind) -> Self {
-        let need = Need::Several;
-        Self { name, kind, need }
+        let arity = Arity::Several;
+        Self { name, kind, arity }
     }
 }
 
@@ -71,42 +72,9 @@ pub(crate) enum Kind {
     Command,
 }
 
-/// A parameter that was given.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Argument {
-    /// A nodeID.
-    Node(NodeId),
-    /// An account or a contract.
-    Address(Address),
-    Hash(B256),
-    Number(u64),
-    Group(GroupId),
-    /// Yes or no.
-    Boolean(bool),
-    /// A key, or a value of one.
-    Text(String),
-    /// A node that can be asked, by its name or its `IP:Port`.
-    EndPoint(String),
-}
-
-impl Argument {
-    /// As FISCO's RPC takes it.
-    pub(crate) fn json(&self) -> Value {
-        match self {
-            Self::Node(node) => json!(node),
-            Self::Address(address) => json!(address),
-            Self::Hash(hash) => json!(hash),
-            Self::Number(number) => json!(format!("{number:#x}")),
-            Self::Group(group) => json!(group),
-            Self::Boolean(boolean) => json!(boolean),
-            Self::Text(text) | Self::EndPoint(text) => json!(text),
-        }
-    }
-}
-
 /// Why a parameter is not accepted.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Wrong {
+pub(crate) struct ParameterError {
     /// FISCO's code for it, where there is one.
     pub code: Option<i64>,
     /// Describes the accepted values.
@@ -142,8 +110,8 @@ impl Kind {
     }
 
     /// Reads a word. `before` is what was read before it, `names` what Nodes and Agencies are called here.
-    pub(crate) fn read(self, word: &str, before: &[Argument], names: &Names<'_>) -> Result<Argument, Wrong> {
-        let wrong = |code| Wrong {
+    pub(crate) fn read(self, word: &str, before: &[Argument], names: &Names<'_>) -> Result<Argument, ParameterError> {
+        let invalid = |code| ParameterError {
             code,
             accepted: self.accepts().to_owned(),
         };
@@ -173,7 +141,7 @@ impl Kind {
                 let known = setting_names().any(|name| name == key);
                 return known
                     .then_some(Argument::Text(key))
-                    .ok_or_else(|| wrong(Some(BAD_SETTING)));
+                    .ok_or_else(|| invalid(Some(BAD_SETTING)));
             }
             Self::Setting => return setting(word, before),
             Self::Weight => decimal(word)
@@ -187,23 +155,23 @@ impl Kind {
             Self::Command => super::find(word).map(|row| Argument::Text(row.name.to_owned())),
         };
         let is_ranged = matches!(self, Self::Weight | Self::Percent);
-        read.ok_or_else(|| wrong(is_ranged.then_some(OUT_OF_RANGE)))
+        read.ok_or_else(|| invalid(is_ranged.then_some(OUT_OF_RANGE)))
     }
 }
 
-fn node(word: &str, names: &Names<'_>) -> Result<Argument, Wrong> {
+fn node(word: &str, names: &Names<'_>) -> Result<Argument, ParameterError> {
     if let Some((_, node)) = names.nodes.iter().find(|(name, _)| name.as_str() == word) {
         return Ok(Argument::Node(*node));
     }
     let read = word.parse::<NodeId>().map(Argument::Node);
-    read.map_err(|error| Wrong {
+    read.map_err(|error| ParameterError {
         code: Some(BAD_NODE_ID),
         accepted: format!("{} ({error})", Kind::NodeId.accepts()),
     })
 }
 
 /// A value that the key before it takes.
-fn setting(word: &str, before: &[Argument]) -> Result<Argument, Wrong> {
+fn setting(word: &str, before: &[Argument]) -> Result<Argument, ParameterError> {
     let key = match before.last() {
         Some(Argument::Text(key)) => key.as_str(),
         _ => "",
@@ -211,7 +179,7 @@ fn setting(word: &str, before: &[Argument]) -> Result<Argument, Wrong> {
     let checked = althing_governance::check_setting(key, word);
     checked
         .map(|()| Argument::Text(word.to_owned()))
-        .map_err(|refusal| Wrong {
+        .map_err(|refusal| ParameterError {
             code: Some(BAD_SETTING),
             accepted: match refusal {
                 althing_governance::GovernanceRefusal::Config { accepted, .. } => accepted.to_owned(),
@@ -238,10 +206,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     use althing_operator::name::{AgencyName, NodeName};
+    use althing_types::{Address, B256};
 
     use super::*;
 
-    fn read(kind: Kind, word: &str, before: &[Argument]) -> Result<Argument, Wrong> {
+    fn read(kind: Kind, word: &str, before: &[Argument]) -> Result<Argument, ParameterError> {
         let nodes = BTreeMap::from([(NodeName::new("node-0").unwrap(), NodeId::new([7; 64]))]);
         let account = (AgencyName::new("agency-a").unwrap(), Address::repeat_byte(9));
         let accounts = BTreeMap::from([account]);
@@ -310,12 +279,12 @@ mod tests {
             (Kind::Timestamp, "soon", None),
             (Kind::Command, "deploy", None),
         ] {
-            let wrong = read(kind, word, &[]).unwrap_err();
-            assert_eq!(wrong.code, code, "{kind:?} {word}");
+            let invalid = read(kind, word, &[]).unwrap_err();
+            assert_eq!(invalid.code, code, "{kind:?} {word}");
             assert!(
-                wrong.accepted.starts_with(kind.accepts()),
+                invalid.accepted.starts_with(kind.accepts()),
                 "{kind:?} {word}: {}",
-                wrong.accepted
+                invalid.accepted
             );
         }
     }
@@ -324,9 +293,9 @@ mod tests {
     fn a_value_is_held_to_what_its_key_takes() {
         let key = |key: &str| [Argument::Text(key.to_owned())];
         assert!(read(Kind::Setting, "2000", &key("tx_count_limit")).is_ok());
-        let wrong = read(Kind::Setting, "2000", &key("consensus_timeout")).unwrap_err();
+        let invalid = read(Kind::Setting, "2000", &key("consensus_timeout")).unwrap_err();
         assert_eq!(
-            (wrong.code, wrong.accepted.as_str()),
+            (invalid.code, invalid.accepted.as_str()),
             (Some(-51_300), "3 to 60 seconds")
         );
         assert!(read(Kind::Setting, "007", &key("tx_count_limit")).is_err());

@@ -154,7 +154,7 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
     let diff = reader.run(&["bundle", "diff", &file, "-o", "json"]).await?;
     let changes: Vec<Value> = serde_json::from_str(&diff.out).with_context(|| format!("{diff:?}"))?;
     ensure!(
-        changes.len() == 4 && changes.iter().all(|change| change["fate"] == "same"),
+        changes.len() == 4 && changes.iter().all(|change| change["outcome"] == "same"),
         "{changes:?}"
     );
     what_somebody_changed_on_the_way_is_refused(&reader, &bundle.out).await?;
@@ -220,7 +220,7 @@ async fn what_somebody_changed_on_the_way_is_refused(reader: &Plugin, bundle: &s
         .await?;
     let told: Value = serde_json::from_str(&import.out).with_context(|| format!("{import:?}"))?;
     ensure!(
-        import.code == Some(1) && told["applied"] == false && told["changes"][1]["fate"] == "refused",
+        import.code == Some(1) && told["applied"] == false && told["changes"][1]["outcome"] == "refused",
         "{told}"
     );
     let why = told["changes"][1]["refusals"][0].as_str().unwrap_or_default();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_cli::vote::Known;
+use althing_cli::vote::NamespaceIndex;
 use althing_crds::v1alpha1::SignedWishes;
 use althing_operator::controller::attestation::check_wishes;
 use althing_operator::governance::{AgencyRequest, requested_entries};
@@ -12,7 +12,7 @@ use althing_operator::pki::inspect::first;
 use althing_types::{Address, NodeId};
 
 /// Its nodes, accounts, entries, and what other agencies ask for.
-pub(crate) fn known(manifests: &NamespaceManifests) -> Known {
+pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let external = node.spec.external.as_ref().and_then(|facts| facts.node_id.as_ref());
         let own = || node.status.as_ref()?.node_id.as_ref();
@@ -33,9 +33,9 @@ pub(crate) fn known(manifests: &NamespaceManifests) -> Known {
         .filter(|(_, agency)| agency.spec.external.is_none());
     let agreed = manifests.groups.iter();
     let (nodes, accounts) = (nodes.collect(), accounts.collect());
-    Known {
+    NamespaceIndex {
         namespace: manifests.namespace.clone(),
-        asks: asks(manifests, &nodes, &accounts),
+        asks: requested_changes(manifests, &nodes, &accounts),
         nodes,
         accounts,
         own: own.map(|(name, _): (&AgencyName, _)| name.clone()).collect(),
@@ -47,7 +47,7 @@ pub(crate) fn known(manifests: &NamespaceManifests) -> Known {
 }
 
 /// The changes that agencies request in their bundles, if validly signed.
-fn asks(
+fn requested_changes(
     manifests: &NamespaceManifests,
     nodes: &BTreeMap<NodeName, NodeId>,
     accounts: &BTreeMap<AgencyName, Address>,
@@ -61,9 +61,9 @@ fn asks(
             .as_ref()
             .and_then(|status| first(status.certificate.as_deref()?).ok()?.key());
         let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
-        let stands =
+        let is_valid =
             |wishes: &&SignedWishes| check_wishes(name.as_str(), std::slice::from_ref(*wishes), key, owner).is_ok();
-        for wishes in wishes.filter(stands) {
+        for wishes in wishes.filter(is_valid) {
             let Ok(group) = GroupName::new(wishes.group.as_str()) else {
                 continue;
             };

@@ -9,18 +9,18 @@ use althing_types::Address;
 use anyhow::{Context, bail, ensure};
 
 use super::table::Row;
-use super::{Decision, Known, Place};
+use super::{NamespaceIndex, VoteArgs, VoteBackend};
 use crate::output;
 
 /// How long a vote may take to be seen on the chain.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long to wait before looking again.
-const PAUSE: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The fewest letters that name a change.
 const ID_LETTERS_MIN: usize = 6;
 
 /// Everything that can be voted on in one group.
-pub(super) struct Ballots {
+pub(super) struct GroupBallots {
     pub group: GroupName,
     pub chain: ChainTarget,
     pub view: ChainView,
@@ -28,30 +28,30 @@ pub(super) struct Ballots {
 }
 
 /// A namespace with its ballots.
-pub(super) struct Scene {
-    pub known: Known,
-    pub groups: Vec<Ballots>,
+pub(super) struct NamespaceBallots {
+    pub index: NamespaceIndex,
+    pub groups: Vec<GroupBallots>,
 }
 
-impl Scene {
-    pub(super) async fn look(place: &impl Place, known: Known) -> anyhow::Result<Self> {
-        let mut scene = Self { known, groups: vec![] };
-        for (group, view) in place.hear().await? {
-            let agreed = scene.known.agreed.get(&group);
-            let (mut declared, lacking) = entries(agreed, &scene.known.nodes, &scene.known.accounts);
-            let asks = scene.known.asks.get(&group).into_iter().flatten();
+impl NamespaceBallots {
+    pub(super) async fn fetch(backend: &impl VoteBackend, index: NamespaceIndex) -> anyhow::Result<Self> {
+        let mut all = Self { index, groups: vec![] };
+        for (group, view) in backend.fetch_chains().await? {
+            let agreed = all.index.agreed.get(&group);
+            let (mut declared, lacking) = entries(agreed, &all.index.nodes, &all.index.accounts);
+            let asks = all.index.asks.get(&group).into_iter().flatten();
             declared.extend(asks.map(|ask| ask.entry.clone()));
             for why in lacking {
                 output::line_to_stderr(&format!("althing: group {group}: {why}"));
             }
-            scene.groups.push(Ballots {
-                chain: ChainTarget::of(&place.genesis(&group).await?, &view),
+            all.groups.push(GroupBallots {
+                chain: ChainTarget::of(&backend.genesis(&group).await?, &view),
                 open: open(&view, &declared),
                 group,
                 view,
             });
         }
-        Ok(scene)
+        Ok(all)
     }
 
     pub(super) fn rows(&self) -> impl Iterator<Item = Row> {
@@ -59,22 +59,22 @@ impl Scene {
         groups.flat_map(|ballots| ballots.open.iter().map(|open| self.row(ballots, open)))
     }
 
-    fn row(&self, ballots: &Ballots, open: &OpenChange) -> Row {
-        let holds = &ballots.view.governance;
+    fn row(&self, ballots: &GroupBallots, open: &OpenChange) -> Row {
+        let governance = &ballots.view.governance;
         let (subject, to) = (open.ballot.request.subject(), open.ballot.request.to());
-        let seats = holds.seats().keys();
-        let (voted, missing): (Vec<_>, Vec<_>) = seats.partition(|account| holds.has_voted(account, &open.ballot));
+        let seats = governance.seats().keys();
+        let (voted, missing): (Vec<_>, Vec<_>) = seats.partition(|account| governance.has_voted(account, &open.ballot));
         let names = self.names();
         let named = |accounts: Vec<&Address>| accounts.into_iter().map(|account| names.agency(account)).collect();
         Row {
             group: ballots.group.to_string(),
             id: open.id,
             subject: names.subject(&subject),
-            from: value_text(&holds.value(&subject)),
+            from: value_text(&governance.value(&subject)),
             to: value_text(&to),
             force: open.ballot.force,
-            votes: holds.tally(&subject, &to, open.ballot.force).0,
-            needed: holds.required_weight(),
+            votes: governance.tally(&subject, &to, open.ballot.force).0,
+            needed: governance.required_weight(),
             voted: named(voted),
             missing: named(missing),
             asked_by: self.asked_by(ballots, open),
@@ -82,23 +82,24 @@ impl Scene {
         }
     }
 
-    fn asked_by(&self, ballots: &Ballots, open: &OpenChange) -> Vec<String> {
-        let holds = &ballots.view.governance;
-        let asks = self.known.asks.get(&ballots.group).into_iter().flatten();
-        let asks = asks
-            .filter(|ask| ask.entry.wish == open.ballot.request && ask.entry.number_on(holds) == open.ballot.number);
+    fn asked_by(&self, ballots: &GroupBallots, open: &OpenChange) -> Vec<String> {
+        let governance = &ballots.view.governance;
+        let asks = self.index.asks.get(&ballots.group).into_iter().flatten();
+        let asks = asks.filter(|ask| {
+            ask.entry.wish == open.ballot.request && ask.entry.number_on(governance) == open.ballot.number
+        });
         asks.map(|ask| ask.agency.to_string()).collect()
     }
 
     pub(super) const fn names(&self) -> Names<'_> {
         Names {
-            nodes: &self.known.nodes,
-            accounts: &self.known.accounts,
+            nodes: &self.index.nodes,
+            accounts: &self.index.accounts,
         }
     }
 
     /// The change whose identity begins so.
-    pub(super) fn find(&self, text: &str) -> anyhow::Result<(&Ballots, &OpenChange)> {
+    pub(super) fn find(&self, text: &str) -> anyhow::Result<(&GroupBallots, &OpenChange)> {
         let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
         ensure!(
             wanted.len() >= ID_LETTERS_MIN,
@@ -110,7 +111,7 @@ impl Scene {
         let first = found.next().with_context(|| {
             format!(
                 "no change whose id begins with {wanted} can be voted on in {}; approvals shows them all",
-                self.known.namespace
+                self.index.namespace
             )
         })?;
         ensure!(
@@ -121,46 +122,46 @@ impl Scene {
     }
 
     /// The agency that is asked for, or the only one that can.
-    pub(super) fn voice(
+    pub(super) fn select_voter(
         &self,
-        ballots: &Ballots,
+        ballots: &GroupBallots,
         open: &OpenChange,
-        decision: &Decision,
+        vote_args: &VoteArgs,
     ) -> anyhow::Result<AgencyName> {
-        let holds = &ballots.view.governance;
-        let can = |account: &Address| {
-            let is_seated = holds.seats().is_empty() || holds.seats().contains_key(account);
-            is_seated && holds.has_voted(account, &open.ballot) == decision.withdraw
+        let governance = &ballots.view.governance;
+        let is_eligible = |account: &Address| {
+            let is_seated = governance.seats().is_empty() || governance.seats().contains_key(account);
+            is_seated && governance.has_voted(account, &open.ballot) == vote_args.withdraw
         };
-        if let Some(name) = &decision.agency {
-            let known = self.known.accounts.get_key_value(name.as_str());
-            let known = known.filter(|(agency, _)| self.known.own.contains(*agency));
-            let (agency, account) = known.with_context(|| {
-                let known: Vec<_> = self.known.own.iter().map(AgencyName::as_str).collect();
+        if let Some(name) = &vote_args.agency {
+            let index = self.index.accounts.get_key_value(name.as_str());
+            let index = index.filter(|(agency, _)| self.index.own.contains(*agency));
+            let (agency, account) = index.with_context(|| {
+                let index: Vec<_> = self.index.own.iter().map(AgencyName::as_str).collect();
                 format!(
                     "--as {name}: no governance key of it is in {}; there are {}",
-                    self.known.namespace,
-                    known.join(", ")
+                    self.index.namespace,
+                    index.join(", ")
                 )
             })?;
             ensure!(
-                holds.seats().is_empty() || holds.seats().contains_key(account),
+                governance.seats().is_empty() || governance.seats().contains_key(account),
                 "--as {name}: it has no seat in group {}",
                 ballots.group
             );
             return Ok(agency.clone());
         }
         let own = self
-            .known
+            .index
             .accounts
             .iter()
-            .filter(|(agency, _)| self.known.own.contains(*agency));
-        let able: Vec<_> = own.filter(|(_, account)| can(account)).collect();
-        match able.as_slice() {
+            .filter(|(agency, _)| self.index.own.contains(*agency));
+        let eligible: Vec<_> = own.filter(|(_, account)| is_eligible(account)).collect();
+        match eligible.as_slice() {
             [(agency, _)] => Ok((*agency).clone()),
             [] => bail!(
                 "no agency of {} has a seat in group {} and a vote to give here",
-                self.known.namespace,
+                self.index.namespace,
                 ballots.group
             ),
             several => {
@@ -173,8 +174,8 @@ impl Scene {
     /// Waits until the chain shows the vote.
     pub(super) async fn wait(
         &self,
-        place: &impl Place,
-        ballots: &Ballots,
+        backend: &impl VoteBackend,
+        ballots: &GroupBallots,
         open: &OpenChange,
         account: Address,
         is_withdrawn: bool,
@@ -183,27 +184,30 @@ impl Scene {
         let subject = open.ballot.request.subject();
         let name = self.names().subject(&subject);
         loop {
-            let view = place.hear().await?.remove(&ballots.group);
+            let view = backend.fetch_chains().await?.remove(&ballots.group);
             if let Some(view) = view {
-                let holds = &view.governance;
-                if holds.next_number(&subject) > open.ballot.number {
-                    return Ok(match holds.target_value(&subject) == open.ballot.request.to() {
+                let governance = &view.governance;
+                if governance.next_number(&subject) > open.ballot.number {
+                    return Ok(match governance.target_value(&subject) == open.ballot.request.to() {
                         true => format!("passed: {name} is to be {}", value_text(&open.ballot.request.to())),
                         false => format!("another change of {name} passed first"),
                     });
                 }
-                if holds.has_voted(&account, &open.ballot) != is_withdrawn {
-                    let (votes, _) = holds.tally(&subject, &open.ballot.request.to(), open.ballot.force);
-                    return Ok(format!("recorded: {votes} of {} votes for it", holds.required_weight()));
+                if governance.has_voted(&account, &open.ballot) != is_withdrawn {
+                    let (votes, _) = governance.tally(&subject, &open.ballot.request.to(), open.ballot.force);
+                    return Ok(format!(
+                        "recorded: {votes} of {} votes for it",
+                        governance.required_weight()
+                    ));
                 }
             }
             ensure!(
-                started.elapsed() < PATIENCE,
+                started.elapsed() < TIMEOUT,
                 "the vote was sent and is in no block after {} s; doctor, or kubectl althing why, says what group {} lacks",
-                PATIENCE.as_secs(),
+                TIMEOUT.as_secs(),
                 ballots.group
             );
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

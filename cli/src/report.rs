@@ -21,14 +21,14 @@ const STANDSTILL_SECONDS: f64 = 30.0;
 /// Everything, for tables and for `-o json`.
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Facts {
-    pub nodes: Vec<NodeFacts>,
-    pub groups: Vec<GroupFacts>,
+pub(crate) struct MachineReport {
+    pub nodes: Vec<NodeReport>,
+    pub groups: Vec<GroupReport>,
 }
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct NodeFacts {
+pub(crate) struct NodeReport {
     pub namespace: String,
     pub name: String,
     pub agency: String,
@@ -43,13 +43,13 @@ pub(crate) struct NodeFacts {
     pub p2p: String,
     pub rpc: String,
     pub metrics: String,
-    pub groups: Vec<MemberFacts>,
+    pub groups: Vec<MemberReport>,
 }
 
 /// A node in a group.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct MemberFacts {
+pub(crate) struct MemberReport {
     pub group: u32,
     /// `-` for a group that no manifest gives any node here.
     pub name: String,
@@ -76,7 +76,7 @@ pub(crate) struct MemberFacts {
     connected: Vec<String>,
 }
 
-impl MemberFacts {
+impl MemberReport {
     /// Whether the node can vote on the next block, if it seals.
     pub(crate) const fn can_vote(&self) -> bool {
         self.height.is_some() && !self.halted && !self.abstains
@@ -93,25 +93,25 @@ impl MemberFacts {
     }
 }
 
-impl Facts {
+impl MachineReport {
     /// The nodes of a namespace that run a group or should, each with its part in it.
     pub(crate) fn members<'a>(
         &'a self,
         namespace: &'a str,
         id: u32,
-    ) -> impl Iterator<Item = (&'a NodeFacts, &'a MemberFacts)> {
+    ) -> impl Iterator<Item = (&'a NodeReport, &'a MemberReport)> {
         let nodes = self.nodes.iter().filter(move |node| node.namespace == namespace);
         nodes.filter_map(move |node| Some((node, node.groups.iter().find(|member| member.group == id)?)))
     }
 
     /// Whether the chain lists none of the nodes here, so that they get no block before a vote.
-    pub(crate) fn is_outside(&self, group: &GroupFacts) -> bool {
+    pub(crate) fn is_outside(&self, group: &GroupReport) -> bool {
         self.members(&group.namespace, group.id)
             .all(|(_, member)| member.role == "free")
     }
 
     /// The sealers that can vote, at most. Those elsewhere count unless a sealer here shows that they are not connected.
-    pub(crate) fn possible_voters(&self, group: &GroupFacts) -> usize {
+    pub(crate) fn possible_voters(&self, group: &GroupReport) -> usize {
         let members = || self.members(&group.namespace, group.id);
         if members().any(|(_, member)| member.role == "sealer" && member.can_vote()) {
             return group.live_sealers;
@@ -125,7 +125,7 @@ impl Facts {
     }
 
     /// Whether a member says that transactions wait and no block comes.
-    pub(crate) fn stands_still(&self, group: &GroupFacts) -> bool {
+    pub(crate) fn stands_still(&self, group: &GroupReport) -> bool {
         let mut members = self.members(&group.namespace, group.id);
         members
             .any(|(_, member)| member.stands_still && member.role != "free" && member.lag == Some(0) && !member.halted)
@@ -135,7 +135,7 @@ impl Facts {
 /// A group, over all nodes of this machine. Sealers elsewhere count as live while a node here is connected to them.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct GroupFacts {
+pub(crate) struct GroupReport {
     pub namespace: String,
     pub id: u32,
     pub name: String,
@@ -149,31 +149,31 @@ pub(crate) struct GroupFacts {
 }
 
 /// Asks every node at the same time.
-pub(crate) async fn gather(view: &LocalView) -> anyhow::Result<Facts> {
-    let mut asked = JoinSet::new();
+pub(crate) async fn fetch(view: &LocalView) -> anyhow::Result<MachineReport> {
+    let mut requests = JoinSet::new();
     for (position, node) in view.nodes()?.into_iter().enumerate() {
-        asked.spawn(async move { (position, ask(node).await) });
+        requests.spawn(async move { (position, fetch_node(node).await) });
     }
     let mut answers = BTreeMap::new();
-    while let Some(answer) = asked.join_next().await {
-        let (position, facts) = answer?;
-        answers.insert(position, facts?);
+    while let Some(answer) = requests.join_next().await {
+        let (position, report) = answer?;
+        answers.insert(position, report?);
     }
-    let mut nodes: Vec<NodeFacts> = answers.into_values().collect();
+    let mut nodes: Vec<NodeReport> = answers.into_values().collect();
     for namespace in view.namespaces()? {
         add_expiry(view, &namespace, &mut nodes)?;
     }
-    compare(&mut nodes);
+    fill_roles_and_lag(&mut nodes);
     let groups = groups(&nodes);
-    Ok(Facts { nodes, groups })
+    Ok(MachineReport { nodes, groups })
 }
 
-async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
+async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     let process = &node.process;
     let mut client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
     // A node that has left a group tells only administrators about it.
     if node.folder.join("data").join(ADMIN_TOKEN_FILE).is_file() {
-        client = client.administering(&node);
+        client = client.with_admin_token(&node);
     }
     let mut groups = Vec::new();
     let mut peers = None;
@@ -194,7 +194,7 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
         }
     }
     for (id, name) in names {
-        let mut member = MemberFacts {
+        let mut member = MemberReport {
             group: id,
             name: name.map_or_else(|| "-".to_owned(), ToString::to_string),
             declared: name.is_some(),
@@ -227,7 +227,7 @@ async fn ask(node: LocalNode) -> anyhow::Result<NodeFacts> {
         ProcessState::Running => client.readiness().await.ok().map(|(_, text)| text.trim().to_owned()),
         ProcessState::Ready | ProcessState::Stopped => None,
     };
-    Ok(NodeFacts {
+    Ok(NodeReport {
         namespace: process.namespace.to_string(),
         name: process.node.to_string(),
         agency: process.agency.to_string(),
@@ -258,12 +258,12 @@ fn p2p_ip(node: &LocalNode) -> Option<IpAddr> {
     )
 }
 
-fn add_expiry(view: &LocalView, namespace: &Namespace, nodes: &mut [NodeFacts]) -> anyhow::Result<()> {
+fn add_expiry(view: &LocalView, namespace: &Namespace, nodes: &mut [NodeReport]) -> anyhow::Result<()> {
     for status in view.statuses(namespace)? {
         let ObjectRef::Node(name) = &status.object else {
             continue;
         };
-        let of_it = |node: &&mut NodeFacts| node.namespace == namespace.as_str() && node.name == name.as_str();
+        let of_it = |node: &&mut NodeReport| node.namespace == namespace.as_str() && node.name == name.as_str();
         if let Some(node) = nodes.iter_mut().find(of_it) {
             node.certificate_not_after = status.facts.certificate_not_after;
         }
@@ -275,7 +275,7 @@ fn add_expiry(view: &LocalView, namespace: &Namespace, nodes: &mut [NodeFacts]) 
 type Members = (Option<u64>, Vec<String>, Vec<String>);
 
 /// Fills in what only several nodes together know: roles of silent nodes, and lag.
-fn compare(nodes: &mut [NodeFacts]) {
+fn fill_roles_and_lag(nodes: &mut [NodeReport]) {
     let mut lists: BTreeMap<(String, u32), Members> = BTreeMap::new();
     for node in nodes.iter() {
         for member in &node.groups {
@@ -309,13 +309,13 @@ fn compare(nodes: &mut [NodeFacts]) {
     }
 }
 
-fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
-    let mut found: BTreeMap<(String, u32), GroupFacts> = BTreeMap::new();
+fn groups(nodes: &[NodeReport]) -> Vec<GroupReport> {
+    let mut found: BTreeMap<(String, u32), GroupReport> = BTreeMap::new();
     for node in nodes {
         for member in &node.groups {
             let group = found
                 .entry((node.namespace.clone(), member.group))
-                .or_insert_with(|| GroupFacts {
+                .or_insert_with(|| GroupReport {
                     namespace: node.namespace.clone(),
                     id: member.group,
                     name: member.name.clone(),
@@ -338,13 +338,13 @@ fn groups(nodes: &[NodeFacts]) -> Vec<GroupFacts> {
         }
     }
     for group in found.values_mut() {
-        group.live_sealers += sealers_elsewhere(nodes, group).len();
+        group.live_sealers += remote_sealers(nodes, group).len();
     }
     found.into_values().collect()
 }
 
 /// The sealers of a group that are no nodes of this machine, as far as a node of it is connected to them.
-fn sealers_elsewhere(nodes: &[NodeFacts], group: &GroupFacts) -> BTreeSet<String> {
+fn remote_sealers(nodes: &[NodeReport], group: &GroupReport) -> BTreeSet<String> {
     let here = || nodes.iter().filter(|node| node.namespace == group.namespace);
     let own: BTreeSet<&String> = here().map(|node| &node.node_id).collect();
     let members = here().flat_map(|node| &node.groups);
@@ -357,8 +357,8 @@ fn sealers_elsewhere(nodes: &[NodeFacts], group: &GroupFacts) -> BTreeSet<String
 mod tests {
     use super::*;
 
-    fn node(name: &str, height: Option<u64>, sealers: &[&str]) -> NodeFacts {
-        NodeFacts {
+    fn node(name: &str, height: Option<u64>, sealers: &[&str]) -> NodeReport {
+        NodeReport {
             namespace: "trade".into(),
             name: name.into(),
             agency: "a".into(),
@@ -371,7 +371,7 @@ mod tests {
             p2p: String::new(),
             rpc: "http://127.0.0.1:1".into(),
             metrics: String::new(),
-            groups: vec![MemberFacts {
+            groups: vec![MemberReport {
                 group: 1,
                 name: "group-1".into(),
                 role: "-".into(),
@@ -396,7 +396,7 @@ mod tests {
             node("b", None, &[]),
             node("c", Some(5), &["a"]),
         ];
-        compare(&mut nodes);
+        fill_roles_and_lag(&mut nodes);
         let seen: Vec<_> = nodes
             .iter()
             .map(|node| (node.groups[0].role.as_str(), node.groups[0].lag))
@@ -414,31 +414,31 @@ mod tests {
     fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
         for (name, is_outside, voters) in [("a", false, 1), ("c", false, 2), ("joiner", true, 2)] {
             let mut nodes = vec![node(name, Some(0), &["a", "elsewhere"])];
-            compare(&mut nodes);
-            let facts = Facts {
+            fill_roles_and_lag(&mut nodes);
+            let report = MachineReport {
                 groups: groups(&nodes),
                 nodes,
             };
-            assert_eq!(facts.is_outside(&facts.groups[0]), is_outside, "{name}");
-            assert_eq!(facts.possible_voters(&facts.groups[0]), voters, "{name}");
+            assert_eq!(report.is_outside(&report.groups[0]), is_outside, "{name}");
+            assert_eq!(report.possible_voters(&report.groups[0]), voters, "{name}");
         }
     }
 
     #[test]
     fn group_stands_still_only_when_a_member_at_its_head_says_so() {
-        let stands_still = |telling: usize| {
+        let stands_still = |reporter: usize| {
             let mut nodes = vec![
                 node("a", Some(7), &["a", "b"]),
                 node("b", Some(5), &["a", "b"]),
                 node("free", Some(7), &["a", "b"]),
             ];
-            nodes[telling].groups[0].stands_still = true;
-            compare(&mut nodes);
-            let facts = Facts {
+            nodes[reporter].groups[0].stands_still = true;
+            fill_roles_and_lag(&mut nodes);
+            let report = MachineReport {
                 groups: groups(&nodes),
                 nodes,
             };
-            facts.stands_still(&facts.groups[0])
+            report.stands_still(&report.groups[0])
         };
         assert_eq!([0, 1, 2].map(stands_still), [true, false, false]);
     }
@@ -447,7 +447,7 @@ mod tests {
     fn endpoint_is_a_member_when_the_first_node_was_removed() {
         let mut nodes = vec![node("free", Some(7), &["a"]), node("a", Some(7), &["a"])];
         nodes[1].rpc = "http://127.0.0.1:2".into();
-        compare(&mut nodes);
+        fill_roles_and_lag(&mut nodes);
         assert_eq!(
             groups(&nodes)[0].endpoint.as_deref(),
             Some("http://127.0.0.1:2/group/1")
@@ -458,7 +458,7 @@ mod tests {
     fn sealer_is_not_live_when_its_group_has_halted() {
         let mut nodes = vec![node("a", Some(7), &["a"])];
         nodes[0].groups[0].halted = true;
-        compare(&mut nodes);
+        fill_roles_and_lag(&mut nodes);
         let group = &groups(&nodes)[0];
         assert_eq!((group.live_sealers, &group.endpoint), (0, &None));
     }
@@ -470,7 +470,7 @@ mod tests {
             node("b", None, &["a", "b", "elsewhere", "away"]),
         ];
         nodes[0].groups[0].connected = ["a", "b", "elsewhere", "stranger"].map(str::to_owned).to_vec();
-        compare(&mut nodes);
+        fill_roles_and_lag(&mut nodes);
         // Of the two here one is silent, whatever it is connected to.
         assert_eq!(groups(&nodes)[0].live_sealers, 2);
     }

@@ -21,18 +21,18 @@ use kube::client::UpgradeConnectionError;
 use kube::{Api, Client};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use crate::seen::Seen;
+use crate::snapshot::NamespaceSnapshot;
 
 /// How long one node may take.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 /// Nodes asked at the same time.
-pub(crate) const SIDE_BY_SIDE: usize = 16;
+pub(crate) const CONCURRENCY: usize = 16;
 const NOT_ALLOWED: &str = "nodes are asked by port-forward, and you may not get and create pods/portforward here";
 /// Bytes an answer may have.
-const ANSWER_MAX: usize = 16 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// The answers of one namespace's own nodes.
-pub(crate) type Heard = BTreeMap<NodeName, Result<NodeHeard, FetchError>>;
+pub(crate) type NodeReports = BTreeMap<NodeName, Result<NodeReport, FetchError>>;
 
 /// The reason why there is no report of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,15 +52,15 @@ impl FetchError {
 
 /// One node's answer.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct NodeHeard {
+pub(crate) struct NodeReport {
     pub samples: Vec<Sample>,
     /// Every group it runs, by number.
-    pub groups: BTreeMap<u32, GroupHeard>,
+    pub groups: BTreeMap<u32, GroupReport>,
 }
 
 /// One group, as one node has it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct GroupHeard {
+pub(crate) struct GroupReport {
     /// Its last block.
     pub height: Option<u64>,
     /// Blocks to the highest a peer announced.
@@ -70,7 +70,7 @@ pub(crate) struct GroupHeard {
     /// Whether the node is a sealer of the group.
     pub is_sealer: bool,
     /// Whether it is neither sealer nor observer, although it has the ledger.
-    pub is_outside: bool,
+    pub is_free: bool,
     /// Whether it holds the newest block it knows of and, as a sealer, votes.
     pub is_in_sync: bool,
     /// Whether the group has halted on this node.
@@ -90,36 +90,37 @@ pub(crate) struct GroupHeard {
 }
 
 /// Asks every own node of the namespace that has a pod. A node without one is silent.
-pub(crate) async fn ask(client: &Client, seen: &Seen) -> Heard {
+pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> NodeReports {
     // Neither setting reaches the ports.
     let settings = Settings::default();
-    let api: Api<Pod> = Api::namespaced(client.clone(), seen.manifests.namespace.as_str());
-    let places = placement(&seen.manifests, &settings, &LiveFacts::default());
-    let asked = places.into_iter().map(|(node, endpoint)| {
-        let (api, pod) = (api.clone(), seen.pods.get(&node));
+    let api: Api<Pod> = Api::namespaced(client.clone(), snapshot.manifests.namespace.as_str());
+    let endpoints = placement(&snapshot.manifests, &settings, &LiveFacts::default());
+    let requests = endpoints.into_iter().map(|(node, endpoint)| {
+        let (api, pod) = (api.clone(), snapshot.pods.get(&node));
         async move {
             let answer = match pod {
                 None => Err(FetchError::Node("it has no pod".to_owned())),
                 Some(pod) if !pod.is_running => Err(FetchError::Node("its pod does not run".to_owned())),
-                Some(_) => ask_one(&api, &names::pod(&node), endpoint.ports.metrics).await,
+                Some(_) => fetch_one(&api, &names::pod(&node), endpoint.ports.metrics).await,
             };
             (node, answer)
         }
     });
-    let asked = stream::iter(asked.collect::<Vec<_>>());
-    asked.buffer_unordered(SIDE_BY_SIDE).collect().await
+    let requests = stream::iter(requests.collect::<Vec<_>>());
+    requests.buffer_unordered(CONCURRENCY).collect().await
 }
 
-async fn ask_one(api: &Api<Pod>, pod: &str, port: u16) -> Result<NodeHeard, FetchError> {
+async fn fetch_one(api: &Api<Pod>, pod: &str, port: u16) -> Result<NodeReport, FetchError> {
     let fetch = async {
         let opened = tunnel(api, pod, port).await;
-        let (forwarder, stream) = opened.map_err(|error| FetchError::PortForward(althing_cli::sentence(&error)))?;
-        let report = exchange(stream).await;
+        let (forwarder, stream) =
+            opened.map_err(|error| FetchError::PortForward(althing_cli::describe_error(&error)))?;
+        let report = fetch_over(stream).await;
         forwarder.abort();
-        report.map_err(|error| FetchError::Node(althing_cli::sentence(&error)))
+        report.map_err(|error| FetchError::Node(althing_cli::describe_error(&error)))
     };
-    let result = tokio::time::timeout(PATIENCE, fetch).await;
-    result.map_err(|_| FetchError::Node(format!("no answer within {} s", PATIENCE.as_secs())))?
+    let result = tokio::time::timeout(TIMEOUT, fetch).await;
+    result.map_err(|_| FetchError::Node(format!("no answer within {} s", TIMEOUT.as_secs())))?
 }
 
 /// A connection to a port of a pod, and what carries it: to be aborted when it is no longer needed.
@@ -134,38 +135,38 @@ pub(crate) async fn tunnel(
             bail!("{NOT_ALLOWED}")
         }
         Err(kube::Error::Api(status)) if status.is_forbidden() => bail!("{NOT_ALLOWED}"),
-        Err(error) => bail!("port-forward: {}", crate::seen::sentence(&error)),
+        Err(error) => bail!("port-forward: {}", crate::snapshot::describe_api_error(&error)),
     };
     let stream = forwarder.take_stream(port).context("the port is not forwarded")?;
     Ok((forwarder, stream))
 }
 
-async fn exchange(tunnel: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Result<NodeHeard> {
+async fn fetch_over(tunnel: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Result<NodeReport> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
     let exchange = async {
         let (_, text) = get(&mut sender, "/metrics").await?;
-        let mut heard = heard(text.lines().filter_map(sample));
-        for (group, found) in heard
+        let mut report = summarize(text.lines().filter_map(sample));
+        for (group, found) in report
             .groups
             .iter_mut()
             .filter(|(_, found)| !found.is_in_sync || found.is_halted)
         {
-            let (is_ready, words) = get(&mut sender, &format!("/readyz?group={group}")).await?;
-            found.not_ready = (!is_ready).then(|| words.trim().to_owned());
+            let (is_ready, body) = get(&mut sender, &format!("/readyz?group={group}")).await?;
+            found.not_ready = (!is_ready).then(|| body.trim().to_owned());
         }
-        Ok::<_, anyhow::Error>(heard)
+        Ok::<_, anyhow::Error>(report)
     };
     tokio::pin!(connection);
     tokio::pin!(exchange);
     // The connection moves the bytes; it ends after the last answer, or tells why there is none.
-    let heard = tokio::select! {
-        heard = &mut exchange => heard?,
-        ended = &mut connection => {
-            ended?;
+    let report = tokio::select! {
+        report = &mut exchange => report?,
+        closed = &mut connection => {
+            closed?;
             exchange.await?
         }
     };
-    Ok(heard)
+    Ok(report)
 }
 
 async fn get(sender: &mut SendRequest<Empty<Bytes>>, path: &str) -> anyhow::Result<(bool, String)> {
@@ -175,41 +176,41 @@ async fn get(sender: &mut SendRequest<Empty<Bytes>>, path: &str) -> anyhow::Resu
     sender.ready().await?;
     let response = sender.send_request(request).await?;
     let is_success = response.status().is_success();
-    let body = Limited::new(response.into_body(), ANSWER_MAX).collect().await;
+    let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await;
     let bytes = body.map_err(|error| anyhow::anyhow!("{path}: {error}"))?.to_bytes();
     Ok((is_success, String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 /// Summarises the samples by group.
-fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
-    let mut heard = NodeHeard {
+fn summarize(samples: impl Iterator<Item = Sample>) -> NodeReport {
+    let mut report = NodeReport {
         samples: samples.collect(),
-        ..NodeHeard::default()
+        ..NodeReport::default()
     };
-    for sample in &heard.samples {
+    for sample in &report.samples {
         let Ok(id) = sample.label("group").parse::<u32>() else {
             continue;
         };
-        let (holds, number) = (sample.value > 0.0, Some(whole(sample.value)));
-        let group = heard.groups.entry(id).or_default();
+        let (is_set, number) = (sample.value > 0.0, Some(to_count(sample.value)));
+        let group = report.groups.entry(id).or_default();
         match sample.name.as_str() {
             "althing_block_height" => group.height = number,
             "althing_blocks_behind" => group.behind = number,
             "althing_view" => group.view = number,
-            "althing_sealing" => group.is_sealer = holds,
-            "althing_member" => group.is_outside = !holds,
+            "althing_sealing" => group.is_sealer = is_set,
+            "althing_member" => group.is_free = !is_set,
             // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
-            "althing_group_ready" => group.is_in_sync = holds,
-            "althing_group_halted" => group.is_halted = holds,
-            "althing_abstaining" => group.abstains = holds,
-            "althing_recovery_refused" => group.is_recovery_refused = holds,
+            "althing_group_ready" => group.is_in_sync = is_set,
+            "althing_group_halted" => group.is_halted = is_set,
+            "althing_abstaining" => group.abstains = is_set,
+            "althing_recovery_refused" => group.is_recovery_refused = is_set,
             "althing_sealers" => group.sealers = number,
             "althing_sealers_live" => group.sealers_live = number,
             "althing_group_peers" => group.peers = number,
             _ => {}
         }
     }
-    heard
+    report
 }
 
 /// A gauge as a count. Heights stay far below what a float holds exactly.
@@ -218,7 +219,7 @@ fn heard(samples: impl Iterator<Item = Sample>) -> NodeHeard {
     clippy::cast_sign_loss,
     reason = "negative and fractional counts are none"
 )]
-fn whole(value: f64) -> u64 {
+fn to_count(value: f64) -> u64 {
     value.max(0.0) as u64
 }
 
@@ -233,22 +234,22 @@ mod tests {
             althing_sealers{group=\"1\"} 4\nalthing_sealers_live{group=\"1\"} 3\nalthing_view{group=\"1\"} 2\n\
             althing_block_height{group=\"7\"} 3\nalthing_blocks_behind{group=\"7\"} 5\nalthing_group_halted{group=\"7\"} 1\n\
             althing_data_free_bytes 10\n";
-        let heard = heard(page.lines().filter_map(sample));
-        let first = GroupHeard {
+        let report = summarize(page.lines().filter_map(sample));
+        let first = GroupReport {
             height: Some(12),
             view: Some(2),
             is_sealer: true,
             is_in_sync: true,
             sealers: Some(4),
             sealers_live: Some(3),
-            ..GroupHeard::default()
+            ..GroupReport::default()
         };
-        let seventh = GroupHeard {
+        let seventh = GroupReport {
             height: Some(3),
             behind: Some(5),
             is_halted: true,
-            ..GroupHeard::default()
+            ..GroupReport::default()
         };
-        assert_eq!(heard.groups, BTreeMap::from([(1, first), (7, seventh)]));
+        assert_eq!(report.groups, BTreeMap::from([(1, first), (7, seventh)]));
     }
 }

@@ -2,7 +2,7 @@
 
 /// Whether a character changes how a terminal shows what follows, or what a reader sees of it: controls of both sets (ECMA-48), and
 /// the marks that turn the direction of text (Unicode, UAX 9) or take no room.
-fn steers(character: char) -> bool {
+fn needs_escape(character: char) -> bool {
     character.is_control()
         || matches!(
             character,
@@ -12,30 +12,30 @@ fn steers(character: char) -> bool {
 
 /// A text as it may stand on a line; what steers is written as `\u001b`.
 pub(super) fn plain(text: &str) -> String {
-    let mut quiet = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
-        if steers(character) {
-            escape(&mut quiet, character);
+        if needs_escape(character) {
+            escape(&mut escaped, character);
         } else {
-            quiet.push(character);
+            escaped.push(character);
         }
     }
-    quiet
+    escaped
 }
 
 /// A text in quotation marks, as JSON has it (RFC 8259).
 pub(super) fn quoted(text: &str) -> String {
-    let mut quiet = String::with_capacity(text.len() + 2);
-    quiet.push('"');
+    let mut escaped = String::with_capacity(text.len() + 2);
+    escaped.push('"');
     for character in text.chars() {
         match character {
-            '"' | '\\' => quiet.extend(['\\', character]),
-            _ if steers(character) => escape(&mut quiet, character),
-            _ => quiet.push(character),
+            '"' | '\\' => escaped.extend(['\\', character]),
+            _ if needs_escape(character) => escape(&mut escaped, character),
+            _ => escaped.push(character),
         }
     }
-    quiet.push('"');
-    quiet
+    escaped.push('"');
+    escaped
 }
 
 /// All of these are in the first plane, which one escape names.

@@ -5,23 +5,24 @@ use serde_json::{Value, json};
 
 use super::Session;
 use crate::console::answer::Answer;
+use crate::console::argument::Argument;
+use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::Refusal;
-use crate::console::place::{Access, Place, RunningNode};
-use crate::console::table::{Argument, Question, Shape};
+use crate::console::table::{ResultFormat, RpcQuery};
 
 /// FISCO's codes of a node that has nothing to say about a group: another one may (FISCO BCOS 2.x, JSON-RPC).
-const ELSEWHERE: [i64; 3] = [-40_001, -40_009, -40_010];
+const TRY_NEXT_NODE: [i64; 3] = [-40_001, -40_009, -40_010];
 /// Letters of a strange answer that a sentence has room for.
-const SHOWN: usize = 200;
+const QUOTED_CHARS_MAX: usize = 200;
 
-impl<P: Place> Session<P> {
-    pub(super) async fn ask_question(&self, question: Question, arguments: &[Argument]) -> Result<Answer, Refusal> {
-        let mut params = match question.takes_group {
+impl<P: ConsoleBackend> Session<P> {
+    pub(super) async fn query(&self, request: RpcQuery, arguments: &[Argument]) -> Result<Answer, Refusal> {
+        let mut params = match request.takes_group {
             true => vec![json!(self.group)],
             false => vec![],
         };
         // FISCO's block methods take a third parameter always.
-        let takes_flag = matches!(question.method, "getBlockByHash" | "getBlockByNumber");
+        let takes_flag = matches!(request.method, "getBlockByHash" | "getBlockByNumber");
         let is_flag = |argument: &Argument| matches!(argument, Argument::Boolean(_));
         let not_given = (takes_flag && !arguments.iter().any(is_flag)).then_some(json!(false));
         let given = arguments
@@ -34,24 +35,24 @@ impl<P: Place> Session<P> {
         });
         let params = Value::Array(params);
         let result = match end_point {
-            Some(name) => self.call_at(&self.running(name)?, question.method, params).await?,
-            None => self.call(question.method, params).await?,
+            Some(name) => self.call_at(&self.running(name)?, request.method, params).await?,
+            None => self.call(request.method, params).await?,
         };
-        shaped(question, result)
+        format_result(request, result)
     }
 
     /// Calls a method of FISCO's at the first node that can answer it.
     pub(super) async fn call(&self, method: &str, params: Value) -> Result<Value, Refusal> {
-        self.call_somewhere(method, params).await.map(|(_, result)| result)
+        self.call_any(method, params).await.map(|(_, result)| result)
     }
 
     /// The same, and which node it was.
-    pub(super) async fn call_somewhere(&self, method: &str, params: Value) -> Result<(RunningNode, Value), Refusal> {
+    pub(super) async fn call_any(&self, method: &str, params: Value) -> Result<(RunningNode, Value), Refusal> {
         let mut first = None;
         for node in self.candidates()? {
             match self.call_at(&node, method, params.clone()).await {
                 Ok(result) => return Ok((node, result)),
-                Err(Refusal::Node { code, message }) if !ELSEWHERE.contains(&code) => {
+                Err(Refusal::Node { code, message }) if !TRY_NEXT_NODE.contains(&code) => {
                     return Err(Refusal::Node { code, message });
                 }
                 Err(refusal) => first = first.or(Some(refusal)),
@@ -62,7 +63,7 @@ impl<P: Place> Session<P> {
 
     /// Calls a method of FISCO's at one node.
     pub(super) async fn call_at(&self, node: &RunningNode, method: &str, params: Value) -> Result<Value, Refusal> {
-        self.call_as(node, "/", method, params, Access::Anyone).await
+        self.call_as(node, "/", method, params, Access::Public).await
     }
 
     pub(super) async fn call_as(
@@ -73,8 +74,8 @@ impl<P: Place> Session<P> {
         params: Value,
         access: Access,
     ) -> Result<Value, Refusal> {
-        let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let asked = self.place.ask(node, path, &question, access).await;
+        let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+        let asked = self.backend.request(node, path, &request, access).await;
         let mut answer = asked.with_context(|| format!("ask Node {} ({}) for {method}", node.name, node.end_point))?;
         if let Some(error) = answer.get("error").filter(|error| !error.is_null()) {
             let message = error.get("message").and_then(Value::as_str).unwrap_or("no reason");
@@ -85,24 +86,24 @@ impl<P: Place> Session<P> {
         }
         match answer.get_mut("result") {
             Some(result) => Ok(result.take()),
-            None => Err(strange(method, &answer).into()),
+            None => Err(unexpected_response(method, &answer).into()),
         }
     }
 }
 
-fn strange(method: &str, answer: &Value) -> anyhow::Error {
-    let found: String = answer.to_string().chars().take(SHOWN).collect();
+fn unexpected_response(method: &str, answer: &Value) -> anyhow::Error {
+    let found: String = answer.to_string().chars().take(QUOTED_CHARS_MAX).collect();
     anyhow!("{method} was answered with {found}, which is no answer to it")
 }
 
 /// A result, as FISCO's console shows it.
-fn shaped(question: Question, result: Value) -> Result<Answer, Refusal> {
-    let number = |value: &Value| quantity(value).ok_or_else(|| strange(question.method, value));
-    Ok(match question.shape {
-        Shape::Json => Answer::Json(result),
-        Shape::Line => Answer::Line(result),
-        Shape::Number => Answer::Line(json!(number(&result)?)),
-        Shape::Totals => {
+fn format_result(request: RpcQuery, result: Value) -> Result<Answer, Refusal> {
+    let number = |value: &Value| quantity(value).ok_or_else(|| unexpected_response(request.method, value));
+    Ok(match request.shape {
+        ResultFormat::Json => Answer::Json(result),
+        ResultFormat::Line => Answer::Line(result),
+        ResultFormat::Number => Answer::Line(json!(number(&result)?)),
+        ResultFormat::Totals => {
             let field = |name: &str| number(result.get(name).unwrap_or(&Value::Null));
             Answer::Json(json!({
                 "txSum": field("txSum")?,
@@ -110,9 +111,9 @@ fn shaped(question: Question, result: Value) -> Result<Answer, Refusal> {
                 "failedTxSum": field("failedTxSum")?,
             }))
         }
-        Shape::OrNothing(words) if result.is_null() || result == "0x" => Answer::Nothing(words),
-        Shape::OrNothing(_) if result.is_string() => Answer::Line(result),
-        Shape::OrNothing(_) => Answer::Json(result),
+        ResultFormat::OrNothing(words) if result.is_null() || result == "0x" => Answer::Nothing(words),
+        ResultFormat::OrNothing(_) if result.is_string() => Answer::Line(result),
+        ResultFormat::OrNothing(_) => Answer::Json(result),
     })
 }
 
@@ -126,31 +127,31 @@ pub(super) fn quantity(value: &Value) -> Option<u64> {
 mod tests {
     use super::*;
 
-    fn shape(shape: Shape, result: Value) -> Result<Answer, String> {
-        let question = Question {
+    fn shape(shape: ResultFormat, result: Value) -> Result<Answer, String> {
+        let request = RpcQuery {
             method: "getSomething",
             takes_group: true,
             shape,
         };
-        shaped(question, result).map_err(|refusal| refusal.to_string())
+        format_result(request, result).map_err(|refusal| refusal.to_string())
     }
 
     #[test]
     fn results_take_the_shape_that_fisco_s_console_gives_them() {
-        assert_eq!(shape(Shape::Number, json!("0x1f")), Ok(Answer::Line(json!(31))));
+        assert_eq!(shape(ResultFormat::Number, json!("0x1f")), Ok(Answer::Line(json!(31))));
         let totals = json!({"txSum": "0xa", "blockNumber": "0x2", "failedTxSum": "0x0"});
         let decimal = json!({"txSum": 10, "blockNumber": 2, "failedTxSum": 0});
-        assert_eq!(shape(Shape::Totals, totals), Ok(Answer::Json(decimal)));
+        assert_eq!(shape(ResultFormat::Totals, totals), Ok(Answer::Json(decimal)));
         assert_eq!(
-            shape(Shape::OrNothing("none"), Value::Null),
+            shape(ResultFormat::OrNothing("none"), Value::Null),
             Ok(Answer::Nothing("none"))
         );
         assert_eq!(
-            shape(Shape::OrNothing("none"), json!("0x")),
+            shape(ResultFormat::OrNothing("none"), json!("0x")),
             Ok(Answer::Nothing("none"))
         );
         assert_eq!(
-            shape(Shape::OrNothing("none"), json!("0x60")),
+            shape(ResultFormat::OrNothing("none"), json!("0x60")),
             Ok(Answer::Line(json!("0x60")))
         );
     }
@@ -158,14 +159,14 @@ mod tests {
     #[test]
     fn a_strange_result_is_told_with_what_was_found() {
         for (found, result) in [
-            (Shape::Number, json!("thirty")),
-            (Shape::Number, json!({"a": "b".repeat(1_000)})),
-            (Shape::Totals, json!({"txSum": "0xa"})),
+            (ResultFormat::Number, json!("thirty")),
+            (ResultFormat::Number, json!({"a": "b".repeat(1_000)})),
+            (ResultFormat::Totals, json!({"txSum": "0xa"})),
         ] {
-            let told = shape(found, result).unwrap_err();
+            let response = shape(found, result).unwrap_err();
             assert!(
-                told.starts_with("getSomething was answered with") && told.len() < 300,
-                "{told}"
+                response.starts_with("getSomething was answered with") && response.len() < 300,
+                "{response}"
             );
         }
     }

@@ -5,7 +5,7 @@ use althing_operator::pki::PrivateKey;
 use althing_types::genesis::Cryptography;
 use serde_json::Value;
 
-use crate::vote::Known;
+use crate::vote::NamespaceIndex;
 
 /// An own node that runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,16 +23,16 @@ pub struct RunningNode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
     /// As whoever reaches it.
-    Anyone,
+    Public,
     /// As an administrator of its agency.
     Admin,
 }
 
 /// A namespace.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
-pub trait Place {
+pub trait ConsoleBackend {
     /// The namespace's nodes, accounts and declared changes, without chain state.
-    fn known(&self) -> &Known;
+    fn index(&self) -> &NamespaceIndex;
 
     /// The program whose `approvals` and `vote` are about the same namespace.
     fn program(&self) -> &'static str;
@@ -41,7 +41,7 @@ pub trait Place {
     fn nodes(&self) -> anyhow::Result<Vec<RunningNode>>;
 
     /// Posts JSON-RPC to a node; an error when there is no answer to it.
-    async fn ask(&self, node: &RunningNode, path: &str, question: &Value, access: Access) -> anyhow::Result<Value>;
+    async fn request(&self, node: &RunningNode, path: &str, request: &Value, access: Access) -> anyhow::Result<Value>;
 
     /// The governance key of an agency.
     async fn key(&self, agency: &AgencyName) -> anyhow::Result<PrivateKey>;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_cli::vote::Known;
+use althing_cli::vote::NamespaceIndex;
 use althing_kubernetes::ask::{Admin, ask_through};
 use althing_kubernetes::lower::LiveFacts;
 use althing_kubernetes::{names, placement, secrets};
@@ -18,70 +18,70 @@ use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
 
-use crate::heard::{self, Heard, tunnel};
-use crate::known::known;
-use crate::seen::{self, Seen, sentence};
+use crate::index::index;
+use crate::reports::{self, NodeReports, tunnel};
+use crate::snapshot::{self, NamespaceSnapshot, describe_api_error};
 use crate::target::{Scope, Target};
 
 /// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 /// How long it may take to change one of its groups: it waits for the requests under way.
-const ADMINISTERED: Duration = Duration::from_secs(30);
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A namespace of a cluster.
-pub(crate) struct There {
+pub(crate) struct ClusterBackend {
     client: Client,
-    seen: Seen,
+    snapshot: NamespaceSnapshot,
     /// The nodes that run.
-    doors: BTreeMap<NodeName, Door>,
+    endpoints: BTreeMap<NodeName, RpcEndpoint>,
 }
 
 /// Where a node is asked.
 #[derive(Debug)]
-pub(crate) struct Door {
+pub(crate) struct RpcEndpoint {
     /// Its RPC port.
     pub port: u16,
     /// The certificates with which clients verify the node.
     trust: String,
 }
 
-impl There {
+impl ClusterBackend {
     /// The namespace that the flags name, and what it is known by.
-    pub(crate) async fn find(target: &Target) -> anyhow::Result<(Self, Known)> {
+    pub(crate) async fn connect(target: &Target) -> anyhow::Result<(Self, NamespaceIndex)> {
         let (client, scope) = target.connect().await?;
         if scope == Scope::All {
             bail!("an agency acts in its namespace; name it with -n");
         }
-        let Some(seen) = seen::look(&client, &scope).await?.into_iter().next() else {
+        let Some(snapshot) = snapshot::read(&client, &scope).await?.into_iter().next() else {
             bail!("no consortium, agency, group or node in {scope}");
         };
-        let known = known(&seen.manifests);
-        let mut there = Self {
+        let names = index(&snapshot.manifests);
+        let mut backend = Self {
             client,
-            seen,
-            doors: BTreeMap::new(),
+            snapshot,
+            endpoints: BTreeMap::new(),
         };
-        there.doors = there.find_doors().await?;
-        Ok((there, known))
+        backend.endpoints = backend.find_endpoints().await?;
+        Ok((backend, names))
     }
 
     pub(crate) const fn manifests(&self) -> &NamespaceManifests {
-        &self.seen.manifests
+        &self.snapshot.manifests
     }
 
     /// Asks its nodes for their metrics.
-    pub(crate) async fn metrics(&self) -> Heard {
-        heard::ask(&self.client, &self.seen).await
+    pub(crate) async fn metrics(&self) -> NodeReports {
+        reports::fetch_all(&self.client, &self.snapshot).await
     }
 
     /// The nodes that run.
-    pub(crate) const fn doors(&self) -> &BTreeMap<NodeName, Door> {
-        &self.doors
+    pub(crate) const fn endpoints(&self) -> &BTreeMap<NodeName, RpcEndpoint> {
+        &self.endpoints
     }
 
     /// Its name.
     pub(crate) fn namespace(&self) -> &str {
-        self.seen.manifests.namespace.as_str()
+        self.snapshot.manifests.namespace.as_str()
     }
 
     /// Its objects of a kind.
@@ -94,7 +94,13 @@ impl There {
 
     async fn secret(&self, name: &str) -> anyhow::Result<Secret> {
         let found = self.api::<Secret>().get(name).await;
-        found.map_err(|error| anyhow!("read Secret {name} in {}: {}", self.namespace(), sentence(&error)))
+        found.map_err(|error| {
+            anyhow!(
+                "read Secret {name} in {}: {}",
+                self.namespace(),
+                describe_api_error(&error)
+            )
+        })
     }
 
     /// The governance key of an agency.
@@ -107,20 +113,20 @@ impl There {
         secrets::private_key(identity, &secret).map_err(|error| anyhow!(error))
     }
 
-    async fn find_doors(&self) -> anyhow::Result<BTreeMap<NodeName, Door>> {
+    async fn find_endpoints(&self) -> anyhow::Result<BTreeMap<NodeName, RpcEndpoint>> {
         // Neither setting reaches the ports.
         let settings = placement::Settings::default();
-        let mut doors = BTreeMap::new();
-        for (node, endpoint) in placement::placement(&self.seen.manifests, &settings, &LiveFacts::default()) {
-            if !self.seen.pods.get(&node).is_some_and(|pod| pod.is_running) {
+        let mut endpoints = BTreeMap::new();
+        for (node, endpoint) in placement::placement(&self.snapshot.manifests, &settings, &LiveFacts::default()) {
+            if !self.snapshot.pods.get(&node).is_some_and(|pod| pod.is_running) {
                 continue;
             }
-            let identity = self.seen.manifests.rpc_identity(&node);
+            let identity = self.snapshot.manifests.rpc_identity(&node);
             let trust = self.certificate_file(&identity, names::TRUST_FILE).await?;
             let port = endpoint.ports.rpc;
-            doors.insert(node, Door { port, trust });
+            endpoints.insert(node, RpcEndpoint { port, trust });
         }
-        Ok(doors)
+        Ok(endpoints)
     }
 
     /// A text of the Secret with the certificate of an identity.
@@ -134,13 +140,13 @@ impl There {
     }
 
     /// Asks a node about a group.
-    pub(crate) async fn post_group(&self, node: &NodeName, group: GroupId, question: &Value) -> anyhow::Result<Value> {
-        self.post(node, &format!("/group/{group}"), question).await
+    pub(crate) async fn post_group(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+        self.post(node, &format!("/group/{group}"), request).await
     }
 
     /// Asks a node at a path, as whoever reaches it may.
-    pub(crate) async fn post(&self, node: &NodeName, path: &str, question: &Value) -> anyhow::Result<Value> {
-        self.exchange(node, path, question, None, PATIENCE).await
+    pub(crate) async fn post(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
+        self.exchange(node, path, request, None, TIMEOUT).await
     }
 
     /// Asks a node as an administrator of its agency.
@@ -149,7 +155,7 @@ impl There {
         node: &NodeName,
         agency: &AgencyName,
         path: &str,
-        question: &Value,
+        request: &Value,
     ) -> anyhow::Result<Value> {
         let identity = Identity::Admin(agency.clone());
         let admin = Admin {
@@ -158,24 +164,24 @@ impl There {
                 .await?,
             key: self.key(&identity).await?,
         };
-        self.exchange(node, path, question, Some(&admin), ADMINISTERED).await
+        self.exchange(node, path, request, Some(&admin), ADMIN_TIMEOUT).await
     }
 
     async fn exchange(
         &self,
         node: &NodeName,
         path: &str,
-        question: &Value,
+        request: &Value,
         admin: Option<&Admin>,
-        patience: Duration,
+        timeout: Duration,
     ) -> anyhow::Result<Value> {
-        let door = self.doors.get(node).context("it does not run")?;
+        let endpoint = self.endpoints.get(node).context("it does not run")?;
         let host = format!("{}.{}.svc", names::node(node), self.namespace());
-        let (forwarder, stream) = tunnel(&self.api::<Pod>(), &names::pod(node), door.port).await?;
-        let asked = ask_through(stream, &door.trust, admin, &host, path, question);
-        let answer = tokio::time::timeout(patience, asked).await;
+        let (forwarder, stream) = tunnel(&self.api::<Pod>(), &names::pod(node), endpoint.port).await?;
+        let response = ask_through(stream, &endpoint.trust, admin, &host, path, request);
+        let answer = tokio::time::timeout(timeout, response).await;
         forwarder.abort();
-        let answer = answer.map_err(|_| anyhow!("no answer within {} s", patience.as_secs()));
+        let answer = answer.map_err(|_| anyhow!("no answer within {} s", timeout.as_secs()));
         answer?.with_context(|| format!("ask Node {node}"))
     }
 }
@@ -254,9 +260,9 @@ mod tests {
         admin: Option<&Admin>,
     ) -> Result<Value, String> {
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
-        let question = json!({});
-        let asked = ask_through(ours, trust, admin, HOST, "/", &question);
-        let (answer, ()) = tokio::join!(asked, serve(theirs, issuer));
+        let request = json!({});
+        let response = ask_through(ours, trust, admin, HOST, "/", &request);
+        let (answer, ()) = tokio::join!(response, serve(theirs, issuer));
         answer.map_err(|error| error.to_string())
     }
 
@@ -282,7 +288,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_node_of_another_chain_is_not_asked() {
-        let told = ask(&chain().pem(), &chain(), None).await.unwrap_err();
-        assert!(told.contains("certificate"), "{told}");
+        let error = ask(&chain().pem(), &chain(), None).await.unwrap_err();
+        assert!(error.contains("certificate"), "{error}");
     }
 }

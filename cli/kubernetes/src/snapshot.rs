@@ -16,24 +16,24 @@ use crate::target::Scope;
 
 /// One namespace.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct NamespaceSnapshot {
     /// The four kinds.
     pub manifests: NamespaceManifests,
     /// The pods of own nodes.
-    pub pods: BTreeMap<NodeName, PodSeen>,
+    pub pods: BTreeMap<NodeName, PodSnapshot>,
     /// Failed reads, each with its reason.
-    pub gaps: Vec<String>,
+    pub read_errors: Vec<String>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct PodSeen {
+pub(crate) struct PodSnapshot {
     pub phase: String,
     /// Whether its container runs.
     pub is_running: bool,
     /// Whether it is ready.
     pub is_ready: bool,
     /// Why its container waits or was not placed, as Kubernetes says it.
-    pub waits: Option<String>,
+    pub waiting_reason: Option<String>,
     /// How often its container was started again.
     pub restarts: i32,
     /// Events before this time are about an earlier pod of its name, or about a start that has succeeded since.
@@ -44,7 +44,7 @@ pub(crate) struct PodSeen {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Presence {
     /// It is, in this phase.
-    There(String),
+    Present(String),
     /// It is not.
     Missing,
     /// It may not be asked for.
@@ -52,21 +52,21 @@ pub(crate) enum Presence {
 }
 
 /// Every namespace of the scope with an object of the four kinds.
-pub(crate) async fn look(client: &Client, scope: &Scope) -> anyhow::Result<Vec<Seen>> {
+pub(crate) async fn read(client: &Client, scope: &Scope) -> anyhow::Result<Vec<NamespaceSnapshot>> {
     let ((consortiums, agencies), (groups, nodes)) = futures::try_join!(
         async { futures::try_join!(list::<Consortium>(client, scope), list::<Agency>(client, scope)) },
         async { futures::try_join!(list::<Group>(client, scope), list::<Node>(client, scope)) },
     )?;
-    let mut seen: BTreeMap<String, Seen> = BTreeMap::new();
+    let mut snapshot: BTreeMap<String, NamespaceSnapshot> = BTreeMap::new();
     macro_rules! sort {
         ($objects:ident, $name:ident) => {
             for object in $objects {
-                let Some(seen) = shelf(&mut seen, object.namespace()) else {
+                let Some(snapshot) = snapshot_entry(&mut snapshot, object.namespace()) else {
                     continue;
                 };
                 // An object with an invalid name predates the schema.
                 if let Ok(name) = $name::new(object.name_any()) {
-                    seen.manifests.$objects.insert(name, object);
+                    snapshot.manifests.$objects.insert(name, object);
                 }
             }
         };
@@ -80,26 +80,33 @@ pub(crate) async fn look(client: &Client, scope: &Scope) -> anyhow::Result<Vec<S
         Ok(pods) => {
             for pod in pods {
                 let namespace = pod.namespace().unwrap_or_default();
-                if let (Some(seen), Some(node)) = (seen.get_mut(&namespace), names::node_of_pod(&pod.name_any())) {
-                    seen.pods.insert(node, pod_seen(&pod));
+                if let (Some(snapshot), Some(node)) =
+                    (snapshot.get_mut(&namespace), names::node_of_pod(&pod.name_any()))
+                {
+                    snapshot.pods.insert(node, pod_snapshot(&pod));
                 }
             }
         }
         Err(error) => {
-            let gap = format!("pods: {}", sentence(&error));
-            seen.values_mut().for_each(|seen| seen.gaps.push(gap.clone()));
+            let gap = format!("pods: {}", describe_api_error(&error));
+            snapshot
+                .values_mut()
+                .for_each(|snapshot| snapshot.read_errors.push(gap.clone()));
         }
     }
-    Ok(seen.into_values().collect())
+    Ok(snapshot.into_values().collect())
 }
 
-fn shelf(seen: &mut BTreeMap<String, Seen>, namespace: Option<String>) -> Option<&mut Seen> {
+fn snapshot_entry(
+    snapshot: &mut BTreeMap<String, NamespaceSnapshot>,
+    namespace: Option<String>,
+) -> Option<&mut NamespaceSnapshot> {
     let name = namespace?;
     let namespace = Namespace::new(name.clone()).ok()?;
-    Some(seen.entry(name).or_insert_with(|| Seen {
+    Some(snapshot.entry(name).or_insert_with(|| NamespaceSnapshot {
         manifests: NamespaceManifests::new(namespace),
         pods: BTreeMap::new(),
-        gaps: vec![],
+        read_errors: vec![],
     }))
 }
 
@@ -120,32 +127,32 @@ where
         Err(kube::Error::Api(status)) if status.is_forbidden() && *scope == Scope::All => {
             bail!("list {plural} of all namespaces: {}; name one with -n", status.message)
         }
-        Err(error) => bail!("list {plural}: {}", sentence(&error)),
+        Err(error) => bail!("list {plural}: {}", describe_api_error(&error)),
     }
 }
 
 /// An error of the API server as one sentence.
-pub(crate) fn sentence(error: &kube::Error) -> String {
+pub(crate) fn describe_api_error(error: &kube::Error) -> String {
     let (mut text, mut source) = match error {
         kube::Error::Api(status) => return status.message.clone(),
         kube::Error::Service(cause) => (format!("the API server cannot be asked: {cause}"), cause.source()),
         other => (other.to_string(), std::error::Error::source(other)),
     };
     while let Some(cause) = source {
-        let said = cause.to_string();
-        if !text.contains(&said) {
-            text = format!("{text}: {said}");
+        let message = cause.to_string();
+        if !text.contains(&message) {
+            text = format!("{text}: {message}");
         }
         source = cause.source();
     }
     text
 }
 
-fn pod_seen(pod: &Pod) -> PodSeen {
+fn pod_snapshot(pod: &Pod) -> PodSnapshot {
     let Some(status) = &pod.status else {
-        return PodSeen::default();
+        return PodSnapshot::default();
     };
-    let holds = |kind: &str| {
+    let is_true = |kind: &str| {
         let mut conditions = status.conditions.iter().flatten();
         conditions.any(|found| found.type_ == kind && found.status == "True")
     };
@@ -168,12 +175,12 @@ fn pod_seen(pod: &Pod) -> PodSeen {
     let since = started
         .filter(|_| restarts == 0)
         .or(pod.metadata.creation_timestamp.as_ref());
-    PodSeen {
+    PodSnapshot {
         since: since.map(|time| time.0),
         phase: status.phase.clone().unwrap_or_default(),
         is_running: state.is_some_and(|state| state.running.is_some()) && pod.metadata.deletion_timestamp.is_none(),
-        is_ready: holds("Ready"),
-        waits: waiting.or(unplaced),
+        is_ready: is_true("Ready"),
+        waiting_reason: waiting.or(unplaced),
         restarts,
     }
 }
@@ -182,9 +189,9 @@ fn pod_seen(pod: &Pod) -> PodSeen {
 pub(crate) async fn secret(client: &Client, namespace: &str, name: &str) -> Presence {
     let api: Api<Secret> = Api::namespaced(client.clone(), namespace);
     match api.get_metadata_opt(name).await {
-        Ok(Some(_)) => Presence::There(String::new()),
+        Ok(Some(_)) => Presence::Present(String::new()),
         Ok(None) => Presence::Missing,
-        Err(error) => Presence::Unknown(sentence(&error)),
+        Err(error) => Presence::Unknown(describe_api_error(&error)),
     }
 }
 
@@ -192,9 +199,9 @@ pub(crate) async fn secret(client: &Client, namespace: &str, name: &str) -> Pres
 pub(crate) async fn claim(client: &Client, namespace: &str, name: &str) -> Presence {
     let api: Api<PersistentVolumeClaim> = Api::namespaced(client.clone(), namespace);
     match api.get_opt(name).await {
-        Ok(Some(claim)) => Presence::There(claim.status.and_then(|status| status.phase).unwrap_or_default()),
+        Ok(Some(claim)) => Presence::Present(claim.status.and_then(|status| status.phase).unwrap_or_default()),
         Ok(None) => Presence::Missing,
-        Err(error) => Presence::Unknown(sentence(&error)),
+        Err(error) => Presence::Unknown(describe_api_error(&error)),
     }
 }
 
@@ -203,8 +210,8 @@ pub(crate) async fn warnings(
     client: &Client,
     namespace: &str,
     about: &[String],
-    pod: Option<&PodSeen>,
-    most: usize,
+    pod: Option<&PodSnapshot>,
+    limit: usize,
 ) -> Vec<String> {
     let api: Api<Event> = Api::namespaced(client.clone(), namespace);
     // Events are optional: a user who may not read them still gets the conditions.
@@ -218,7 +225,7 @@ pub(crate) async fn warnings(
         !is_ours && !is_outdated(event, pod) && about.iter().any(|name| object.name.as_ref() == Some(name))
     };
     let mut events: Vec<&Event> = found.items.iter().filter(is_about).collect();
-    events.sort_by_key(|event| std::cmp::Reverse(moment(event)));
+    events.sort_by_key(|event| std::cmp::Reverse(event_time(event)));
     let text = |event: &Event| {
         let object = &event.involved_object;
         let [kind, name] = [&object.kind, &object.name].map(|part| part.clone().unwrap_or_default());
@@ -227,16 +234,16 @@ pub(crate) async fn warnings(
     };
     let mut texts: Vec<String> = events.into_iter().map(text).collect();
     texts.dedup();
-    texts.truncate(most);
+    texts.truncate(limit);
     texts
 }
 
-fn is_outdated(event: &Event, pod: Option<&PodSeen>) -> bool {
-    let times = moment(event).zip(pod.and_then(|pod| pod.since));
+fn is_outdated(event: &Event, pod: Option<&PodSnapshot>) -> bool {
+    let times = event_time(event).zip(pod.and_then(|pod| pod.since));
     event.involved_object.kind.as_deref() == Some("Pod") && times.is_some_and(|(at, since)| at < since)
 }
 
-fn moment(event: &Event) -> Option<jiff::Timestamp> {
+fn event_time(event: &Event) -> Option<jiff::Timestamp> {
     let series = event
         .series
         .as_ref()
@@ -259,7 +266,7 @@ mod tests {
             let pod =
                 json!({"metadata": {"creationTimestamp": time(20)}, "status": {"containerStatuses": [container]}});
             let event = json!({"metadata": {}, "involvedObject": {"kind": kind}, "lastTimestamp": time(second)});
-            let pod = pod_seen(&serde_json::from_value(pod).unwrap());
+            let pod = pod_snapshot(&serde_json::from_value(pod).unwrap());
             is_outdated(&serde_json::from_value(event).unwrap(), Some(&pod))
         };
         assert_eq!([10, 30, 50].map(|at| outdated("Pod", at, 0)), [true, true, false]);

@@ -1,0 +1,18 @@
+//! The options that all commands of `althing` share.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use crate::output::Format;
+
+/// Options of every command.
+#[derive(Debug, Args)]
+pub(crate) struct GlobalArgs {
+    /// The directory for keys, configuration and data [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
+    #[arg(long, global = true, value_name = "DIR", env = "ALTHING_STATE")]
+    pub(crate) state: Option<PathBuf>,
+    /// Output format
+    #[arg(short, long, global = true, value_enum, default_value_t = Format::Table)]
+    pub(crate) output: Format,
+}

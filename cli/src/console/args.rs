@@ -1,0 +1,28 @@
+//! The command line of `console`, in both programs.
+
+use clap::Args;
+
+/// Arguments of `console`.
+#[derive(Debug, Args)]
+pub struct ConsoleArgs {
+    /// The node to send requests to [default: any that runs the group]
+    #[arg(long, value_name = "NAME")]
+    pub(super) node: Option<String>,
+    /// The initial group [default: the lowest group id of the nodes]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=32_767))]
+    pub(super) group: Option<u32>,
+    /// The agency that signs, with its governance account [default: the only one with a key here]
+    #[arg(long = "as", value_name = "AGENCY")]
+    pub(super) agency: Option<String>,
+    /// A single command with its parameters; if omitted, commands are read from a prompt or a pipe
+    #[arg(value_name = "COMMAND")]
+    pub(super) command: Vec<String>,
+}
+
+/// The console's description in `--help`.
+pub const ABOUT: &str = "\
+Without COMMAND a prompt opens; its own help lists the commands. With COMMAND that one is carried out. From a pipe each line is a command, \
+and what follows # is a comment; the first that is refused ends it.
+
+Exit codes: 0 done, 1 refused or failed, 2 no such command or wrong parameters. With -o json every command answers with one JSON \
+value on one line of standard output, refusals included.";

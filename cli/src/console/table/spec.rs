@@ -1,0 +1,170 @@
+//! The type of a row of the table.
+
+use super::parameter::{Arity, Parameter};
+use crate::console::contract::{Function, View};
+
+/// One command.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::console) struct CommandSpec {
+    /// As it is typed.
+    pub name: &'static str,
+    /// Other ways to type it.
+    pub aliases: &'static [&'static str],
+    /// Under which heading `help` lists it.
+    pub section: Section,
+    /// In positional order.
+    pub parameters: &'static [Parameter],
+    /// One line for `help`.
+    pub summary: &'static str,
+    /// Additional help text; may be empty.
+    pub details: &'static str,
+    /// How it is carried out.
+    pub action: Action,
+}
+
+/// The headings of `help`, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(in crate::console) enum Section {
+    /// Queries of nodes and ledgers.
+    Chain,
+    /// Sealers and observers.
+    Membership,
+    /// Which groups a node runs.
+    Groups,
+    /// Block limits.
+    Configuration,
+    /// The committee.
+    Governance,
+    Permissions,
+    /// Freezing and unfreezing of contracts and accounts.
+    LifeCycle,
+    /// The signing account.
+    Accounts,
+    /// The console itself.
+    Console,
+}
+
+impl Section {
+    /// All of them.
+    pub(in crate::console) const ALL: [Self; 9] = [
+        Self::Chain,
+        Self::Membership,
+        Self::Groups,
+        Self::Configuration,
+        Self::Governance,
+        Self::Permissions,
+        Self::LifeCycle,
+        Self::Accounts,
+        Self::Console,
+    ];
+
+    /// The heading.
+    pub(in crate::console) const fn title(self) -> &'static str {
+        match self {
+            Self::Chain => "Chain and nodes",
+            Self::Membership => "Membership of the group",
+            Self::Groups => "Groups of one node",
+            Self::Configuration => "System configuration",
+            Self::Governance => "Committee",
+            Self::Permissions => "Permissions",
+            Self::LifeCycle => "Contracts and accounts, frozen or not",
+            Self::Accounts => "Accounts that sign here",
+            Self::Console => "Console",
+        }
+    }
+}
+
+/// How a command is carried out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::console) enum Action {
+    /// A node is asked over RPC.
+    Query(RpcQuery),
+    /// A node is asked to change or tell the state of one of its groups.
+    Group(&'static str),
+    /// An account's transaction calls a contract of the ledger.
+    Send(Function),
+    /// A contract of the ledger is read.
+    Read(View),
+    /// The nodes that can be named as endPoint.
+    Connections,
+    /// The edition of the cryptography.
+    CryptoType,
+    /// The account that signs.
+    CurrentAccount,
+    /// All accounts that can sign.
+    Accounts,
+    /// Goes to another group.
+    Switch,
+    /// Explains.
+    Help,
+    /// Ends the console.
+    Quit,
+}
+
+/// A method of a node's RPC.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::console) struct RpcQuery {
+    /// Its name.
+    pub method: &'static str,
+    /// Whether the group is its first parameter.
+    pub takes_group: bool,
+    /// How its result is shown.
+    pub shape: ResultFormat,
+}
+
+/// How a result is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::console) enum ResultFormat {
+    /// As JSON.
+    Json,
+    /// A text or a short list on one line.
+    Line,
+    /// A quantity, as a decimal number.
+    Number,
+    /// The totals of a ledger, as decimal numbers.
+    Totals,
+    /// As JSON; null, or no code, is said in these words.
+    OrNothing(&'static str),
+}
+
+impl CommandSpec {
+    pub(super) const fn new(
+        section: Section,
+        name: &'static str,
+        parameters: &'static [Parameter],
+        action: Action,
+        summary: &'static str,
+    ) -> Self {
+        Self {
+            name,
+            aliases: &[],
+            section,
+            parameters,
+            summary,
+            details: "",
+            action,
+        }
+    }
+
+    pub(super) const fn with_aliases(self, aliases: &'static [&'static str]) -> Self {
+        Self { aliases, ..self }
+    }
+
+    pub(super) const fn details(self, details: &'static str) -> Self {
+        Self { details, ..self }
+    }
+
+    /// How it is typed.
+    pub(in crate::console) fn usage(&self) -> String {
+        let mut text = self.name.to_owned();
+        for parameter in self.parameters {
+            let name = parameter.name;
+            text += &match parameter.arity {
+                Arity::One => format!(" {name}"),
+                Arity::Optional => format!(" [{name}]"),
+                Arity::Several => format!(" {name} ..."),
+            };
+        }
+        text
+    }
+}
