@@ -55,7 +55,7 @@ pub(crate) async fn fetch_certificates(
     Ok(all)
 }
 
-/// The running node of a namespace that has the most blocks of a group, what it says, and the hash of its newest block.
+/// The running node with the most blocks of a group, its chain state, and the hash of its newest block.
 pub(crate) async fn newest_survivor(
     view: &LocalView,
     namespace: &Namespace,
@@ -80,7 +80,7 @@ pub(crate) async fn newest_survivor(
     Ok(newest)
 }
 
-/// Brings what agencies of a namespace do to the first node of each group that takes it. It is done when the chain shows it.
+/// Submits the agencies' transactions to the first node of each group that accepts them. Does not wait for a block.
 pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]) -> anyhow::Result<()> {
     for ((_, agency), acts) in by_account(acts) {
         let key = view.governance_key(namespace, &agency)?;
@@ -102,7 +102,7 @@ pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]
     Ok(())
 }
 
-/// Brings the acts of one account in one group to a node; none when the node does not run the group.
+/// Submits the transactions of one account in one group; `None` if the node does not run the group.
 async fn submit_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<anyhow::Result<()>> {
     let group = acts.first()?.chain.group;
     let runs = node.process.groups.iter().any(|member| member.id == group);

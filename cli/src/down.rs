@@ -84,7 +84,7 @@ fn summary(report: &Report, directory: &Path) -> String {
 
 fn confirm(directory: &Path) -> anyhow::Result<bool> {
     if !stdin().is_terminal() {
-        bail!("--delete removes keys and data for ever and nobody is there to ask; add --yes");
+        bail!("--delete removes keys and data permanently, and there is no terminal to confirm it; add --yes");
     }
     write!(
         stderr(),

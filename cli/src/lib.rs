@@ -2,13 +2,13 @@
 //!
 //! ```text
 //! up      manifests ─▶ plan ─▶ keys, genesis, files, processes ─▶ first blocks ─▶ table
-//! vote    a person's vote     approvals  what is voted on     recover  go on after the quorum was lost for ever
-//! console ask, vote and administer by FISCO's console commands      bundle  public facts, between agencies
-//! status  what nodes say      doctor  what is wrong, why, what to do      down  stop them
+//! vote    cast a manual vote      approvals  list open changes      recover  continue after a permanent loss of quorum
+//! console FISCO's console         bundle     exchange public facts between agencies
+//! status  show nodes and groups   doctor     diagnose problems      down     stop the nodes
 //! ```
 //!
-//! Results go to standard output, progress and errors to standard error. Exit codes: 0 all is well, 1 something is wrong,
-//! 2 the command line is, or a line of the console.
+//! Results go to standard output, progress and errors to standard error. Exit codes: 0 success, 1 failure,
+//! 2 an invalid command line or console line.
 //!
 //! The public modules are those that `kubectl-althing` builds on, which asks a cluster: it implements the traits [`vote::VoteBackend`], [`recover::RecoveryBackend`] and
 //! [`console::ConsoleBackend`], and hands [`bundle`] the manifests of a namespace.

@@ -34,7 +34,7 @@ pub(crate) fn named<'a>(samples: &'a [Sample], name: &'a str) -> impl Iterator<I
         .filter(move |sample| sample.name.strip_suffix("_total").unwrap_or(&sample.name) == name)
 }
 
-/// Reads a sample; comments and what is no sample are none.
+/// Parses a line; `None` for comments and malformed lines.
 pub fn sample(line: &str) -> Option<Sample> {
     if line.starts_with('#') {
         return None;

@@ -1,4 +1,4 @@
-//! Where results go. Colours are [`crate::paint`]'s business.
+//! Writes results to standard output. [`crate::paint`] adds colours.
 
 use std::io::{self, Write};
 

@@ -1,4 +1,4 @@
-//! Colours: only for people, only on a terminal that wants them.
+//! Colours for output to a terminal.
 
 use std::io::{IsTerminal, stdout};
 
@@ -13,13 +13,13 @@ pub struct Painter {
 pub enum Style {
     /// As the terminal has it.
     Plain,
-    /// All is well.
+    /// A healthy state.
     Good,
     /// It goes on by itself.
     Waiting,
     /// A person is needed.
     Bad,
-    /// Beside the point.
+    /// Secondary information.
     Dim,
     /// A heading.
     Strong,

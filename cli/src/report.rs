@@ -34,7 +34,7 @@ pub(crate) struct NodeReport {
     pub agency: String,
     pub node_id: String,
     pub state: ProcessState,
-    /// Why it runs and is not ready, in its own words.
+    /// The body of `/readyz`, if the node runs and is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
     pub pid: Option<u32>,
@@ -55,7 +55,7 @@ pub(crate) struct MemberReport {
     pub name: String,
     /// Whether the manifests give this node the group.
     pub declared: bool,
-    /// `sealer`, `observer`, `free`, or `-` while nobody knows.
+    /// `sealer`, `observer`, `free`, or `-` if unknown.
     pub role: String,
     pub height: Option<u64>,
     pub view: Option<u64>,
@@ -124,7 +124,7 @@ impl MachineReport {
         group.sealers.saturating_sub(down.count())
     }
 
-    /// Whether a member says that transactions wait and no block comes.
+    /// Whether a member at the newest block reports that transactions wait and no block is made.
     pub(crate) fn stands_still(&self, group: &GroupReport) -> bool {
         let mut members = self.members(&group.namespace, group.id);
         members
@@ -171,7 +171,7 @@ pub(crate) async fn fetch(view: &LocalView) -> anyhow::Result<MachineReport> {
 async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
     let process = &node.process;
     let mut client = NodeClient::new(process.ports.rpc, process.ports.metrics)?;
-    // A node that has left a group tells only administrators about it.
+    // A node that has left a group serves its data only to administrators.
     if node.folder.join("data").join(ADMIN_TOKEN_FILE).is_file() {
         client = client.with_admin_token(&node);
     }
@@ -274,13 +274,13 @@ fn add_expiry(view: &LocalView, namespace: &Namespace, nodes: &mut [NodeReport])
 /// The height at which a group's sealers and observers are these.
 type Members = (Option<u64>, Vec<String>, Vec<String>);
 
-/// Fills in what only several nodes together know: roles of silent nodes, and lag.
+/// Lag, and the role of a node that does not respond, follow from the reports of the other nodes.
 fn fill_roles_and_lag(nodes: &mut [NodeReport]) {
     let mut lists: BTreeMap<(String, u32), Members> = BTreeMap::new();
     for node in nodes.iter() {
         for member in &node.groups {
             let list = lists.entry((node.namespace.clone(), member.group)).or_default();
-            // The lists of whoever is highest are the newest.
+            // The node with the highest block has the newest lists.
             if member.height.is_some() && (list.1.is_empty() || member.height > list.0) {
                 *list = (member.height, member.sealers.clone(), member.observers.clone());
             }
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_silent_node_does_not_say_others_know() {
+    fn role_comes_from_other_nodes_when_a_node_is_down() {
         let mut nodes = vec![
             node("a", Some(7), &["a", "b"]),
             node("b", None, &[]),
@@ -471,7 +471,7 @@ mod tests {
         ];
         nodes[0].groups[0].connected = ["a", "b", "elsewhere", "stranger"].map(str::to_owned).to_vec();
         fill_roles_and_lag(&mut nodes);
-        // Of the two here one is silent, whatever it is connected to.
+        // Node b is connected, but it is local and does not respond.
         assert_eq!(groups(&nodes)[0].live_sealers, 2);
     }
 }

@@ -38,7 +38,7 @@ impl NodeClient {
         Self::with_timeout(rpc_port, metrics_port, TIMEOUT)
     }
 
-    /// The same, for questions that take longer.
+    /// A client for requests that take longer.
     pub(crate) fn with_timeout(rpc_port: u16, metrics_port: u16, timeout: Duration) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder()
             .user_agent("althing")
@@ -101,7 +101,7 @@ impl NodeClient {
         u64::from_str_radix(digits, 16).with_context(|| format!("{method} answered {text:?}, not a quantity"))
     }
 
-    /// `/readyz`, or that of a group: whether it is ready, and what it says.
+    /// Whether `/readyz` succeeds, and its body.
     pub(crate) async fn readiness(&self) -> anyhow::Result<(bool, String)> {
         let url = format!("{}/readyz", self.metrics);
         read(self.http.get(&url)).await.with_context(|| format!("ask {url}"))

@@ -1,4 +1,4 @@
-//! `althing status`: what the nodes of this machine say.
+//! `althing status`: tables of the nodes and groups of this machine.
 
 use althing_operator::edge::local::LocalView;
 use althing_operator::plan::ProcessState;
@@ -106,7 +106,7 @@ fn group_table(report: &MachineReport) -> Table {
     table
 }
 
-/// The namespace is only said where there are several.
+/// The namespace is shown only if there are several.
 fn name_of(report: &MachineReport, node: &NodeReport) -> String {
     match report.nodes.iter().all(|other| other.namespace == node.namespace) {
         true => node.name.clone(),

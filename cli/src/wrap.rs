@@ -33,7 +33,7 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// A text of at most `width` characters; what is left out in its middle is an ellipsis.
+/// Shortens a text to `width` characters by replacing its middle with an ellipsis.
 pub fn shortened(text: &str, width: usize) -> String {
     let count = text.chars().count();
     if count <= width {

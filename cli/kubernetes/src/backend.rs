@@ -1,4 +1,4 @@
-//! A namespace of a cluster whose nodes and keys are at hand: nodes by port-forward, keys by their Secrets, read when they are needed.
+//! Access to a namespace of a cluster: to nodes by port-forward, and to keys through their Secrets, which are read on demand.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,7 +36,7 @@ pub(crate) struct ClusterBackend {
     endpoints: BTreeMap<NodeName, RpcEndpoint>,
 }
 
-/// Where a node is asked.
+/// The RPC address of a node, with the certificates to verify it.
 #[derive(Debug)]
 pub(crate) struct RpcEndpoint {
     /// Its RPC port.
@@ -46,7 +46,7 @@ pub(crate) struct RpcEndpoint {
 }
 
 impl ClusterBackend {
-    /// The namespace that the flags name, and what it is known by.
+    /// Reads the namespace that the flags select, and builds its index.
     pub(crate) async fn connect(target: &Target) -> anyhow::Result<(Self, NamespaceIndex)> {
         let (client, scope) = target.connect().await?;
         if scope == Scope::All {
@@ -114,7 +114,7 @@ impl ClusterBackend {
     }
 
     async fn find_endpoints(&self) -> anyhow::Result<BTreeMap<NodeName, RpcEndpoint>> {
-        // Neither setting reaches the ports.
+        // The settings do not affect the ports.
         let settings = placement::Settings::default();
         let mut endpoints = BTreeMap::new();
         for (node, endpoint) in placement::placement(&self.snapshot.manifests, &settings, &LiveFacts::default()) {
@@ -144,7 +144,7 @@ impl ClusterBackend {
         self.post(node, &format!("/group/{group}"), request).await
     }
 
-    /// Asks a node at a path, as whoever reaches it may.
+    /// Sends a request without a client certificate.
     pub(crate) async fn post(&self, node: &NodeName, path: &str, request: &Value) -> anyhow::Result<Value> {
         self.exchange(node, path, request, None, TIMEOUT).await
     }

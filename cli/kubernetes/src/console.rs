@@ -37,7 +37,7 @@ impl ConsoleBackend for ClusterConsole {
 
     fn nodes(&self) -> anyhow::Result<Vec<RunningNode>> {
         let manifests = self.backend.manifests();
-        // Which nodes a group has is the chain's to say; which groups there are is the manifests'.
+        // The manifests list the groups, but the chain decides membership, so every node is a candidate for every group.
         let groups = manifests.groups.iter().filter_map(|(name, group)| {
             let id = althing_operator::group_id(group)?.get();
             Some((id, name.clone()))

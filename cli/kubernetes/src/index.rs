@@ -11,7 +11,7 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::inspect::first;
 use althing_types::{Address, NodeId};
 
-/// Its nodes, accounts, entries, and what other agencies ask for.
+/// Indexes the namespace's nodes, accounts, declared changes and the requests of other agencies.
 pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let external = node.spec.external.as_ref().and_then(|facts| facts.node_id.as_ref());
@@ -55,7 +55,7 @@ fn requested_changes(
     let mut all: BTreeMap<GroupName, Vec<AgencyRequest>> = BTreeMap::new();
     for (name, agency) in &manifests.agencies {
         let wishes = agency.spec.external.iter().flat_map(|external| &external.wishes);
-        // The certificate that the operator accepted, not one that somebody wrote into the manifest.
+        // Uses the certificate that the operator accepted; the one in the spec is not verified.
         let key = agency
             .status
             .as_ref()

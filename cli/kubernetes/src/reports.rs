@@ -71,7 +71,7 @@ pub(crate) struct GroupReport {
     pub is_sealer: bool,
     /// Whether it is neither sealer nor observer, although it has the ledger.
     pub is_free: bool,
-    /// Whether it holds the newest block it knows of and, as a sealer, votes.
+    /// Whether it has the newest announced block and, as a sealer, votes.
     pub is_in_sync: bool,
     /// Whether the group has halted on this node.
     pub is_halted: bool,
@@ -85,13 +85,13 @@ pub(crate) struct GroupReport {
     pub sealers_live: Option<u64>,
     /// Connected members of the group.
     pub peers: Option<u64>,
-    /// Why it is not ready, in its own words.
+    /// The body of `/readyz`, if the group is not ready.
     pub not_ready: Option<String>,
 }
 
 /// Asks every own node of the namespace that has a pod. A node without one is silent.
 pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> NodeReports {
-    // Neither setting reaches the ports.
+    // The settings do not affect the ports.
     let settings = Settings::default();
     let api: Api<Pod> = Api::namespaced(client.clone(), snapshot.manifests.namespace.as_str());
     let endpoints = placement(&snapshot.manifests, &settings, &LiveFacts::default());
@@ -123,7 +123,7 @@ async fn fetch_one(api: &Api<Pod>, pod: &str, port: u16) -> Result<NodeReport, F
     result.map_err(|_| FetchError::Node(format!("no answer within {} s", TIMEOUT.as_secs())))?
 }
 
-/// A connection to a port of a pod, and what carries it: to be aborted when it is no longer needed.
+/// Opens a connection to a port of a pod. The caller aborts the forwarder afterwards.
 pub(crate) async fn tunnel(
     api: &Api<Pod>,
     pod: &str,
@@ -158,7 +158,7 @@ async fn fetch_over(tunnel: impl AsyncRead + AsyncWrite + Unpin) -> anyhow::Resu
     };
     tokio::pin!(connection);
     tokio::pin!(exchange);
-    // The connection moves the bytes; it ends after the last answer, or tells why there is none.
+    // Requests progress only while the connection is polled. It may close before the last response has been read.
     let report = tokio::select! {
         report = &mut exchange => report?,
         closed = &mut connection => {
@@ -199,7 +199,7 @@ fn summarize(samples: impl Iterator<Item = Sample>) -> NodeReport {
             "althing_view" => group.view = number,
             "althing_sealing" => group.is_sealer = is_set,
             "althing_member" => group.is_free = !is_set,
-            // Ready is in sync, and connected to a quorum: one that has just started knows of no newer block either.
+            // Readiness also requires a connected quorum. A lag of zero is not enough: a node without peers has that too.
             "althing_group_ready" => group.is_in_sync = is_set,
             "althing_group_halted" => group.is_halted = is_set,
             "althing_abstaining" => group.abstains = is_set,
@@ -228,7 +228,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_s_page_says_where_it_stands_in_each_group() {
+    fn metrics_are_summarized_by_group() {
         let page = "# TYPE althing_block_height gauge\n\
             althing_block_height{group=\"1\"} 12\nalthing_sealing{group=\"1\"} 1\nalthing_group_ready{group=\"1\"} 1\n\
             althing_sealers{group=\"1\"} 4\nalthing_sealers_live{group=\"1\"} 3\nalthing_view{group=\"1\"} 2\n\

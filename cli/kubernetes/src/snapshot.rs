@@ -32,7 +32,7 @@ pub(crate) struct PodSnapshot {
     pub is_running: bool,
     /// Whether it is ready.
     pub is_ready: bool,
-    /// Why its container waits or was not placed, as Kubernetes says it.
+    /// Kubernetes' message about a waiting container or an unscheduled pod.
     pub waiting_reason: Option<String>,
     /// How often its container was started again.
     pub restarts: i32,
@@ -121,7 +121,7 @@ where
     match scope.api::<K>(client).list(&ListParams::default()).await {
         Ok(found) => Ok(found.items),
         Err(kube::Error::Api(status)) if status.is_not_found() => bail!(
-            "this cluster does not know {plural}.{}; install the definitions first: kubectl apply --server-side -f crds/manifests",
+            "this cluster has no resource {plural}.{}; install the definitions first: kubectl apply --server-side -f crds/manifests",
             K::group(&())
         ),
         Err(kube::Error::Api(status)) if status.is_forbidden() && *scope == Scope::All => {
@@ -135,7 +135,7 @@ where
 pub(crate) fn describe_api_error(error: &kube::Error) -> String {
     let (mut text, mut source) = match error {
         kube::Error::Api(status) => return status.message.clone(),
-        kube::Error::Service(cause) => (format!("the API server cannot be asked: {cause}"), cause.source()),
+        kube::Error::Service(cause) => (format!("the API server cannot be reached: {cause}"), cause.source()),
         other => (other.to_string(), std::error::Error::source(other)),
     };
     while let Some(cause) = source {

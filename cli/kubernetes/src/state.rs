@@ -1,15 +1,15 @@
-//! Summarises an object's conditions in a word and a sentence. Pure.
+//! Summarises an object's conditions as a phase and a message. Pure.
 
 use althing_cli::paint::Style;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
-/// Where an object stands.
+/// The summary of an object's conditions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(crate) enum Phase {
     /// Its part is done.
     Ready,
-    /// Its part is done, and what runs is not in sync.
+    /// It is usable, but not in sync.
     NotInSync,
     /// It goes on by itself.
     Reconciling,
@@ -44,11 +44,10 @@ impl Phase {
     }
 }
 
-/// A word, and the reason for it where there is something to say.
+/// A phase, with the details of the condition that decides it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct ObjectState {
-    /// Where the object stands.
     pub state: Phase,
     /// Why, for scripts: the reason of the condition.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -99,9 +98,9 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
     let holding = |kind: &str| of_kind(kind).filter(|found| found.status == "True");
     let Some(ready) = of_kind("Ready").filter(|_| observed >= generation) else {
         let what = match observed {
-            None => "no operator has looked at it yet".to_owned(),
+            None => "no operator has reconciled it yet".to_owned(),
             Some(snapshot) => format!(
-                "its manifest was changed since an operator looked at it last (generation {}, seen {snapshot})",
+                "its manifest was changed since its last reconciliation (generation {}, seen {snapshot})",
                 generation.unwrap_or_default()
             ),
         };
@@ -140,7 +139,7 @@ mod tests {
     use crate::testing::condition;
 
     #[test]
-    fn an_older_generation_s_word_counts_for_nothing() {
+    fn conditions_are_ignored_when_their_generation_is_old() {
         let ready = [condition("Ready", "True", "Done", "done")];
         assert_eq!(state(Some(2), Some(1), &ready).state, Phase::NotSeen);
         assert_eq!(state(Some(1), None, &[]).state, Phase::NotSeen);

@@ -30,7 +30,7 @@ pub(crate) struct Target {
     pub context: Option<String>,
 }
 
-/// Where to look.
+/// The namespaces that a command reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
     Namespace(String),
@@ -62,7 +62,7 @@ impl std::fmt::Display for Scope {
 }
 
 impl Target {
-    /// A client, and where it looks.
+    /// Builds a client from the kubeconfig and the flags.
     pub(crate) async fn connect(&self) -> anyhow::Result<(Client, Scope)> {
         let options = KubeConfigOptions {
             context: self.context.clone(),

@@ -49,7 +49,7 @@ pub(crate) fn healthy() -> (NamespaceSnapshot, NodeReports) {
     (snapshot, nodes.map(|node| (node, Ok(report.clone()))).collect())
 }
 
-/// Makes a node say this condition instead.
+/// Replaces the node's condition of the same type.
 pub(crate) fn set_condition(snapshot: &mut NamespaceSnapshot, node: usize, found: Condition) {
     let object = snapshot.manifests.nodes.get_mut(&node_name(node)).unwrap();
     let conditions = &mut object.status.as_mut().unwrap().conditions;

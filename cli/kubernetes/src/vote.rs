@@ -1,4 +1,4 @@
-//! `kubectl althing approvals` and `vote`: chains asked and votes brought by port-forward.
+//! `kubectl althing approvals` and `vote`, which reach the nodes by port-forward.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use crate::backend::ClusterBackend;
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
 
-/// Questions on their way at the same time.
+/// Requests in flight at the same time.
 const CONCURRENCY: usize = 16;
 
 /// `kubectl althing approvals`; false when no node answers.
@@ -47,7 +47,7 @@ impl ClusterBackend {
         Ok((group.clone(), view))
     }
 
-    /// Brings an act to one node.
+    /// Signs the transaction and sends it to one node.
     async fn submit_to(
         &self,
         node: &NodeName,
@@ -76,7 +76,7 @@ impl VoteBackend for ClusterBackend {
         for answer in answers {
             match answer {
                 Ok((group, view)) => keep_newest(&mut views, group, view),
-                // A node that is in another group, or just starting: it matters when nobody else answers.
+                // The node may be in another group or still starting. Its error matters only if no other node responds.
                 Err(found) => error = Some(found),
             }
         }

@@ -42,7 +42,7 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot]) -> bool {
             OperatorStatus::Refusing(why) => Some(vec![why]),
             // Without the pods, no node can be asked.
             OperatorStatus::Unknown(_) if !snapshot.read_errors.is_empty() => None,
-            // Without the Lease, only the nodes can tell whether an operator keeps the conditions true.
+            // Without the Lease, outdated conditions can be detected only by comparing them with the nodes.
             OperatorStatus::Unknown(_) => contradictions(manifests, &reports::fetch_all(client, snapshot).await),
         };
         is_current &= outdated.as_ref().is_none_or(Vec::is_empty);
@@ -88,7 +88,7 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus
     }
 }
 
-/// Says since when no operator has renewed the Lease.
+/// A warning, if no operator has renewed the Lease recently.
 fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
     let since = match lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref()) {
         Some(last) if now.duration_since(last.0) < LEASE_AGE_MAX => return None,
@@ -108,8 +108,8 @@ pub(crate) fn advice(namespace: &str) -> String {
     )
 }
 
-/// The nodes that are Ready by their conditions, and do not answer. When no port-forward works, only a missing pod says something of a
-/// node; none when nothing does.
+/// The nodes that are Ready by their conditions and do not respond. If no port-forward works, its errors prove nothing about a
+/// node and are ignored; `None` if nothing else was found then.
 fn contradictions(manifests: &NamespaceManifests, reports: &NodeReports) -> Option<Vec<String>> {
     let is_unforwarded = |answer: &Result<_, FetchError>| matches!(answer, Err(FetchError::PortForward(_)));
     let cannot_forward = reports.values().all(Result::is_err) && reports.values().any(is_unforwarded);

@@ -19,7 +19,7 @@ pub(super) const PRIVATE_KEY_MARKER: &str = "PRIVATE KEY";
 /// The canonical genesis documents.
 pub type GenesisDocuments = BTreeMap<GroupName, String>;
 
-/// Writes the bundle; false when something was left out of it, as `notes` say.
+/// Writes the bundle; false if `notes` list omissions.
 pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format) -> anyhow::Result<bool> {
     ensure!(
         !documents.is_empty(),
@@ -35,7 +35,7 @@ pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format)
     };
     ensure!(
         !text.contains(PRIVATE_KEY_MARKER),
-        "a private key is among what was to be exported; nothing is written"
+        "the export contains a private key; nothing is written"
     );
     notes
         .iter()
@@ -44,7 +44,7 @@ pub fn write(documents: &[Value], notes: &[String], place: &str, output: Format)
     Ok(notes.is_empty())
 }
 
-/// Whether what is asked for is there, and own.
+/// Checks that the objects named by the arguments exist and may be exported.
 pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow::Result<()> {
     for name in &args.agencies {
         let agency = manifests.agencies.get(name.as_str());
@@ -52,7 +52,7 @@ pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow:
             agency.with_context(|| format!("--agency {name}: there is no such Agency in {}", manifests.namespace))?;
         ensure!(
             agency.spec.external.is_none(),
-            "--agency {name}: it is somebody else's; only own facts are exported"
+            "--agency {name}: it is external; only own facts are exported"
         );
     }
     for name in &args.groups {
@@ -62,7 +62,7 @@ pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow:
         if let Some(recipient) = &args.recipient {
             ensure!(
                 takes_part(manifests, group, recipient),
-                "--group {name}: {recipient} has neither seat nor node in it; a bundle names no group its reader is not in"
+                "--group {name}: {recipient} has neither seat nor node in it; a bundle includes only the groups of its recipient"
             );
         }
     }
@@ -197,7 +197,7 @@ fn signed_genesis(
 ) -> Vec<SignedGenesis> {
     let mut all = vec![];
     for (name, group) in signed_groups(manifests, args) {
-        // An agency speaks about its own groups only.
+        // An agency attests only the groups in which it takes part.
         if !takes_part(manifests, group, agency) {
             continue;
         }
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_signed_as_it_is_now_is_left_out_and_said() {
+    fn export_omits_node_when_its_attestation_is_outdated() {
         let mut manifests = certified().manifests;
         let node = manifests.nodes.get_mut("node-1").unwrap();
         node.status.as_mut().unwrap().address = Some("moved:30300".to_owned());
@@ -383,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_identity_yet_is_left_out_and_said() {
+    fn export_omits_objects_without_identity() {
         let mut manifests = certified().manifests;
         manifests.nodes.get_mut("node-2").unwrap().status = None;
         manifests

@@ -1,4 +1,4 @@
-//! The public facts of an own agency or node, as its agency's key stands behind them.
+//! The public facts of an own agency or node, checked against their attestation.
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_operator::controller::Hold;
@@ -7,7 +7,7 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::NodeName;
 use althing_operator::pki::inspect;
 
-/// Whether the key of an agency's certificate signed what its status says of an object.
+/// Verifies that the key of the agency's certificate signed the statement.
 fn verify_attestation(
     certificate: Option<&str>,
     attestation: Option<&Attestation>,
@@ -19,7 +19,7 @@ fn verify_attestation(
     checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| obstacle.message)
 }
 
-/// An agency as its own key stands behind it; before it has a certificate, its request.
+/// The attested facts of an agency, or its unsigned request while it has no certificate.
 pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, String> {
     let nothing = || "it has neither certificate nor request yet".to_owned();
     let status = agency.status.as_ref().ok_or_else(nothing)?;
@@ -48,7 +48,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
     Ok(external)
 }
 
-/// A node as its agency's key stands behind it.
+/// The attested facts of a node.
 pub(super) fn external_node(
     manifests: &NamespaceManifests,
     name: &NodeName,
@@ -76,6 +76,6 @@ pub(super) fn unknown_address(node: &Node) -> &'static str {
         Some(ServiceType::LoadBalancer) => {
             "its agency signs the address; put that of the load balancer into spec.p2p.advertise"
         }
-        None | Some(ServiceType::ClusterIP) => "it has no place to listen at yet",
+        None | Some(ServiceType::ClusterIP) => "it has no listening address yet",
     }
 }

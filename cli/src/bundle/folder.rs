@@ -29,7 +29,7 @@ pub(super) fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportAr
     export::write(&documents, &notes, &place, global.output)
 }
 
-/// Shows what importing would change; false when something is refused.
+/// Prints the changes of an import; false if any is refused.
 pub(super) fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
     let (_, known) = read_manifests(global, location)?;
     plan_import(&known, args)?.print_diff(global.output)
@@ -98,7 +98,7 @@ fn read_genesis_documents(
     found
 }
 
-/// The files that are written, whole: what they have besides stays, because a bundle that names something no more says nothing of it.
+/// The new content of each affected file. Its other objects are kept, because absence from a bundle does not mean deletion.
 fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::Result<BTreeMap<PathBuf, String>> {
     let mut all: BTreeMap<PathBuf, Vec<Value>> = BTreeMap::new();
     for document in written {
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_imported_is_a_file_of_the_folder_that_up_reads() {
+    fn import_writes_a_file_that_up_reads() {
         let (_folder, global, location, bundle) = fixture();
         assert!(import(&global, &location, &import_of(&bundle)).unwrap());
         let read = up::read(&location.folder).unwrap();

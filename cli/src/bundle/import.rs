@@ -1,4 +1,4 @@
-//! A bundle that is to go into a namespace: judged, and shown.
+//! Plans the import of a bundle into a namespace, and prints the plan.
 
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_operator::manifest::{Manifests, NamespaceManifests};
@@ -13,13 +13,13 @@ use super::export::document;
 use super::read;
 use crate::output::{self, Format};
 
-/// A bundle that was judged against what is known.
+/// A bundle with the outcome for each of its objects.
 pub struct ImportPlan {
     bundle: Manifests,
     changes: Vec<Change>,
 }
 
-/// Reads the bundle and judges it.
+/// Reads the bundle and compares it with the namespace.
 pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Result<ImportPlan> {
     let bundle = read::bundle(&args.file, &known.namespace)?;
     let context = ImportContext {
@@ -46,7 +46,7 @@ impl ImportPlan {
             .collect()
     }
 
-    /// Shows what importing would change; false when something is refused.
+    /// Prints the changes of an import; false if any is refused.
     pub fn print_diff(&self, output: Format) -> anyhow::Result<bool> {
         match output {
             Format::Json => output::json(&self.changes)?,
@@ -55,7 +55,7 @@ impl ImportPlan {
         Ok(self.is_accepted())
     }
 
-    /// Shows what was imported, or that nothing was because something is refused, which gives false.
+    /// Prints the changes and whether they were applied; false if any was refused.
     pub fn print_result(&self, output: Format) -> anyhow::Result<bool> {
         let is_applied = self.is_accepted();
         match output {
@@ -84,7 +84,7 @@ fn summary(changes: &[Change]) -> String {
 
 /// One object that is written.
 pub struct Document {
-    /// Its kind, as the API server knows it.
+    /// The API group, version, kind and plural.
     pub kind: ApiResource,
     pub name: String,
     /// The whole manifest.

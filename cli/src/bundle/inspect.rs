@@ -35,7 +35,7 @@ struct ObjectReport {
 
 /// Shows the bundle; false when something is wrong with it.
 pub fn run(args: &InspectArgs, output: Format) -> anyhow::Result<bool> {
-    // Where the manifests go is the reader's business; here they need some namespace.
+    // The parser requires a namespace, and any name will do.
     let namespace = Namespace::new("bundle").context("a namespace")?;
     let found = facts(&read::bundle(&args.file, &namespace)?, Timestamp::now());
     match output {
@@ -53,9 +53,7 @@ fn facts(bundle: &Manifests, now: Timestamp) -> Vec<ObjectReport> {
 fn of(manifests: &NamespaceManifests, now: Timestamp) -> Vec<ObjectReport> {
     let consortiums = manifests.consortiums.keys().map(|name| ObjectReport {
         object: format!("Consortium/{name}"),
-        problems: vec![
-            "a bundle has agencies, nodes and groups; the chain's identity is every namespace's own".to_owned(),
-        ],
+        problems: vec!["a bundle has agencies, nodes and groups; each namespace writes its own Consortium".to_owned()],
         ..ObjectReport::default()
     });
     let agencies = manifests
@@ -210,7 +208,7 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
         None => report.add_problem("spec.genesis.hash is not given: nothing pins the genesis"),
     }
     if spec.local.is_some() {
-        report.add_problem("spec.local is a namespace's own business and in no bundle");
+        report.add_problem("spec.local applies to one namespace and must not be in a bundle");
     }
     report
 }
@@ -337,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_public_fact_is_a_problem() {
+    fn inspect_reports_agency_that_is_not_external() {
         let own = "apiVersion: althing.dev/v1alpha1\nkind: Agency\nmetadata: {name: a}\nspec: {consortium: trade}\n";
         assert!(found(own)[0].problems[0].contains("would become an own agency"));
     }

@@ -1,7 +1,7 @@
 //! Public facts as ordinary manifests, for the namespaces of other agencies: `althing bundle` and `kubectl althing bundle`.
 //!
 //! ```text
-//! manifests, statuses ─▶ export ─▶ FILE ─▶ read ─┬─▶ inspect   what it holds
+//! manifests, statuses ─▶ export ─▶ FILE ─▶ read ─┬─▶ inspect
 //!   cluster | folder                             └─▶ diff ──▶ import ─▶ cluster | folder
 //! ```
 //!

@@ -34,7 +34,7 @@ pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manif
 pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyhow::Result<Manifests> {
     ensure!(
         !text.contains(PRIVATE_KEY_MARKER),
-        "{name} holds a private key: it must not leave its namespace. Whoever has seen this file has the key"
+        "{name} holds a private key: it must not leave its namespace. Treat the key as compromised"
     );
     let file = SourceFile {
         name: name.to_owned(),

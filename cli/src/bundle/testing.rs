@@ -1,4 +1,4 @@
-//! A consortium whose agency has signed what it gives away, for tests.
+//! Test manifests with valid attestations.
 
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, GenesisAttestation};
 use althing_operator::controller::attestation::Statement;
@@ -8,7 +8,7 @@ use althing_operator::plan::KeyPurpose;
 
 use crate::testing::manifests;
 
-/// A giver: what it has, and the key that signs.
+/// The exporting agency's manifests and signing key.
 pub(super) struct SignedManifests {
     pub(super) manifests: NamespaceManifests,
     pub(super) certificate: String,

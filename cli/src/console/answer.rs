@@ -33,7 +33,7 @@ pub(super) enum Answer {
     Line(Value),
     /// For people a text of our own making; for scripts a value.
     Text(String, Value),
-    /// Accounts with what was granted to them, each with the name of its Agency.
+    /// Permission grants, each with the name of the account's Agency.
     Grants(Vec<(Grant, Option<String>)>),
     /// A transaction that was carried out.
     Sent(SentTransaction),

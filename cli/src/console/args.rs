@@ -21,8 +21,8 @@ pub struct ConsoleArgs {
 
 /// The console's description in `--help`.
 pub const ABOUT: &str = "\
-Without COMMAND a prompt opens; its own help lists the commands. With COMMAND that one is carried out. From a pipe each line is a command, \
-and what follows # is a comment; the first that is refused ends it.
+With COMMAND, run that command. Otherwise open a prompt, where help lists the commands. In piped input each line is a command, \
+# starts a comment, and the first failure ends the run.
 
-Exit codes: 0 done, 1 refused or failed, 2 no such command or wrong parameters. With -o json every command answers with one JSON \
+Exit codes: 0 done, 1 refused or failed, 2 no such command or wrong parameters. With -o json every command prints one JSON \
 value on one line of standard output, refusals included.";

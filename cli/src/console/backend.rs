@@ -1,4 +1,4 @@
-//! Where nodes are asked and keys are found: this machine, or a namespace of a cluster.
+//! Access to nodes and keys, on this machine or in a namespace of a cluster.
 
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
@@ -19,10 +19,10 @@ pub struct RunningNode {
     pub groups: Vec<(u32, GroupName)>,
 }
 
-/// As whom a node is asked.
+/// The credentials of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// As whoever reaches it.
+    /// Without credentials.
     Public,
     /// As an administrator of its agency.
     Admin,
@@ -40,7 +40,7 @@ pub trait ConsoleBackend {
     /// Its own nodes that run, ascending by name.
     fn nodes(&self) -> anyhow::Result<Vec<RunningNode>>;
 
-    /// Posts JSON-RPC to a node; an error when there is no answer to it.
+    /// Posts JSON-RPC to a node; an error when there is not a valid response.
     async fn request(&self, node: &RunningNode, path: &str, request: &Value, access: Access) -> anyhow::Result<Value>;
 
     /// The governance key of an agency.

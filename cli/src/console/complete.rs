@@ -21,7 +21,7 @@ pub(super) struct Completions {
     pub end_points: Vec<String>,
 }
 
-/// Where the word at the end of a line begins, and what it may become.
+/// The byte offset of the line's last word, and its completions.
 pub(super) fn complete(line: &str, words: &Completions) -> (usize, Vec<String>) {
     let start = line.rfind(char::is_whitespace).map_or(0, |space| {
         let width = line[space..].chars().next().map_or(1, char::len_utf8);
@@ -52,7 +52,7 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions) -> Vec<String> {
         with_prefix(all, prefix)
     };
     match kind {
-        // A nodeID says nothing to a person: it is offered to who has begun it.
+        // NodeIDs would flood the list, so they are offered only for a non-empty prefix.
         Kind::NodeId if prefix.is_empty() => known(&[&words.nodes]),
         Kind::NodeId => known(&[&words.nodes, &words.node_ids]),
         Kind::Account if prefix.is_empty() => known(&[&words.agencies]),
@@ -68,7 +68,7 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions) -> Vec<String> {
     }
 }
 
-/// Those that begin so, in whatever case, each once and in order.
+/// Ignores case; the result is sorted and has no duplicates.
 fn with_prefix(all: impl Iterator<Item = String>, prefix: &str) -> Vec<String> {
     let prefix = prefix.to_lowercase();
     let mut found: Vec<String> = all.filter(|word| word.to_lowercase().starts_with(&prefix)).collect();
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_word_that_was_begun_becomes_what_its_place_takes() {
+    fn completions_match_the_prefix_and_the_parameter() {
         for (line, start, wanted) in [
             ("getSe", 0, &["getSealerList"][..]),
             ("  getcode", 2, &["getCode"]),

@@ -1,7 +1,7 @@
-//! Texts of others on a terminal: what would steer it is shown, not obeyed.
+//! Escapes untrusted text, so that it cannot control the terminal.
 
-/// Whether a character changes how a terminal shows what follows, or what a reader sees of it: controls of both sets (ECMA-48), and
-/// the marks that turn the direction of text (Unicode, UAX 9) or take no room.
+/// Whether a character is a C0 or C1 control (ECMA-48), a bidirectional formatting mark (Unicode, UAX 9)
+/// or a zero-width character.
 fn needs_escape(character: char) -> bool {
     character.is_control()
         || matches!(
@@ -10,7 +10,7 @@ fn needs_escape(character: char) -> bool {
         )
 }
 
-/// A text as it may stand on a line; what steers is written as `\u001b`.
+/// Writes control characters as escapes such as `\u001b`.
 pub(super) fn plain(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn a_quoted_text_is_the_same_text_for_who_reads_json() {
+    fn quoted_text_round_trips_through_json() {
         let read: String = serde_json::from_str(&quoted(HOSTILE)).unwrap();
         assert_eq!(read, HOSTILE);
         assert!(!quoted(HOSTILE).chars().any(char::is_control));

@@ -6,7 +6,7 @@ use super::answer::Answer;
 use super::table::{self, Arity, CommandSpec, Section};
 use crate::wrap::{WIDTH, wrap};
 
-/// Spaces before what belongs to a line above.
+/// In spaces.
 const INDENT: usize = 2;
 
 /// All commands, or one of them.
@@ -26,7 +26,7 @@ fn all() -> String {
             text += &format!("  {:<width$}  {}\n", row.name, row.summary);
         }
     }
-    text + "COMMAND -h, or help COMMAND, says what a command takes"
+    text + "COMMAND -h, or help COMMAND, shows a command's parameters"
 }
 
 fn of_one(row: &CommandSpec) -> String {
@@ -43,7 +43,7 @@ fn of_one(row: &CommandSpec) -> String {
     for parameter in row.parameters {
         let arity = match parameter.arity {
             Arity::One => "",
-            Arity::Optional => "may be left out; ",
+            Arity::Optional => "optional; ",
             Arity::Several => "one or more; ",
         };
         let about = format!("{arity}{}", parameter.kind.accepts());

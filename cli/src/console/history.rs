@@ -1,4 +1,4 @@
-//! The file of the lines that were typed. It is nobody else's business which chains somebody asks.
+//! The history file. Only its owner may read it, because it reveals which chains were queried.
 
 use std::fs::{self, DirBuilder, OpenOptions, Permissions};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};

@@ -1,4 +1,4 @@
-//! On this machine.
+//! The backend for the nodes of this machine.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ pub(crate) async fn console(global: &GlobalArgs, args: &LocalConsoleArgs) -> any
     run(machine, &args.options, global.output).await
 }
 
-/// A namespace of this machine. Its nodes listen in plain on loopback, where whoever reaches them administers them.
+/// A namespace of this machine. Its nodes serve plain HTTP on loopback, and administration requires their admin token.
 #[derive(Debug)]
 struct LocalConsole {
     local: LocalView,

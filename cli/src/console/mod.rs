@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! words, pipe or prompt ─▶ parse ─▶ Session ─▶ Reply ─▶ render
-//!                            table: the commands as data     place: where nodes and keys are
+//!                            table: the commands as data     backend: access to nodes and keys
 //! ```
 
 mod answer;

@@ -5,12 +5,12 @@ use althing_operator::governance::Names;
 use super::argument::Argument;
 use super::table::{self, Action, Arity, CommandSpec};
 
-/// Letters of a mistaken word that a sentence has room for.
+/// The part of a rejected word that an error quotes.
 const QUOTED_CHARS_MAX: usize = 140;
 /// The words that ask for the help of the command before them, as FISCO's console takes them.
 const HELP: [&str; 7] = ["-h", "-help", "--h", "--H", "--help", "-H", "help"];
 
-/// A command with what it was given.
+/// A command with its parsed arguments.
 #[derive(Clone, Debug)]
 pub(super) struct Command {
     pub row: &'static CommandSpec,
@@ -29,7 +29,7 @@ impl Command {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ParseError {
     /// A quotation mark without its other.
-    #[error("a quotation mark has no other; write it as \\\" if it belongs to the word")]
+    #[error("a quotation mark is not closed; write it as \\\" if it belongs to the word")]
     Quotes,
     /// More than a line may have.
     #[error("the line is longer than {limit} bytes")]
@@ -81,7 +81,7 @@ impl ParseError {
 fn suggestion(nearest: Option<&str>) -> String {
     match nearest {
         Some(name) => format!("did you mean {name}? help lists all"),
-        None => "help lists all there are".to_owned(),
+        None => "help lists all commands".to_owned(),
     }
 }
 

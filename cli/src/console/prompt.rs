@@ -35,7 +35,7 @@ pub(super) struct Prompt {
 }
 
 impl Prompt {
-    /// Takes the terminal. A history that cannot be read or kept is told, and is no reason to stop.
+    /// An unusable history file causes a warning, not an error.
     pub(super) fn open() -> anyhow::Result<Self> {
         let config = Config::builder()
             .completion_type(CompletionType::List)

@@ -9,7 +9,7 @@ use super::escape::{plain, quoted};
 use crate::output::Format;
 use crate::table::Table;
 
-/// Spaces before what is inside of something.
+/// Spaces per level of nesting.
 const INDENT: usize = 4;
 
 /// An answer, without the end of its last line.
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_chain_says_steers_no_terminal() {
+    fn answers_escape_control_characters() {
         let hostile = "\u{1b}[2J\u{9b}31m";
         let grant = Grant {
             address: hostile.to_owned(),

@@ -89,7 +89,7 @@ impl<P: ConsoleBackend> Console<P> {
         }
     }
 
-    /// Carries out what was read and shows what came of it; none when the console is to end.
+    /// Executes a parsed line and prints the result; `None` after `quit`.
     async fn answer(&mut self, read: Result<Option<Command>, ParseError>) -> anyhow::Result<Option<ExitStatus>> {
         let replied = match read {
             Ok(None) => return Ok(Some(ExitStatus::Success)),

@@ -15,7 +15,7 @@ use x509_parser::prelude::X509Certificate;
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 
-/// A certificate that ends sooner is worth a word: its renewal should have happened.
+/// A certificate that ends sooner gets a warning: it should have been renewed.
 const EXPIRY_WARNING: SignedDuration = SignedDuration::from_hours(14 * 24);
 /// Bytes of a certificate or key file.
 const FILE_MAX: u64 = 1024 * 1024;
@@ -27,7 +27,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Findin
     examine_folder(snapshot.name(), &snapshot.report.node_id, &conf, &files, now)
 }
 
-/// Which files the node reads. One whose `config.ini` cannot be read does not start, and says so itself.
+/// The paths of the node's certificates and key. An unreadable `config.ini` gives the defaults: the node reports that error itself.
 fn security(folder: &Path) -> NetworkSecurity {
     let file = folder.join("config.ini");
     let config = fs::read_to_string(&file).ok();
@@ -126,7 +126,7 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
     }
 }
 
-/// A moment without what certificates do not count in.
+/// Certificate dates have a resolution of one second.
 fn truncate_to_seconds(moment: Timestamp) -> Timestamp {
     Timestamp::from_second(moment.as_second()).unwrap_or(moment)
 }
@@ -160,7 +160,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
         [bundle, trusted].map(|text| Pem::iter_from_buffer(text.as_bytes()).flatten().collect::<Vec<_>>());
     let (certificates, roots) = (ParsedCertificate::all(&bundle), ParsedCertificate::all(&trusted));
     if roots.is_empty() {
-        // Said already.
+        // `examine_dates` has reported this.
         return None;
     }
     let mut current = certificates.first()?;
@@ -181,7 +181,7 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
         format!("{node}, {}", path.display()),
         "the certificate is of another chain",
         format!(
-            "{} is issued by {}, which no certificate of {} is or signs",
+            "{} is issued by {}, which does not chain to a certificate in {}",
             current.certificate.subject(),
             current.certificate.issuer(),
             trust.display()

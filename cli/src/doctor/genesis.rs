@@ -1,4 +1,4 @@
-//! Whether `conf/group.N.genesis` is what the group began with.
+//! Checks `conf/group.N.genesis` against the recorded genesis.
 
 use std::fs;
 
@@ -8,15 +8,15 @@ use althing_types::genesis::{GenesisDifference, differences, parse_canonical, pa
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 
-/// Set while the file that a running node read at its start is not what block 0 says.
+/// Set if the file differed from block 0 when the node started.
 const DIFFERS: &str = "althing_genesis_differs";
 
-/// Compares the file with the recorded genesis, and asks the node what it started with.
+/// Compares the file with the recorded genesis. The metric also reveals a difference that was corrected after the start.
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
     let id = group.id.to_string();
     let location = format!("{}, group {id}", snapshot.name());
     let file = snapshot.node.folder.join(format!("conf/group.{id}.genesis"));
-    let what = format!("conf/group.{id}.genesis is not what block 0 says");
+    let what = format!("conf/group.{id}.genesis differs from block 0");
     let why = match compare(snapshot, group, &file) {
         Ok(differing) if differing.is_empty() => {
             let was_edited = snapshot
@@ -25,7 +25,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
             return was_edited.then(|| {
                 Finding::warning(
                     location,
-                    "the genesis file was not what block 0 says when the node started",
+                    "the genesis file differed from block 0 when the node started",
                     "the file is right again; the node goes on with block 0 and keeps the alarm up until its next start",
                     "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
                 )
@@ -42,7 +42,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
     ))
 }
 
-/// The differences of file and record; what cannot be read is a reason of its own.
+/// The differences between file and record; an error if either cannot be read.
 fn compare(
     snapshot: &NodeSnapshot<'_>,
     group: &ProcessGroup,

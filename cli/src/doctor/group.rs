@@ -8,7 +8,7 @@ use super::{genesis, log, undeclared};
 use crate::metrics::{HALTED, Sample, named};
 use crate::report::{GroupReport, MachineReport, MemberReport};
 
-/// Set while a group does not follow what `group.N.recovery` says.
+/// Set while the node refuses `group.N.recovery`.
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
@@ -74,7 +74,7 @@ fn quorum_advice(report: &MachineReport, group: &GroupReport) -> String {
     if steps.is_empty() {
         steps.push_str("check the addresses and firewalls between this machine and the other sealers\n");
     }
-    steps + "Where too many are lost for ever, the committee lets the group go on with the others: althing recover"
+    steps + "If too many are permanently lost, the committee can recover the group with the others: althing recover"
 }
 
 /// Checks the state that a node reports for its groups, and their files.
@@ -177,7 +177,7 @@ fn recovery_refused(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     found.collect()
 }
 
-/// A clock that is not that of the others. Once a node, however many groups it is in.
+/// Reports the largest clock offset over all groups of the node.
 pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let offsets = named(metrics, CLOCK_OFFSET);
     let worst = offsets.max_by(|one, other| one.value.abs().total_cmp(&other.value.abs()))?;
@@ -187,7 +187,7 @@ pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let (direction, cost) = match worst.value > 0.0 {
         true => (
             "behind",
-            "with more than 15 s it takes their blocks for ones to come and votes for none",
+            "with more than 15 s it rejects their blocks as being from the future",
         ),
         false => (
             "ahead of",
@@ -196,7 +196,7 @@ pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     };
     Some(Finding::problem(
         node,
-        "its clock is not that of the other nodes",
+        "its clock differs from the other nodes' clocks",
         format!(
             "it is {:.0} s {direction} the median of the clocks in group {}; {cost}",
             worst.value.abs() / 1_000.0,

@@ -10,8 +10,8 @@ const TAIL_BYTES: u64 = 256 * 1024;
 /// Prefix of the line that a node prints when it fails to start.
 const START_ERROR: &str = "althing-node: ";
 
-/// The last lines a node said, on its output or in its newest log, whichever was written last: at most `count`, and of a start
-/// that failed the one line that says why.
+/// The last `count` lines of a node's output or of its newest log, whichever was written last. After a failed start, only the
+/// line with the error.
 pub(super) fn last_lines(folder: &Path, output: &Path, count: usize) -> String {
     let written = |file: &PathBuf| fs::metadata(file).and_then(|found| found.modified()).ok();
     let files = [newest(&folder.join("log"), output), Some(output.to_owned())];

@@ -1,6 +1,6 @@
-//! `althing doctor`: what is wrong, where, why, and what to do.
+//! `althing doctor`: reports each problem with its location, cause and remedy.
 //!
-//! Every room looks at one kind of cause and returns findings; nothing is changed.
+//! Each check examines one kind of cause and returns findings; nothing is changed.
 
 mod certificate;
 mod disk;

@@ -15,7 +15,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     if snapshot.node.pid.is_some() && snapshot.report.peers == Some(0) && !snapshot.report.groups.is_empty() {
         findings.push(Finding::problem(
             snapshot.name(),
-            "is connected to nobody",
+            "has no connected peers",
             "none of the peers in its nodes.json answers, or they refuse it",
             "look at the other nodes' findings; for nodes elsewhere check their address in the manifest and that their p2p port is reachable",
         ));
@@ -66,7 +66,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
             "give the peer its node certificate, not an agency's, sdk's or admin's",
         ),
         "self_signed" => (
-            "the peer's certificate signs itself",
+            "the peer's certificate is self-signed",
             "have the peer's certificate issued by its agency",
         ),
         "blacklisted" => (
@@ -78,19 +78,19 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
             "add its nodeID to the allow list in the manifest, or clear the list",
         ),
         "identity_mismatch" => (
-            "somebody answers with another nodeID than expected",
+            "the peer has a different nodeID than expected",
             "check the peer's address and nodeID: two nodes may share an address, or a node got a new key",
         ),
         "protocol_version" => (
-            "the peer speaks another version (TLS below 1.3, or another protocol)",
-            "bring both nodes to versions that speak to each other",
+            "the peer uses another version (TLS below 1.3, or another protocol)",
+            "run compatible versions on both nodes",
         ),
         "duplicate" => (
             "the peer's identity is connected already from another process",
             "an identity must run only once: find the second copy and stop it",
         ),
         "malformed" => (
-            "the peer sent what the protocol does not know",
+            "the peer sent a malformed message",
             "something else dials the p2p port, or the peer is damaged; see the log for its address",
         ),
         "limit" => (
@@ -102,19 +102,19 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
             "ask the peer's agency; if it goes on, vote the node out of its groups and put it on the deny list",
         ),
         "other_edition" => (
-            "the peer speaks TLS of the other edition, standard or SM",
+            "the peer uses TLS of the other edition, standard or SM",
             "nodes of the two editions never connect: take the peer's address out, or check cryptography in the manifest of its Consortium",
         ),
         "other_curve" => (
             "the peer's key is on the curve of the other edition, though its agency is of this one",
-            "have the peer's certificate issued for a key of this edition: a node's key is made once, so that it is another node",
+            "have the peer's certificate issued for a key of this edition: a new key makes it a new node",
         ),
         "key_off_curve" => (
             "a key that the peer showed is no point of the curve",
             "the peer's certificate or its program is damaged: have the certificate issued again by its agency",
         ),
         "malformed_signature" => (
-            "a signature that the peer showed is cut short, or not in the one form that it has",
+            "a signature that the peer showed is truncated or not in canonical form",
             "the peer's certificate or its program is damaged: have the certificate issued again by its agency",
         ),
         "wrong_identifier" => (

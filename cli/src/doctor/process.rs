@@ -1,4 +1,4 @@
-//! Whether the process lives, answers and is ready; and when not, whether somebody has its ports.
+//! Checks that the process runs, responds and is ready, and that the ports of a stopped node are free.
 
 use althing_operator::edge::local::listener_on;
 use althing_operator::plan::ProcessState;
@@ -15,14 +15,14 @@ const LAST_LINES: usize = 8;
 pub(super) async fn examine(snapshot: &NodeSnapshot<'_>, client: &NodeClient) -> Vec<Finding> {
     match snapshot.node.pid {
         None => examine_stopped(snapshot),
-        // Of a halted group there is a finding of its own, with what the log says.
+        // A halted group has its own finding, which quotes the log.
         Some(_) if snapshot.samples(HALTED).any(|sample| sample.value > 0.0) => Vec::new(),
         Some(pid) if snapshot.report.state != ProcessState::Ready => vec![not_ready(snapshot, client, pid).await],
         Some(_) => refuses_clients(snapshot, client).await.into_iter().collect(),
     }
 }
 
-/// Readiness is asked at the metrics port, and says nothing about the port of clients.
+/// Readiness is served on the metrics port, so it does not prove that the RPC port works.
 async fn refuses_clients(snapshot: &NodeSnapshot<'_>, client: &NodeClient) -> Option<Finding> {
     let error = client.call::<Value>("/", "getClientVersion", json!([])).await.err()?;
     let port = snapshot.node.process.ports.rpc;
@@ -56,10 +56,7 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     let lines = log::last_lines(&node.folder, &node.output, LAST_LINES);
     let why = match lines.is_empty() {
         true => format!("nothing is in its log ({})", node.output.display()),
-        false => format!(
-            "the end of what it said ({}):\n{lines}",
-            node.folder.join("log").display()
-        ),
+        false => format!("the end of its log ({}):\n{lines}", node.folder.join("log").display()),
     };
     // A full or read-only disk has its own finding, from `disk`.
     let advice = "remove the cause the log names, then run althing up again; keys and data are kept";

@@ -12,7 +12,7 @@ const FREE_MIN: f64 = 0.15;
 pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
     let last_line = |fields: &[(&str, &str)]| {
         let line = log.lines().rfind(|line| has_fields(line, fields));
-        // A peer chooses parts of the line, and must not steer the terminal.
+        // A peer chooses parts of the line, which could contain terminal escape sequences.
         line.unwrap_or_default().replace(char::is_control, " ")
     };
     let mut findings = network::refusals(node, metrics, last_line);

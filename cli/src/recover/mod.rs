@@ -1,5 +1,5 @@
-//! `recover`: the document by which a group goes on that lost its quorum for ever. It is made from what an own node holds, signed
-//! by own agencies, put together from what several agencies signed, and weighed; nothing is installed.
+//! `recover`: creates, signs, merges and checks the recovery document of a group that has permanently lost its quorum.
+//! The command only prints the document and installs nothing.
 
 pub(crate) mod local;
 
@@ -89,7 +89,7 @@ struct RecoveryContext {
     survivor: Survivor,
 }
 
-/// Makes, signs or checks a recovery, and shows it with what it lacks.
+/// Creates, signs or checks a recovery, and prints it with the weight of the missing signatures.
 pub async fn run(
     backend: &impl RecoveryBackend,
     index: NamespaceIndex,
@@ -102,7 +102,7 @@ pub async fn run(
         false => merge(&options.documents, scene.genesis.genesis.cryptography)?,
     };
     scene.check(&document)?;
-    // A document that is only read and weighed commits nobody.
+    // Checking an existing document without signing it is always allowed.
     if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
         check_preconditions(backend, &scene.index, &document).await?;
     }
@@ -115,7 +115,7 @@ pub async fn run(
     Ok(true)
 }
 
-/// Refuses a recovery of a group that is well, and one whose sealers cannot make a block.
+/// Refuses a recovery of a healthy group, and one whose sealers cannot make a block.
 async fn check_preconditions<P: RecoveryBackend>(
     backend: &P,
     index: &NamespaceIndex,
@@ -247,7 +247,7 @@ impl RecoveryContext {
     }
 }
 
-/// A document and how much of the committee stands behind it.
+/// A document and the committee weight that has signed it.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct RecoveryReport {
@@ -331,7 +331,7 @@ fn merge(files: &[PathBuf], cryptography: Cryptography) -> anyhow::Result<Recove
             Some(merged) => {
                 ensure!(
                     digest(merged) == digest(&found),
-                    "{}: it is recovery {}, the first file is {}; only signatures under one document are put together",
+                    "{}: it is recovery {}, the first file is {}; only signatures of the same document can be merged",
                     file.display(),
                     digest(&found),
                     digest(merged)
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recovery_as_json_is_its_text_with_what_it_weighs() {
+    fn recovery_json_has_the_document_and_its_weight() {
         let report = report();
         let shown = serde_json::to_value(&report).unwrap();
         let text = shown["document"].as_str().unwrap();

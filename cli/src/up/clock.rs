@@ -1,4 +1,4 @@
-//! A clock that has jumped renews no certificate unless a person says that it is right.
+//! After a jump of the clock, certificates are renewed only with `--accept-clock`.
 
 use althing_operator::edge::local::LocalEdge;
 use althing_operator::edge::plan_once;

@@ -16,7 +16,7 @@ use jiff::Timestamp;
 use crate::chain;
 use crate::progress::Progress;
 
-/// How long to wait before looking again while a node waits for its turn.
+/// The pause between two polls while a node waits for its turn.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Starts of one node in one run; more means that it does not stay up.
 const STARTS_MAX: u32 = 3;
@@ -30,7 +30,7 @@ pub(super) struct Remaining {
     pub(super) stalled: Vec<String>,
     /// Objects that wait for something that is not there yet.
     pub(super) waiting: Vec<String>,
-    /// Groups whose chain does not hold what is declared, and nodes that are not in sync.
+    /// Groups whose chain differs from the manifests, and nodes that are not in sync.
     pub(super) undecided: Vec<String>,
     /// Leases that own agencies still have, for nodes that are not back yet.
     pub(super) leases: Vec<String>,
@@ -83,7 +83,7 @@ pub(super) async fn converge(
         if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
             rounds_with_steps += 1;
             if rounds_with_steps > ROUNDS_MAX {
-                bail!("the plan does not come to rest; its last step is always: {step}");
+                bail!("the plan does not converge; its last step is always: {step}");
             }
             last_step = Instant::now();
             continue;
@@ -115,7 +115,7 @@ pub(super) async fn converge(
     }
 }
 
-/// Sends the votes of the plans; what is still to be seen on a chain, in words.
+/// Sends the votes of the plans, and describes those that are not committed yet.
 async fn vote(
     view: &LocalView,
     plans: &[NamespacePlan],
@@ -150,7 +150,7 @@ fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// The changes that take their steps, and the groups of which no node has said yet what holds.
+/// The approved changes that are still being applied, and the groups whose state no node has reported yet.
 fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     let groups = plans.iter().flat_map(|plan| &plan.statuses);
     groups
@@ -174,7 +174,7 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
         .collect()
 }
 
-/// The leases of own agencies: others wait until they are given back, which nobody does once this program has ended.
+/// The leases of own agencies. Other agencies wait for them, and this program cannot release them after it exits.
 fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
     let leases = plans.iter().flat_map(|plan| &plan.leases);
     leases

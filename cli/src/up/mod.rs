@@ -1,4 +1,4 @@
-//! `althing up`: what the manifests describe, running.
+//! `althing up`: starts or updates the consortium that the manifests describe.
 
 mod clock;
 mod converge;
@@ -49,7 +49,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let mut edge = LocalEdge::open(settings.clone())?;
     clock::check(&mut edge, &manifests, options.accept_clock).inspect_err(|_| progress.finish())?;
     let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress).await;
-    // Others may look and `down` may come while the groups are waited for.
+    // Releases the state directory, so that other commands such as `down` can run during the wait.
     drop(edge);
     let mut remaining = converged.inspect_err(|_| progress.finish())?;
     let waited = wait::for_first_blocks(&view, timeout, &mut progress).await;
@@ -70,7 +70,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     Ok(remaining.stalled.is_empty())
 }
 
-/// Whether anything is to hold on a chain that its genesis does not say.
+/// Whether any Group has `spec.agreed`.
 fn declares_changes(manifests: &Manifests) -> bool {
     let namespaces = manifests.namespaces.values();
     let mut groups = namespaces.flat_map(|namespace| namespace.groups.values());

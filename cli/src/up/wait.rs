@@ -12,7 +12,7 @@ use crate::report::{self, GroupReport, MachineReport};
 use crate::rpc::NodeClient;
 use crate::{first_block, status};
 
-/// How long to wait before looking again.
+/// The pause between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a transaction may take to become a block before another is sent: a pool forgets when its node restarts.
 const RESEND_AFTER: Duration = Duration::from_secs(10);

@@ -14,7 +14,7 @@ use crate::output;
 
 /// How long a vote may take to be seen on the chain.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How long to wait before looking again.
+/// The pause between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The fewest letters that name a change.
 const ID_LETTERS_MIN: usize = 6;
@@ -160,7 +160,7 @@ impl NamespaceBallots {
         match eligible.as_slice() {
             [(agency, _)] => Ok((*agency).clone()),
             [] => bail!(
-                "no agency of {} has a seat in group {} and a vote to give here",
+                "no agency of {} has a seat in group {} and can cast or withdraw this vote",
                 self.index.namespace,
                 ballots.group
             ),

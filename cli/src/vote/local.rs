@@ -1,4 +1,4 @@
-//! On this machine.
+//! The backend for the nodes of this machine.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

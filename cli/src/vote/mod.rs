@@ -1,6 +1,6 @@
-//! `approvals` and `vote`: what is asked, by whom, what it would do; and a person's answer, which goes to the chain.
+//! `approvals` lists the changes that are open to a vote, and `vote` submits a manual vote.
 //!
-//! The same on this machine and of a cluster: a [`VoteBackend`] says what chains hold and brings the vote.
+//! Both work on this machine and on a cluster, through a [`VoteBackend`].
 
 mod ballots;
 mod local;
@@ -50,7 +50,7 @@ pub struct NamespaceIndex {
     pub remedy: &'static str,
 }
 
-/// Where chains are asked and votes are brought.
+/// Reads chain state and submits votes.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait VoteBackend {
     /// Reads each group's chain state from the namespace's node with the highest block. Omits groups for which no node responds.
@@ -59,11 +59,11 @@ pub trait VoteBackend {
     /// The recorded genesis of a group.
     async fn genesis(&self, group: &GroupName) -> anyhow::Result<Genesis>;
 
-    /// Signs with the governance key of its agency and brings it to a node. It is done when the chain shows it.
+    /// Signs with the agency's governance key and submits the transaction to a node. Does not wait for a block.
     async fn submit(&self, act: &Act) -> anyhow::Result<()>;
 }
 
-/// Shows what can be voted on; false when no node answers.
+/// Lists the open changes; false if no node responds.
 pub async fn show(backend: &impl VoteBackend, index: NamespaceIndex, format: Format) -> anyhow::Result<bool> {
     let all = NamespaceBallots::fetch(backend, index).await?;
     let rows: Vec<_> = all.rows().collect();
@@ -83,7 +83,7 @@ pub async fn show(backend: &impl VoteBackend, index: NamespaceIndex, format: For
     Ok(!all.groups.is_empty())
 }
 
-/// Brings a vote to the chain and says what came of it.
+/// Submits a vote, waits until it is committed, and prints the result.
 pub async fn cast(backend: &impl VoteBackend, index: NamespaceIndex, vote_args: &VoteArgs) -> anyhow::Result<bool> {
     let all = NamespaceBallots::fetch(backend, index).await?;
     let (ballots, open) = all.find(&vote_args.change)?;

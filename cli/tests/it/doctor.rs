@@ -1,4 +1,4 @@
-//! `althing doctor` on a real state whose node does not stay up: what is wrong is explained in words.
+//! `althing doctor` on a real state directory whose node exits at its start.
 
 use std::fs;
 use std::net::TcpListener;
@@ -163,7 +163,7 @@ fn doctor_names_changed_genesis_field_until_restored() {
     let sound = fs::read_to_string(&file).unwrap();
     fs::write(&file, sound.replace("consensus_timeout=3", "consensus_timeout=4")).unwrap();
     let words = [
-        "conf/group.1.genesis is not what block 0 says",
+        "conf/group.1.genesis differs from block 0",
         "consensus.timeoutMs is 4000, recorded is 3000",
     ];
     assert_says(&sample.doctor(), &words);
@@ -210,7 +210,7 @@ fn a_full_disk_is_explained_with_its_folder() {
         command.args(folders).arg(program).output()
     };
     if !run(mount).is_ok_and(|output| output.status.success()) {
-        // No such namespace on this machine; what the words are made of is tested in the room itself.
+        // This machine allows no user namespaces; `doctor/disk.rs` has unit tests.
         return;
     }
     let output = run(&format!("{mount}; exec \"$3\" --state \"$2\" doctor")).unwrap();

@@ -273,7 +273,7 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
     );
     let passed = scene.told("agency-b", "addObserver node-2").await;
     assert_eq!(passed.value()["msg"], "success", "{}", passed.out);
-    assert!(passed.err.contains("step by step"), "{}", passed.err);
+    assert!(passed.err.contains("in steps"), "{}", passed.err);
     scene
         .becomes("node-2 to observe", "getObserverList", |list| member("node-2", list))
         .await;

@@ -1,4 +1,4 @@
-//! Where load balancers answer. An agency signs the addresses its manifests name: what a cluster gave is only told.
+//! Notes about the addresses of load balancers. An agency signs only the addresses in its manifests, so these are not exported.
 
 use althing_crds::v1alpha1::{Node, ServiceType};
 use althing_kubernetes::names;

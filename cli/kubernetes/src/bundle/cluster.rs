@@ -1,4 +1,4 @@
-//! A cluster as the place that facts come from and go to.
+//! Exports bundles from a namespace of a cluster, and imports them into one.
 
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::{Document, plan_import};
@@ -16,7 +16,7 @@ use super::balancers;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 
-/// As `kubectl apply --server-side`: one goes on where the other left off.
+/// As `kubectl apply --server-side`: either tool can then update the fields that the other wrote.
 const FIELD_MANAGER: &str = "kubectl";
 
 /// Writes a bundle; false when something was left out of it.
@@ -71,7 +71,7 @@ async fn document_of(client: &Client, namespace: &str, group: &GroupName) -> any
     document.with_context(|| format!("ConfigMap/{name} has no {}", names::GENESIS_FILE))
 }
 
-/// Shows what importing would change; false when something is refused.
+/// Prints the changes of an import; false if any is refused.
 pub(super) async fn compare(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
     let (_, current) = read_manifests(target).await?;
     plan_import(&current, args)?.print_diff(output)
@@ -105,8 +105,8 @@ async fn read_manifests(target: &Target) -> anyhow::Result<(Client, NamespaceMan
     Ok((client, current))
 }
 
-/// Asks the API server what would come of it. A field that others own and the bundle does not have would stay, and what
-/// is signed would not be what is there.
+/// Server-side apply keeps a field that another manager owns and the bundle lacks. The object would then differ from the signed
+/// facts, so this is an error.
 async fn dry_run(client: &Client, namespace: &str, document: &Document) -> anyhow::Result<()> {
     let outcome = apply(client, namespace, document, true).await?;
     let Some(left) = document.difference(&outcome.data["spec"]) else {

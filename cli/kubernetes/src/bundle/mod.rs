@@ -1,4 +1,4 @@
-//! `kubectl althing bundle`: a cluster as the place that public facts come from and go to.
+//! The subcommands of `kubectl althing bundle`.
 
 mod balancers;
 mod cluster;

@@ -194,7 +194,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// The role that the status of the group shows, for a node that does not say.
+    /// The role in the Group's status, for a node that reports none.
     fn recorded_role(&self, group: &str, node: &Node) -> Option<&'static str> {
         let status = self.snapshot.manifests.groups.get(group)?.status.as_ref()?;
         let id = node.status.as_ref()?.node_id.as_ref()?;
@@ -205,7 +205,7 @@ impl<'a> Builder<'a> {
         }
     }
 
-    /// Everything that nodes said of a group.
+    /// The reports of all nodes about one group.
     fn group_reports(&self, id: i32) -> impl Iterator<Item = &'a GroupReport> + use<'a> {
         let answers = self.reports.values().filter_map(|answer| answer.as_ref().ok());
         let id = u32::try_from(id).ok();
@@ -274,7 +274,7 @@ mod tests {
     use crate::testing::{condition, healthy, node_name, set_condition};
 
     #[test]
-    fn a_whole_consortium_is_well() {
+    fn tree_is_healthy_when_all_objects_are_ready() {
         let (snapshot, reports) = healthy();
         let tree = tree(&snapshot, &reports);
         assert!(tree.is_healthy() && tree.unknown.is_empty(), "{tree:#?}");
@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn what_hangs_on_something_that_is_not_there_is_shown_under_it() {
+    fn dependants_are_shown_when_their_parent_is_missing() {
         let (mut snapshot, reports) = healthy();
         snapshot.manifests.agencies.clear();
         let mut found = tree(&snapshot, &reports);
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stalled_node_makes_the_whole_not_well() {
+    fn tree_is_unhealthy_when_a_node_is_stalled() {
         let (mut snapshot, reports) = healthy();
         set_condition(
             &mut snapshot,

@@ -1,4 +1,4 @@
-//! The tree as a value: what `-o json` shows.
+//! The data of the tree, as `-o json` prints it.
 
 use jiff::Timestamp;
 use serde::Serialize;
@@ -36,7 +36,7 @@ pub(crate) struct AgencyBranch {
     pub name: String,
     #[serde(flatten)]
     pub state: ObjectState,
-    /// Somebody else's.
+    /// Whether it has `spec.external`.
     pub external: bool,
     /// End of the agency certificate.
     pub certificate_not_after: Option<Timestamp>,
@@ -49,7 +49,7 @@ pub(crate) struct NodeBranch {
     pub name: String,
     #[serde(flatten)]
     pub state: ObjectState,
-    /// Somebody else's.
+    /// Whether it has `spec.external`.
     pub external: bool,
     pub node_id: Option<String>,
     /// End of its certificate.
@@ -87,7 +87,7 @@ pub(crate) struct Membership {
     /// The name of the group; its number when no manifest names it.
     pub group: String,
     pub group_id: Option<i32>,
-    /// `sealer`, `observer`; none while nobody knows.
+    /// `sealer`, `observer` or `free`; `None` if unknown.
     pub role: Option<&'static str>,
     /// `None` when the node could not be queried.
     pub state: Option<MemberState>,
@@ -95,7 +95,7 @@ pub(crate) struct Membership {
     /// Blocks behind the highest that is known here.
     pub lag: Option<u64>,
     pub view: Option<u64>,
-    /// Why it is not ready, in its own words.
+    /// The body of `/readyz`, if the group is not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
 }

@@ -8,7 +8,7 @@ use althing_cli::wrap::{WIDTH, shortened, wrap};
 use super::model::{AgencyBranch, ConsortiumBranch, GroupBranch, MemberState, Membership, NodeBranch, Tree};
 use crate::state::ObjectState;
 
-/// Columns of what follows the tree: role, state, height, lag, end of the certificate.
+/// Widths of the columns after the name: role, state, height, lag, end of the certificate.
 const COLUMNS: [usize; 5] = [8, 12, 9, 5, 10];
 /// Columns of a group: state, sealers, live, faults tolerated, height, genesis.
 const GROUP_COLUMNS: [usize; 6] = [12, 7, 4, 16, 9, 14];
@@ -289,7 +289,7 @@ fn unknown_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
     }
     if !tree.is_healthy() {
         lines.push(String::new());
-        let hint = format!("kubectl althing why -n {} says what would change it", tree.namespace);
+        let hint = format!("kubectl althing why -n {} explains the problems", tree.namespace);
         lines.push(paint.paint(Style::Dim, &hint));
     }
 }
@@ -341,7 +341,7 @@ Group/group-1 (1)  Ready         4        4     1                 7          0xa
 ";
         assert!(text.contains(wanted), "{text}");
         assert!(text.contains("\n? node-1: its pod does not run\n"), "{text}");
-        assert!(text.ends_with("kubectl althing why -n trade says what would change it\n"));
+        assert!(text.ends_with("kubectl althing why -n trade explains the problems\n"));
     }
 
     #[test]

@@ -14,7 +14,7 @@ pub(crate) enum NextActor {
     Kubernetes,
     /// The operator, as soon as a person has put it right.
     User,
-    /// Somebody of another agency.
+    /// They must vote or send a bundle.
     OtherAgencies,
     /// No action is pending.
     Idle,
@@ -25,14 +25,12 @@ impl NextActor {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Operator => {
-                "by itself: the operator looks again at every change and, while something waits, every 5 s"
+                "automatically: the operator reconciles at every change and, while something waits, every 5 s"
             }
-            Self::OperatorWithBackoff => "by itself: the operator tries again, after 1 s at first, after 5 min at most",
-            Self::Kubernetes => "by itself: Kubernetes tries again with growing pauses, after 17 min at most",
-            Self::User => "as soon as it is put right, by itself within 10 s",
-            Self::OtherAgencies => {
-                "by itself, as soon as the votes or the other agency's facts that are missing have arrived"
-            }
+            Self::OperatorWithBackoff => "automatically: the operator retries, after 1 s at first, after 5 min at most",
+            Self::Kubernetes => "automatically: Kubernetes retries with growing pauses, after 17 min at most",
+            Self::User => "automatically, within 10 s of the correction",
+            Self::OtherAgencies => "automatically, when the missing votes or the other agency's facts arrive",
             Self::Idle => "nothing waits",
         }
     }
@@ -47,7 +45,7 @@ pub(crate) struct Advice {
 
 /// The advice for a reason, by its name in a condition; of one that is not known here, to read the message.
 pub(crate) fn advice(reason: &str) -> Advice {
-    // Every reason is asked for, so that a new one is not forgotten here.
+    // A newer operator may report a reason that this version lacks.
     let known = REASONS.iter().find(|known| known.as_str() == reason);
     known.map_or(
         Advice {
@@ -58,7 +56,7 @@ pub(crate) fn advice(reason: &str) -> Advice {
     )
 }
 
-/// Every reason that may stand in the way.
+/// Every reason that an unhealthy object can have.
 const REASONS: [Reason; 37] = [
     Reason::VotedOut,
     Reason::VolumeDeleted,
@@ -118,7 +116,7 @@ fn of(reason: Reason) -> Advice {
     let (unblock, next) = match reason {
         Reason::Progressing => ("nothing: it is being worked on", Operator),
         Reason::ReferenceMissing => ("apply the object that is named, or correct the name", Operator),
-        Reason::DependencyNotReady => ("make the object that is named ready: ask why of it", Operator),
+        Reason::DependencyNotReady => ("make the named object ready; kubectl althing why explains it", Operator),
         Reason::InvalidSpec => (
             "correct the field that is named and apply the manifest again; a new object whose field is immutable is deleted first",
             User,
@@ -148,15 +146,18 @@ fn of(reason: Reason) -> Advice {
             "compare the genesis hash with the other agencies' and pin it: spec.genesis.hash",
             User,
         ),
-        Reason::GenesisRecordDiffers => ("write into spec.genesis what the record says, which holds", User),
+        Reason::GenesisRecordDiffers => (
+            "make spec.genesis match the recorded genesis, which stays in force",
+            User,
+        ),
         Reason::DisruptionBlocked => ("follow the message", Operator),
-        Reason::NotRunning => ("see what its pod lacks", Operator),
+        Reason::NotRunning => ("check the status and events of its pod", Operator),
         Reason::NotInSync => (
             "bring back the members that are not connected; a node that is behind catches up; for a sealer that abstains, follow its message",
             Operator,
         ),
         Reason::ChainDiffers => (
-            "cast a vote of yours that is missing (kubectl althing vote), or wait for the others' and for what a step lacks; a change number that is stale or too early has to be corrected",
+            "cast a vote of yours that is missing (kubectl althing vote), or wait for the other votes and for the precondition of the next step; a change number that is stale or too early has to be corrected",
             OtherAgencies,
         ),
         Reason::RevocationWaits => (
@@ -199,7 +200,7 @@ fn of(reason: Reason) -> Advice {
             "check the claim's events, its storage class and the machine of its volume",
             OperatorWithBackoff,
         ),
-        Reason::PodCannotStart => ("see to the volume, the Secret or the network that is named", Kubernetes),
+        Reason::PodCannotStart => ("repair the named volume, Secret or network", Kubernetes),
         Reason::PodRefused => ("look at the namespace's quota and admission policies", Kubernetes),
         Reason::ContainerCrashes => ("kubectl logs of its pod says why", OperatorWithBackoff),
         Reason::Unschedulable => (

@@ -25,7 +25,7 @@ pub(crate) struct RelatedObjects {
     pub warnings: Vec<String>,
 }
 
-/// Asks for what belongs to an object by name.
+/// Fetches the related objects by their names.
 pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &Subject) -> RelatedObjects {
     let namespace = snapshot.manifests.namespace.as_str();
     let secrets = key_places(&snapshot.manifests);

@@ -1,4 +1,4 @@
-//! State, what nodes say and what was found around → an explanation. Pure.
+//! Builds an explanation from an object's state, the nodes' reports and related objects. Pure.
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, NodeName};
@@ -100,11 +100,11 @@ fn verdict(state: &ObjectState) -> Verdict {
     }
 }
 
-/// One line for what is well. A group that tolerates no fault is well, and that is worth knowing.
+/// One line for a healthy object. It mentions a group that tolerates no fault.
 fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
     match subject {
         ObjectRef::Node(name) => match manifests.nodes.get(name) {
-            Some(node) if node.spec.external.is_some() => "somebody else's node; its facts are in use".to_owned(),
+            Some(node) if node.spec.external.is_some() => "an external node; its facts are in use".to_owned(),
             _ => "ready and in sync; nothing is in its way".to_owned(),
         },
         ObjectRef::Group(name) => {
@@ -295,7 +295,7 @@ impl EvidenceContext<'_> {
     fn groups(&self, name: &NodeName) -> Vec<String> {
         match self.reports.get(name) {
             None => vec![],
-            // That its pod does not run is said of the pod.
+            // `pod` already reports a pod that does not run.
             Some(Err(_)) if self.snapshot.pods.get(name).is_none_or(|pod| !pod.is_running) => vec![],
             Some(Err(why)) => vec![format!("? {name} could not be asked: {}", why.message())],
             Some(Ok(report)) => {
@@ -314,7 +314,7 @@ impl EvidenceContext<'_> {
                         group.sealers_live.unwrap_or_default(),
                         group.sealers.unwrap_or_default(),
                     );
-                    format!("{name} says of group {id} at height {height}: {words} ({live} of {of} sealers live)")
+                    format!("{name} reports for group {id} at height {height}: {words} ({live} of {of} sealers live)")
                 };
                 late.map(line).collect()
             }
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_key_names_its_secret_and_is_a_person_s_business() {
+    fn node_is_stuck_and_names_the_secret_when_its_key_is_missing() {
         let (mut snapshot, reports) = healthy();
         let message = "the key of node/node-1 is missing: it is never made again; put it back from a backup";
         set_condition(&mut snapshot, 1, condition("Stalled", "True", "KeyMissing", message));
@@ -439,7 +439,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_not_be_asked_is_marked_as_not_known() {
+    fn evidence_is_marked_unknown_when_access_is_denied() {
         let (mut snapshot, mut reports) = healthy();
         set_condition(
             &mut snapshot,

@@ -1,9 +1,9 @@
-//! `kubectl althing why`: what is in the way of an object, and what would take it away.
+//! `kubectl althing why`: explains why an object is not ready, and suggests a remedy.
 //!
 //! ```text
-//! seen, heard ─▶ subject ─▶ explain ─▶ Explanation ─▶ render
-//!                             ▲ advice: what each reason asks of whom
-//!              evidence ──────┘ what was found around the object
+//! snapshot ────▶ subject ─▶ explain ─▶ Explanation ─▶ render
+//!                             ▲ advice: the remedy for each reason
+//!              evidence ──────┘ related Secrets, claims and events
 //! ```
 
 mod advice;
@@ -88,7 +88,7 @@ pub(crate) async fn findings(client: &Client, snapshot: &NamespaceSnapshot) -> V
     problems.collect()
 }
 
-/// Looks around whatever is not as it should be.
+/// Explains the objects. Evidence is fetched only for unhealthy ones.
 async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subject]) -> Vec<Explanation> {
     let is_healthy =
         |subject: &Subject| subject::state_of(&snapshot.manifests, subject).is_some_and(|state| state.is_ready());

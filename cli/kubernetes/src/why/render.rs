@@ -5,7 +5,7 @@ use althing_cli::wrap::{WIDTH, wrap};
 
 use super::explain::{Explanation, Verdict};
 
-/// Columns of what stands before a text.
+/// The width of the labels' column.
 const MARGIN: usize = 9;
 
 /// One block an object, an empty line between two.

@@ -20,7 +20,7 @@ const KINDS: [(&str, &[&str]); 4] = [
     ("Node", &["node", "ledgernode", "ledgernodes", "lnode"]),
 ];
 
-/// Every object, what others hang on first.
+/// Every object, in the order Consortium, Agency, Group, Node.
 pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
     let consortiums = manifests.consortiums.keys().cloned().map(ObjectRef::Consortium);
     let agencies = manifests.agencies.keys().cloned().map(ObjectRef::Agency);
@@ -29,7 +29,7 @@ pub(crate) fn subjects(manifests: &NamespaceManifests) -> Vec<Subject> {
     consortiums.chain(agencies).chain(groups).chain(nodes).collect()
 }
 
-/// Where an object stands; none when it is not there.
+/// `None` if the object does not exist.
 pub(crate) fn state_of(manifests: &NamespaceManifests, subject: &Subject) -> Option<ObjectState> {
     macro_rules! state_of {
         ($objects:ident, $name:expr) => {{
@@ -89,7 +89,7 @@ pub(crate) fn find<'a>(
         .collect();
     if found.is_empty() {
         let what = kind.unwrap_or("object");
-        bail!("there is no {what} {name} in {scope}; kubectl get althing lists what there is");
+        bail!("there is no {what} {name} in {scope}; kubectl get althing lists the objects");
     }
     if let Some((_, several)) = found.iter().find(|(_, found)| found.len() > 1) {
         let names: Vec<_> = several.iter().map(ToString::to_string).collect();
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_and_what_is_no_kind_is_said() {
+    fn find_fails_when_object_or_kind_is_unknown() {
         assert!(
             found("node/node-9")
                 .unwrap_err()

@@ -19,7 +19,7 @@ use serde_json::json;
 use super::super::export::takes_part;
 use super::{ImportContext, differences, fields};
 
-/// A bundle beside what it is judged by.
+/// A bundle and the context in which it is validated.
 #[derive(Clone, Copy)]
 pub(super) struct Checks<'a> {
     pub(super) context: ImportContext<'a>,
@@ -50,7 +50,7 @@ impl Refusals {
         self.all.push(obstacle.message);
     }
 
-    /// The certificate, when it can be read; what is wrong with its dates.
+    /// Parses a certificate, and records a refusal if it is malformed or outside its dates.
     fn certificate(&mut self, pem: &str, context: ImportContext<'_>) -> Option<CertificateFacts> {
         const CERTIFICATE: &str = "spec.external.certificate";
         let found = match first(pem) {
@@ -145,7 +145,7 @@ impl Checks<'_> {
             return found.all;
         }
         let Some(issuer) = self.issuer(&node.spec.agency) else {
-            let accepted = "an agency of this bundle, or somebody else's that is known here, with its certificate";
+            let accepted = "an agency of this bundle, or an external one of this namespace, with its certificate";
             found.refuse("spec.agency", &node.spec.agency, accepted);
             return found.all;
         };
@@ -175,11 +175,7 @@ impl Checks<'_> {
             ("spec.local", group.spec.local.is_some()),
         ] {
             if is_given {
-                found.refuse(
-                    field,
-                    "entries",
-                    "none; what a namespace wants to hold is its own to write",
-                );
+                found.refuse(field, "entries", "none; each namespace writes this field itself");
             }
         }
         let known = self.context.known.groups.get(name);
@@ -237,7 +233,7 @@ impl Checks<'_> {
         }
     }
 
-    /// The certificate of somebody else's agency: of this bundle, else as it is known here.
+    /// The certificate of an external agency, from the bundle or else from the namespace.
     fn issuer(&self, agency: &str) -> Option<&str> {
         let of_bundle = self.bundle.agencies.get(agency);
         let of_bundle = of_bundle.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_deref());
@@ -337,10 +333,7 @@ fn check_same_genesis(known: &Group, group: &Group, found: &mut Refusals) {
     };
     let word = |value: Option<String>| value.unwrap_or_else(|| "nothing".to_owned());
     for change in differences(&fixed(known), &fixed(group)) {
-        let accepted = format!(
-            "{}, as it is known here: block 0 holds it for ever",
-            word(change.before)
-        );
+        let accepted = format!("{}, as it is known here: the genesis is immutable", word(change.before));
         found.refuse(&change.field, &word(change.after), &accepted);
     }
     let here = known.status.as_ref().and_then(|status| status.genesis_hash.as_ref());

@@ -1,4 +1,4 @@
-//! A bundle against what a namespace knows: what would be added, changed, refused. Pure.
+//! Compares a bundle with a namespace: objects are added, changed, unchanged or refused. Pure.
 
 mod check;
 mod fields;
@@ -52,7 +52,7 @@ pub(super) struct Change {
     pub(super) outcome: Outcome,
     /// The fields that are added, changed or removed.
     pub(super) fields: Vec<FieldChange>,
-    /// Why it is refused: object, field, what was found, what is accepted.
+    /// Each names the object, the field, the value found and the accepted values.
     pub(super) refusals: Vec<String>,
 }
 
@@ -92,7 +92,7 @@ fn of(context: ImportContext<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
     let mut changes = vec![];
     for name in bundle.consortiums.keys() {
         let text = format!(
-            "Consortium/{name}: kind: found Consortium; accepted: Agency, Node and Group. The chain's identity is every namespace's own"
+            "Consortium/{name}: kind: found Consortium; accepted: Agency, Node and Group. Each namespace writes its own Consortium"
         );
         let mut change = Change::between(format!("Consortium/{name}"), None, &BTreeMap::new());
         change.refuse(vec![text]);
@@ -112,7 +112,7 @@ fn of(context: ImportContext<'_>, bundle: &NamespaceManifests) -> Vec<Change> {
     }
     for (name, object) in &bundle.groups {
         let here = known.groups.get(name);
-        // A group that is here stays as it is: its manifest is this namespace's own, and what could differ is refused.
+        // An existing Group is never overwritten, so it is compared with itself; `checks.group` refuses a different genesis.
         let before = here.map(|_| of_spec(&object.spec));
         let mut change = Change::between(format!("Group/{name}"), before.as_ref(), &of_spec(&object.spec));
         change.refuse(checks.group(name, object));
@@ -165,7 +165,7 @@ pub(super) fn text(changes: &[Change]) -> String {
             Outcome::Refused => "REFUSED",
         };
         all += &format!("{}: {outcome}\n", change.object);
-        // Of what is refused the reason is all that matters.
+        // A refused object shows only its refusals.
         let fields = change.fields.iter().filter(|_| change.outcome != Outcome::Refused);
         let width = fields.clone().map(|one| label(&one.field).chars().count());
         let width = width.max().unwrap_or(0);
@@ -192,7 +192,7 @@ pub(super) fn text(changes: &[Change]) -> String {
     all
 }
 
-/// A field without what all of them begin with.
+/// A field's path without the common prefix.
 fn label(field: &str) -> &str {
     let short = field.strip_prefix("spec.external.");
     short.or_else(|| field.strip_prefix("spec.")).unwrap_or(field)

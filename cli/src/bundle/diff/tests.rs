@@ -92,7 +92,7 @@ fn refusal(changes: &[Change]) -> &str {
 }
 
 #[test]
-fn what_is_new_is_added_and_what_is_here_is_the_same() {
+fn import_adds_new_objects_and_keeps_equal_ones() {
     let exporter = certified();
     let (known, given) = (namespace(&exporter.certificate), bundle(&exporter, &[]));
     let changes = plan_import(&known, JOINS, &given);
@@ -299,7 +299,7 @@ fn group_needs_membership_or_join_and_never_changes() {
 }
 
 #[test]
-fn what_a_namespace_wants_to_hold_is_in_no_bundle() {
+fn import_refuses_group_with_agreed_changes() {
     let exporter = certified();
     let known = namespace(&exporter.certificate);
     let mut given = bundle(&exporter, &["group-1"]).pop().unwrap();

@@ -9,7 +9,7 @@ use crate::console::argument::Argument;
 use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::Refusal;
 
-/// FISCO's code of what is done.
+/// FISCO's code of success.
 const DONE: &str = "0x0";
 
 impl<P: ConsoleBackend> Session<P> {
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_stops_a_declared_group_is_told_how_to_declare_it() {
+    fn note_names_the_manifest_when_a_declared_group_stops() {
         let node = RunningNode {
             name: NodeName::new("node-0").unwrap(),
             agency: AgencyName::new("agency-a").unwrap(),

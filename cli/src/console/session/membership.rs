@@ -19,7 +19,7 @@ struct NodeLists {
 }
 
 impl<P: ConsoleBackend> Session<P> {
-    /// Refuses what could not do what is asked for.
+    /// Refuses a change that would have no effect, or that adds a node that is not connected.
     pub(super) async fn check_membership(
         &self,
         node: &RunningNode,
@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_do_what_is_asked_for_is_not_sent() {
+    fn membership_change_is_refused_when_it_cannot_apply() {
         let node = |byte: u8| NodeId::new([byte; 64]);
         let [sealer, observer, free, away] = [1, 2, 3, 4].map(node);
         let listed = |nodes: &[NodeId]| nodes.iter().map(ToString::to_string).collect();

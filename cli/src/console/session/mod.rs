@@ -1,7 +1,7 @@
-//! A console at work: a namespace, a group, and who is asked and who signs.
+//! Executes commands for the selected group, node and signing agency.
 //!
 //! ```text
-//! line ─▶ parse ─▶ Command ─▶ Session ─┬─ ask     a node, over RPC
+//! line ─▶ parse ─▶ Command ─▶ Session ─┬─ query   a node, over RPC
 //!                                      ├─ group   a node, as its administrator
 //!                                      ├─ read    a contract
 //!                                      └─ send    an account's transaction to a contract
@@ -43,7 +43,7 @@ pub(super) struct Session<P> {
 }
 
 impl<P: ConsoleBackend> Session<P> {
-    /// A session with what the command line chose; an error names what is not there.
+    /// Fails if `--node` names no running node or `--as` no own agency.
     pub(super) fn new(backend: P, options: &ConsoleArgs) -> anyhow::Result<Self> {
         let mut session = Self {
             backend,
@@ -136,7 +136,7 @@ impl<P: ConsoleBackend> Session<P> {
         })
     }
 
-    /// The nodes to ask, in the order in which they are: those that manifests put into the group first.
+    /// The nodes to try, beginning with those that the manifests assign to the group.
     fn candidates(&self) -> anyhow::Result<Vec<RunningNode>> {
         if let Some(name) = &self.node {
             return Ok(vec![self.running(name.as_str())?]);

@@ -1,4 +1,4 @@
-//! Asking nodes.
+//! JSON-RPC queries, with a fallback to the next node.
 
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};
@@ -10,9 +10,9 @@ use crate::console::backend::{Access, ConsoleBackend, RunningNode};
 use crate::console::error::Refusal;
 use crate::console::table::{ResultFormat, RpcQuery};
 
-/// FISCO's codes of a node that has nothing to say about a group: another one may (FISCO BCOS 2.x, JSON-RPC).
+/// FISCO's codes for a node that does not serve the group (FISCO BCOS 2.x, JSON-RPC).
 const TRY_NEXT_NODE: [i64; 3] = [-40_001, -40_009, -40_010];
-/// Letters of a strange answer that a sentence has room for.
+/// The part of an unexpected response that an error quotes.
 const QUOTED_CHARS_MAX: usize = 200;
 
 impl<P: ConsoleBackend> Session<P> {
@@ -93,7 +93,7 @@ impl<P: ConsoleBackend> Session<P> {
 
 fn unexpected_response(method: &str, answer: &Value) -> anyhow::Error {
     let found: String = answer.to_string().chars().take(QUOTED_CHARS_MAX).collect();
-    anyhow!("{method} was answered with {found}, which is no answer to it")
+    anyhow!("{method} was answered with {found}, which is not a valid response")
 }
 
 /// A result, as FISCO's console shows it.
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_strange_result_is_told_with_what_was_found() {
+    fn error_quotes_an_unexpected_result() {
         for (found, result) in [
             (ResultFormat::Number, json!("thirty")),
             (ResultFormat::Number, json!({"a": "b".repeat(1_000)})),

@@ -1,4 +1,4 @@
-//! Contracts that tell.
+//! Read-only calls of contracts.
 
 use althing_types::Address;
 use anyhow::Context;
@@ -20,7 +20,7 @@ impl<P: ConsoleBackend> Session<P> {
     ) -> Result<Answer, Refusal> {
         let call = view
             .call(arguments)
-            .with_context(|| format!("{command}: its parameters are not its own"))?;
+            .with_context(|| format!("{command}: the arguments do not match the contract's function"))?;
         let (node, output) = self.simulate(None, &call, Address::ZERO).await?;
         let response = output.and_then(|output| view.told(&output));
         let response = response.ok_or_else(|| self.unsupported(&node, command, &call))?;

@@ -21,7 +21,7 @@ use crate::console::error::Refusal;
 
 /// How long a transaction may take into a block.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// How long to wait before looking again.
+/// The pause between two polls.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Letters of a change's identity.
 const ID_LETTERS: usize = 14;
@@ -41,7 +41,7 @@ impl<P: ConsoleBackend> Session<P> {
     ) -> Result<Reply, Refusal> {
         let call = function
             .call(arguments)
-            .with_context(|| format!("{command}: its parameters are not its own"))?;
+            .with_context(|| format!("{command}: the arguments do not match the contract's function"))?;
         let signer = self.signer().await?;
         // Simulate first, so that a refused or unsupported call sends no transaction.
         let (node, output) = self.simulate(None, &call, signer.account).await?;
@@ -70,7 +70,7 @@ impl<P: ConsoleBackend> Session<P> {
         let agency = self.current_agency()?;
         let key = self.backend.key(&agency).await?;
         let Some(account) = key.public().account() else {
-            bail!("the governance key of {agency} is no account's");
+            bail!("the governance key of {agency} is not an account key");
         };
         Ok(Signer { agency, account, key })
     }
@@ -90,7 +90,7 @@ impl<P: ConsoleBackend> Session<P> {
         }
     }
 
-    /// Signs a call and brings it to the node; its hash.
+    /// Signs and sends a call, and returns the transaction's hash.
     async fn submit(&self, node: &RunningNode, call: &Call, signer: &Signer) -> Result<String, Refusal> {
         let message = UnsignedTransaction {
             chain: self.chain(node).await?,
@@ -118,7 +118,7 @@ impl<P: ConsoleBackend> Session<P> {
         })
     }
 
-    /// Waits for the block with a transaction; what its call returned, or nothing when it failed.
+    /// Waits for the receipt, and returns the call's output; `None` if the call failed.
     async fn output_of(&self, node: &RunningNode, hash: &str) -> Result<Option<Vec<u8>>, Refusal> {
         let started = Instant::now();
         loop {
@@ -151,7 +151,7 @@ impl<P: ConsoleBackend> Session<P> {
             .backend
             .request(node, &path, &rpc::state_request(), Access::Public)
             .await?;
-        let view = rpc::parse_state(&response).context("read how the vote stands")?;
+        let view = rpc::parse_state(&response).context("read the state of the vote")?;
         Ok(self.count_votes(&view, command, wish))
     }
 
@@ -198,7 +198,7 @@ impl<P: ConsoleBackend> Session<P> {
         let name = self.names().subject(&wish.subject());
         match wish {
             ChangeRequest::Role(..) => Some(format!(
-                "passed: {name} is to be {}, step by step, while a quorum proves to live; getSealerList and getObserverList show when",
+                "passed: {name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
                 value_text(&wish.to())
             )),
             ChangeRequest::Config(..) => Some(format!("passed: {name} holds from the next block")),

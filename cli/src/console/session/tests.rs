@@ -1,4 +1,4 @@
-//! A session against nodes that answer as they are told to.
+//! Tests of a session against scripted nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -17,7 +17,7 @@ use crate::vote::NamespaceIndex;
 
 type Answers = fn(&str, &str) -> Value;
 
-/// Nodes 0 and 1; `answers` says what a node answers to a method.
+/// Nodes 0 and 1; `answers` maps a node and a method to the response.
 struct FakeBackend {
     index: NamespaceIndex,
     answers: Answers,
@@ -181,7 +181,7 @@ fn session_sends_nothing_when_contract_is_unknown() {
 }
 
 #[test]
-fn what_the_contract_would_refuse_is_not_sent() {
+fn session_sends_nothing_when_the_simulation_is_refused() {
     let answers: Answers = |_, _| {
         let code = alloy_primitives::I256::try_from(-52_006).unwrap();
         output(&code.abi_encode(), "0x0")
@@ -224,10 +224,10 @@ fn decision_is_sent_in_fisco_format_with_edition_key() {
 }
 
 #[test]
-fn an_answer_that_is_none_is_told_with_what_was_found() {
+fn session_fails_when_a_response_has_no_result() {
     let answers: Answers = |_, _| json!({"id": 1});
     let (response, _) = execute(answers, "getSealerList");
-    assert!(response.unwrap_err().to_string().contains("is no answer to it"));
+    assert!(response.unwrap_err().to_string().contains("is not a valid response"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ const TRANSACTION: Parameter = Parameter::new("transactionHash", Kind::Hash);
 const FULL: Parameter = Parameter::optional("boolean", Kind::Boolean);
 const END_POINT: Parameter = Parameter::optional("endPoint", Kind::EndPoint);
 const NO_TRANSACTION: &str = "no block has a transaction of this hash";
-const FULL_OR_HASHES: &str = "boolean: true shows whole transactions, false or nothing their hashes.";
+const FULL_OR_HASHES: &str = "boolean: true shows whole transactions; the default, false, shows their hashes.";
 
 /// About the group.
 const fn group_query(
@@ -53,13 +53,13 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "getNodeVersion",
         "getClientVersion",
         ResultFormat::Json,
-        "Which program the node is, and of which chain",
+        "The node's version and chain ID",
     ),
     group_query(
         "getNodeIDList",
         &[],
         ResultFormat::Json,
-        "The nodeIDs of the node and of those connected to it",
+        "The nodeIDs of the node and of its peers",
     ),
     group_query(
         "getPeers",
@@ -73,29 +73,19 @@ pub(super) const ROWS: &[CommandSpec] = &[
         ResultFormat::Json,
         "The connected nodes that take part in the group",
     ),
-    group_query(
-        "getSealerList",
-        &[],
-        ResultFormat::Json,
-        "The nodeIDs of those that seal",
-    ),
+    group_query("getSealerList", &[], ResultFormat::Json, "The nodeIDs of the sealers"),
     group_query(
         "getObserverList",
         &[],
         ResultFormat::Json,
-        "The nodeIDs of those that only follow",
+        "The nodeIDs of the observers",
     ),
-    group_query(
-        "getPbftView",
-        &[],
-        ResultFormat::Number,
-        "The view that the node's consensus is in",
-    ),
+    group_query("getPbftView", &[], ResultFormat::Number, "The node's current PBFT view"),
     group_query(
         "getConsensusStatus",
         &[],
         ResultFormat::Json,
-        "Where the node's consensus stands, and the last view heard of each sealer",
+        "The node's consensus state and each sealer's last known view",
     ),
     group_query(
         "getSyncStatus",
@@ -153,19 +143,19 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "getTransactionByBlockHashAndIndex",
         &[BLOCK_HASH, INDEX],
         ResultFormat::Json,
-        "A transaction, by its block's hash and its place in it",
+        "A transaction, by its block's hash and its index",
     ),
     group_query(
         "getTransactionByBlockNumberAndIndex",
         &[BLOCK_NUMBER, INDEX],
         ResultFormat::Json,
-        "A transaction, by its block's number and its place in it",
+        "A transaction, by its block's number and its index",
     ),
     group_query(
         "getTransactionReceipt",
         &[TRANSACTION],
         ResultFormat::OrNothing(NO_TRANSACTION),
-        "What a transaction did",
+        "The receipt of a transaction",
     ),
     group_query(
         "getPendingTransactions",

@@ -5,7 +5,7 @@ use super::spec::{Action, CommandSpec, Section};
 
 const END_POINT: Parameter = Parameter::new("endPoint", Kind::EndPoint);
 const ONE: &[Parameter] = &[END_POINT, Parameter::optional("groupId", Kind::Group)];
-const CURRENT: &str = "Without groupId: the group of the prompt.";
+const CURRENT: &str = "groupId defaults to the current group.";
 
 const fn change(name: &'static str, summary: &'static str) -> CommandSpec {
     CommandSpec::new(Section::Groups, name, ONE, Action::Group(name), summary).details(CURRENT)
@@ -22,18 +22,15 @@ pub(super) const ROWS: &[CommandSpec] = &[
             Parameter::several("sealer", Kind::NodeId),
         ],
         Action::Group("generateGroup"),
-        "Makes the files of a group on a node; startGroup starts it",
+        "Creates the files of a group on a node; startGroup starts it",
     )
-    .details("Nodes that are asked for the same timestamp and sealers make the same group. It has no committee."),
-    change("startGroup", "Starts a group that was made or stopped"),
-    change(
-        "stopGroup",
-        "Stops a group on a node, which stays so after a restart too",
-    ),
+    .details("The same timestamp and sealers create the same group on every node. It has no committee."),
+    change("startGroup", "Starts a new or stopped group"),
+    change("stopGroup", "Stops a group on a node; it stays stopped after a restart"),
     change(
         "removeGroup",
-        "Notes that a stopped group is gone; its files and data are kept",
+        "Marks a stopped group as removed; its files and data are kept",
     ),
-    change("recoverGroup", "Takes removeGroup back; the group is stopped"),
+    change("recoverGroup", "Undoes removeGroup; the group stays stopped"),
     change("queryGroupStatus", "Whether a group runs on a node"),
 ];

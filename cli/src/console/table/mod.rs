@@ -1,4 +1,4 @@
-//! The commands as data: what each is called, takes and does. Names and parameters are FISCO's (FISCO BCOS 2.x console).
+//! The commands as data: name, parameters and action. Names and parameters are FISCO's (FISCO BCOS 2.x console).
 
 mod accounts;
 mod chain;

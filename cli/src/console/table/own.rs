@@ -23,7 +23,7 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "switch",
         &[Parameter::new("groupId", Kind::Group)],
         Action::Switch,
-        "Goes to another group",
+        "Switches to another group",
     )
     .with_aliases(&["s"]),
     CommandSpec::new(

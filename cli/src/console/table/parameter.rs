@@ -52,7 +52,7 @@ pub(crate) enum Kind {
     Contract,
     /// The hash of a block or a transaction.
     Hash,
-    /// The number of a block, or a place in one.
+    /// A block number, or a transaction's index in a block.
     Number,
     Group,
     /// Yes or no.
@@ -109,7 +109,7 @@ impl Kind {
         }
     }
 
-    /// Reads a word. `before` is what was read before it, `names` what Nodes and Agencies are called here.
+    /// Parses a word. `before` holds the preceding arguments, and `names` resolves Nodes and Agencies.
     pub(crate) fn read(self, word: &str, before: &[Argument], names: &Names<'_>) -> Result<Argument, ParameterError> {
         let invalid = |code| ParameterError {
             code,
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_accepted_is_read() {
+    fn valid_parameters_are_parsed() {
         let long = "0x".to_owned() + &"ab".repeat(32);
         for (kind, word, wanted) in [
             (Kind::NodeId, "node-0", Argument::Node(NodeId::new([7; 64]))),
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_is_held_to_what_its_key_takes() {
+    fn setting_is_validated_against_its_key() {
         let key = |key: &str| [Argument::Text(key.to_owned())];
         assert!(read(Kind::Setting, "2000", &key("tx_count_limit")).is_ok());
         let invalid = read(Kind::Setting, "2000", &key("consensus_timeout")).unwrap_err();

@@ -67,8 +67,8 @@ impl Section {
             Self::Configuration => "System configuration",
             Self::Governance => "Committee",
             Self::Permissions => "Permissions",
-            Self::LifeCycle => "Contracts and accounts, frozen or not",
-            Self::Accounts => "Accounts that sign here",
+            Self::LifeCycle => "Freezing of contracts and accounts",
+            Self::Accounts => "Signing accounts",
             Self::Console => "Console",
         }
     }
@@ -79,7 +79,7 @@ impl Section {
 pub(in crate::console) enum Action {
     /// A node is asked over RPC.
     Query(RpcQuery),
-    /// A node is asked to change or tell the state of one of its groups.
+    /// An administrative method that changes or queries one group of a node.
     Group(&'static str),
     /// An account's transaction calls a contract of the ledger.
     Send(Function),
@@ -93,7 +93,7 @@ pub(in crate::console) enum Action {
     CurrentAccount,
     /// All accounts that can sign.
     Accounts,
-    /// Goes to another group.
+    /// Switches to another group.
     Switch,
     /// Explains.
     Help,
@@ -123,7 +123,7 @@ pub(in crate::console) enum ResultFormat {
     Number,
     /// The totals of a ledger, as decimal numbers.
     Totals,
-    /// As JSON; null, or no code, is said in these words.
+    /// As JSON; this text replaces null and empty code.
     OrNothing(&'static str),
 }
 

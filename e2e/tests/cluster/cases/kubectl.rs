@@ -251,7 +251,7 @@ async fn a_blocked_restart_is_explained(case: &Case, plugin: &Plugin) -> anyhow:
             "what   a restart for its image or resources waits",
             "rule   only in an announced pause",
             "do     set spec.local.pauseUntil on the Group",
-            "next   by itself",
+            "next   automatically",
         ] {
             ensure!(why.out.contains(words), "no {words:?} in\n{}", why.out);
         }
