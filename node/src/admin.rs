@@ -1,4 +1,4 @@
-//! The port of machines that look after the node: `/livez`, `/readyz`, `/metrics`. Bound to loopback unless configured.
+//! The port for probes and monitoring: `/livez`, `/readyz`, `/metrics`. Bound to loopback unless configured.
 //!
 //! When there are too many connections, the address with the most loses its oldest, so that a flood displaces no probe.
 
@@ -24,11 +24,11 @@ use tokio_util::sync::CancellationToken;
 
 use crate::sampler::Sampler;
 
-/// Open connections: a kubelet, some Prometheus and people.
+/// Enough for a kubelet, several Prometheus servers and manual requests.
 const CONNECTIONS_MAX: usize = 64;
 /// How long a connection may wait for its next request: longer than the usual pause between two scrapes.
 const IDLE: Duration = Duration::from_secs(90);
-/// The pause when the system has no connection to give.
+/// The pause after a failed `accept`.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// The data sources of the admin port.
@@ -38,9 +38,11 @@ pub struct Admin {
     sampler: Arc<Sampler>,
 }
 
-/// The port cannot be had.
+/// The port cannot be bound.
 #[derive(Debug, thiserror::Error)]
-#[error("config.ini [metrics]: cannot listen at {address}: {source}; stop what has this port or choose another")]
+#[error(
+    "config.ini [metrics]: cannot listen at {address}: {source}; stop the process that uses this port or choose another"
+)]
 pub struct AdminError {
     /// The configured address.
     pub address: SocketAddr,
@@ -54,7 +56,6 @@ struct ReadyQuery {
 }
 
 impl Admin {
-    /// Everything counted, and what is measured when somebody asks.
     pub fn new(registry: Registry, sampler: Sampler) -> Self {
         Self {
             registry: Arc::new(registry),
@@ -117,9 +118,9 @@ async fn accept(listener: TcpListener, router: Router, stop: CancellationToken) 
     }
 }
 
-/// `/readyz`: every group in sync and connected; `/readyz?group=N`: that one; `/readyz?group=any`: at least one, so that a group which
-/// stands still because of others takes no client away from its neighbours. `/readyz?among=1,2` is for a supervisor: it looks at these groups only,
-/// and not at membership.
+/// `/readyz` requires every group to be in sync and connected, and `?group=N` only that group. `?group=any` requires at least one, so that
+/// a stalled group does not take clients away from the node's other groups. `?among=1,2` is for a supervisor: it checks only these groups
+/// and ignores membership.
 async fn ready(State(admin): State<Admin>, Query(query): Query<ReadyQuery>) -> Response {
     let groups = &admin.sampler.groups;
     let verdict = match query.group.as_deref() {

@@ -63,7 +63,7 @@ pub struct Node {
 impl Node {
     /// Reads every file, opens every ledger, binds every port, and starts.
     pub async fn build(files: NodeFiles, config: NodeConfig) -> anyhow::Result<Self> {
-        // Before anything is read: what changes from here on is seen as a change.
+        // Created before the files are read, so that no later change is missed.
         let watcher = Watcher::new(&files, &config);
         let Edition {
             suite,
@@ -79,7 +79,8 @@ impl Node {
 
         let connections = descriptors::reserve_for_clients(config.rpc.max_connections as usize);
         let stop = CancellationToken::new();
-        // First of all: with a certificate that is not the key's, or while another process is this node, no ledger is touched.
+        // The network starts first, so that no ledger is opened if the certificate does not match the key or another process runs this
+        // node.
         let network = start_network(&config, tls, settings, &mut registry).await?;
         let groups = Arc::new(Groups::default());
         let starter = Starter {
@@ -147,12 +148,11 @@ impl Node {
         })
     }
 
-    /// Where the node serves JSON-RPC.
     pub fn rpc_address(&self) -> SocketAddr {
         self.rpc.local_addr
     }
 
-    /// Where the node serves `/metrics`, `/livez` and `/readyz`.
+    /// The address of `/metrics`, `/livez` and `/readyz`.
     pub const fn admin_address(&self) -> SocketAddr {
         self.admin
     }
@@ -161,7 +161,7 @@ impl Node {
         &self.groups
     }
 
-    /// Stops: no new requests, groups end after the block under way, peers are told goodbye.
+    /// Stops accepting requests, stops each group after its current block, and closes the peer connections.
     pub async fn stop(self) {
         self.stop.cancel();
         let ended = tokio::time::timeout(GRACE, self.rpc.stopped()).await;
@@ -170,7 +170,7 @@ impl Node {
         }
         let groups = Arc::clone(&self.groups);
         if tokio::task::spawn_blocking(move || groups.stop()).await.is_err() {
-            error!("a group did not stop in order");
+            error!("a group did not stop cleanly");
         }
         self.network.shutdown().await;
         info!("node stopped");
@@ -183,7 +183,7 @@ struct Edition {
     suite: Arc<dyn Suite>,
     /// TLS between peers.
     tls: TlsEdition,
-    /// The end of FISCO's version, by which its SDKs tell the edition.
+    /// The suffix of FISCO's version string, from which its SDKs detect the edition.
     version_suffix: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! The threads that serve JSON-RPC. Peers, timers and probes run on others, so that no request can make a node silent to its group.
+//! The threads that serve JSON-RPC. Peers, timers and probes use another runtime, so that requests cannot starve them.
 
 use std::io;
 
@@ -24,7 +24,7 @@ impl ClientThreads {
         })
     }
 
-    /// The future, with its sockets and the tasks that it spawns on these threads.
+    /// Wraps the future so that its sockets and spawned tasks use these threads.
     pub(crate) fn enter<F: Future>(&self, future: F) -> TokioContext<F> {
         TokioContext::new(future, self.handle.clone())
     }
@@ -55,7 +55,7 @@ mod tests {
             ))
         };
         threads.enter(spawn).await;
-        // On the caller's only thread the task would begin here, and wait in vain.
+        // On the caller's only thread the task would start here and time out.
         tokio::task::yield_now().await;
         release.send(()).unwrap();
         assert_eq!(blocked.unwrap().await.unwrap(), Ok(()));

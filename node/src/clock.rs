@@ -1,4 +1,4 @@
-//! The one room that reads the machine's clocks; everything else is told the time.
+//! The node's access to the system clocks. Pure code receives the time as an argument.
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 

@@ -1,13 +1,12 @@
-//! The processor time of one thread: what a stage costs, however busy the machine is with other things.
+//! Per-thread CPU time, which measures a stage independently of the machine's load.
 
 use rustix::time::{ClockId, clock_gettime};
 
-/// Measures the processor time of the thread that started it, which must be the one that asks.
+/// Must be read on the thread that started it.
 #[derive(Debug)]
 pub(crate) struct CpuTimer(f64);
 
 impl CpuTimer {
-    /// Starts.
     pub(crate) fn start() -> Self {
         Self(thread_seconds())
     }

@@ -2,7 +2,7 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Clients get one of so many parts. The others are for ledgers (256 files each), peers, handshakes and the metrics port.
+/// Clients get 1/`PARTS` of the limit. The rest is for ledgers (256 files each), peers, handshakes and the metrics port.
 const PARTS: u64 = 4;
 
 /// Raises the process's limit as far as it may, and returns how many of the `wanted` client connections fit into it.

@@ -17,10 +17,8 @@ use althing_types::{B256, Genesis, GroupId, NodeId};
 
 use crate::group::RecoveryFile;
 
-/// Why a node's files cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {
-    /// A file cannot be read.
     #[error("{file}: cannot be read: {source}; {advice}")]
     Read {
         file: PathBuf,
@@ -37,7 +35,7 @@ pub enum FilesError {
     /// `nodes.json`.
     #[error(transparent)]
     Nodes(#[from] NodesJsonError),
-    /// A value that another room refuses.
+    /// A value that another component rejects.
     #[error("{file}: {what}")]
     Value {
         file: PathBuf,
@@ -46,7 +44,7 @@ pub enum FilesError {
     },
 }
 
-/// The folder of a node and what `config.ini` in it says.
+/// Locates and reads the files of a node's folder.
 #[derive(Clone, Debug)]
 pub struct NodeFiles {
     config_file: PathBuf,
@@ -59,7 +57,7 @@ impl NodeFiles {
     pub fn new(config_file: &Path) -> Self {
         let base = match config_file.parent() {
             Some(parent) if !parent.as_os_str().is_empty() => parent.to_path_buf(),
-            // An empty path joined with another is the other: names in errors stay as short as they were given.
+            // Joining to an empty path adds no prefix, so errors show paths as they were given.
             _ => PathBuf::new(),
         };
         Self {
@@ -69,7 +67,7 @@ impl NodeFiles {
         }
     }
 
-    /// The same with ports that go before those of `config.ini`.
+    /// Overrides the ports of `config.ini`.
     pub fn with_ports(self, ports: Option<Ports>) -> Self {
         Self { ports, ..self }
     }
@@ -96,7 +94,7 @@ impl NodeFiles {
         self.base.join(&config.security.data_path).join(file)
     }
 
-    /// The files whose change is a reload: certificates, lists, peers.
+    /// The files that trigger a reload when they change: certificates, lists, peers.
     pub fn watched(&self, config: &NodeConfig) -> Vec<PathBuf> {
         let security = &config.security;
         let mut watched = vec![
@@ -118,7 +116,7 @@ impl NodeFiles {
         pem_text(self.base.join(file))
     }
 
-    /// The node's certificate between peers.
+    /// The node's certificate for peer connections.
     pub(crate) fn own_certificate(&self, config: &NodeConfig) -> Result<PemText, FilesError> {
         pem_text(self.security(config, &config.security.certificate))
     }
@@ -157,7 +155,7 @@ impl NodeFiles {
         })
     }
 
-    /// `node.nodeid`, or what the edition calls it, where it is.
+    /// Reads `node.nodeid` or the edition's equivalent, if it exists.
     fn node_id(&self, config: &NodeConfig) -> Result<Option<NodeId>, FilesError> {
         let file = self.security(config, IdentityFiles::of(config.chain.cryptography).node_id);
         if !file.exists() {
@@ -187,7 +185,7 @@ impl NodeFiles {
         })
     }
 
-    /// The peers of `config.ini` and of `nodes.json` where that is there.
+    /// The peers of `config.ini` and of the optional `nodes.json`.
     fn peers(&self, config: &NodeConfig) -> Result<Vec<PeerAddress>, FilesError> {
         let mut addresses: Vec<String> = config.p2p.nodes.iter().map(ToString::to_string).collect();
         let file = self.nodes_json(config);
@@ -223,7 +221,7 @@ impl NodeFiles {
         self.base.join(&config.groups.config_path)
     }
 
-    /// The groups that a `group.N.genesis` is there of.
+    /// The groups that have a `group.N.genesis`.
     pub fn group_ids(&self, config: &NodeConfig) -> Result<BTreeSet<GroupId>, FilesError> {
         let folder = self.group_folder(config);
         let failed = |source| FilesError::Read {
@@ -245,7 +243,7 @@ impl NodeFiles {
         (file("genesis"), file("ini"))
     }
 
-    /// `group.N.recovery`, where there is one.
+    /// The path of the optional `group.N.recovery`.
     pub fn recovery_path(&self, config: &NodeConfig, group: GroupId) -> PathBuf {
         self.group_folder(config).join(format!("group.{group}.recovery"))
     }
@@ -329,7 +327,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_group_file_is_told_by_its_name() {
+    fn group_id_is_parsed_from_the_genesis_file_name() {
         assert_eq!(group_of("group.7.genesis").map(GroupId::get), Some(7));
         for other in [
             "group.7.ini",

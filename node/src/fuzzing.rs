@@ -9,7 +9,7 @@ use althing_types::{RecoveredTransaction, Transaction};
 use crate::gossip;
 use crate::sync::SyncMessage;
 
-/// Where a peer is, what it asks for, and its blocks.
+/// Statuses, block requests and blocks.
 pub fn sync_message(data: &[u8]) {
     let _ = SyncMessage::decode(data);
 }

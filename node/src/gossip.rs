@@ -1,5 +1,5 @@
-//! Transactions on their way between the nodes of a group: new ones at once, batched by what waits; old ones again, in
-//! case a peer missed them.
+//! Transaction gossip within a group. New transactions are sent at once, batched under load. Old ones are resent in case a peer missed
+//! them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,27 +25,26 @@ const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
 const FRAME_TRANSACTIONS_MAX: usize = 256;
 /// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
 const WRAPPING_BYTES: usize = 24;
-/// How often what still waits is looked at.
-const AGAIN_EVERY: Duration = Duration::from_secs(2);
-/// How often the thread looks whether the group stops.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// How old a waiting transaction is when it is sent again, milliseconds.
-const AGAIN_AFTER_MS: u64 = 4_000;
-/// The same for one that came from a peer, which may have died before it reached everybody.
+/// The interval between scans for transactions to resend.
+const RESEND_INTERVAL: Duration = Duration::from_secs(2);
+/// The interval between checks of the stop flag.
+const STOP_POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// The age at which a pending transaction is resent.
+const RESEND_AFTER_MS: u64 = 4_000;
+/// The age at which a peer's transaction is relayed: that peer may have crashed before reaching all members.
 const RELAY_AFTER_MS: u64 = 12_000;
-/// Bytes of transactions sent again at once.
-const AGAIN_BYTES: usize = 1 << 20;
-/// Bytes of transactions that a new peer is told of.
+/// The limit for one resend.
+const RESEND_BYTES: usize = 1 << 20;
+/// The limit for the copy of the pool that a new peer receives.
 pub(crate) const WELCOME_BYTES: usize = 4 << 20;
 
-/// Transactions of one client, as its node tells peers of them.
+/// One client's transactions in a gossip frame.
 #[derive(RlpEncodable, RlpDecodable)]
 pub(crate) struct ClientBatch {
     client: u64,
     transactions: Vec<Bytes>,
 }
 
-/// The bytes of a frame of transactions.
 pub(crate) fn encode(transactions: &[(Origin, RecoveredTransaction)]) -> Bytes {
     let clients = transactions.chunk_by(|(one, _), (other, _)| one == other);
     let of_client = |all: &[(Origin, RecoveredTransaction)]| ClientBatch {
@@ -58,7 +57,7 @@ pub(crate) fn encode(transactions: &[(Origin, RecoveredTransaction)]) -> Bytes {
     alloy_rlp::encode(clients.map(of_client).collect::<Vec<_>>()).into()
 }
 
-/// Reads a frame of transactions: bounded, nothing after it. The transactions themselves are the pool's to judge.
+/// Decodes a frame, rejecting oversized input and trailing bytes. The pool validates the transactions.
 pub(crate) fn decode(payload: &[u8]) -> Result<Vec<ClientBatch>, DecodeError> {
     bounded("a frame of transactions", payload, FRAME_BYTES_MAX)?;
     let read = check_count(payload).and_then(|()| alloy_rlp::decode_exact(payload));
@@ -94,11 +93,11 @@ pub(crate) struct GossipReceiver {
 }
 
 impl GossipReceiver {
-    /// Works until the group stops. `woken` tells that something came into the inbox.
+    /// Runs until the group stops. `woken` signals new messages in the inbox.
     pub(crate) fn run(&self, inbox: &Inbox, woken: &Receiver<()>) {
         while !self.stopping.load(Ordering::Relaxed) {
             if !inbox.serve(|inbound| self.take(&inbound)) {
-                let _ = woken.recv_timeout(LOOK_EVERY);
+                let _ = woken.recv_timeout(STOP_POLL_INTERVAL);
             }
         }
     }
@@ -112,7 +111,7 @@ impl GossipReceiver {
         }
     }
 
-    /// Fails for bytes that no node takes into its own pool.
+    /// Fails only for input that no honest node admits to its pool.
     fn submit(&self, peer: NodeId, payload: &[u8]) -> Result<(), PoolError> {
         for ClientBatch {
             client,
@@ -136,30 +135,30 @@ impl GossipReceiver {
     }
 }
 
-/// Sends what clients hand in, until the group stops.
+/// Broadcasts clients' transactions until the group stops.
 pub(crate) fn run(
     entered: &Receiver<Vec<(Origin, RecoveredTransaction)>>,
     pool: &Arc<TxPool>,
     outlet: &Outlet,
     stopping: &AtomicBool,
 ) {
-    let mut again = Instant::now() + AGAIN_EVERY;
+    let mut resend_at = Instant::now() + RESEND_INTERVAL;
     while !stopping.load(Ordering::Relaxed) {
-        match entered.recv_deadline(again.min(Instant::now() + LOOK_EVERY)) {
+        match entered.recv_deadline(resend_at.min(Instant::now() + STOP_POLL_INTERVAL)) {
             Ok(first) => send(outlet, first, entered),
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
         }
-        if Instant::now() >= again {
-            again = Instant::now() + AGAIN_EVERY;
-            for chunk in frames(pool.stale(AGAIN_AFTER_MS, RELAY_AFTER_MS, AGAIN_BYTES)) {
+        if Instant::now() >= resend_at {
+            resend_at = Instant::now() + RESEND_INTERVAL;
+            for chunk in frames(pool.stale(RESEND_AFTER_MS, RELAY_AFTER_MS, RESEND_BYTES)) {
                 outlet.transactions_to_all(encode(&chunk));
             }
         }
     }
 }
 
-/// One transaction of an idle node leaves alone and at once; under load what has gathered meanwhile leaves together.
+/// Sends `first` at once, together with any transactions that have queued up behind it.
 fn send(
     outlet: &Outlet,
     first: Vec<(Origin, RecoveredTransaction)>,

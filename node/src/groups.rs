@@ -15,12 +15,11 @@ use crate::group::Group;
 use crate::halt_reason::HaltReason;
 use crate::lifecycle::RequestedState;
 
-/// The groups of the node. A group that could not be opened is kept with its reason; the others run. Groups come while the node
-/// runs, and go when a person stops them.
+/// A group that fails to open is kept with its reason while the others run. Groups can be added and stopped at run time.
 #[derive(Debug, Default)]
 pub struct Groups {
     state: RwLock<State>,
-    /// Told when a group came or went.
+    /// Notified when a group is added or removed.
     changed: Notify,
 }
 
@@ -33,7 +32,7 @@ struct State {
 }
 
 impl Groups {
-    /// Adds a group that was started. False once the node stops: then it is the caller's to stop.
+    /// Adds a started group. Returns false if the node is stopping; the caller must then stop the group.
     pub fn add(&self, group: &Arc<Group>) -> bool {
         let mut state = self.state.write();
         if state.stopped {
@@ -45,26 +44,26 @@ impl Groups {
         true
     }
 
-    /// The network knows of the groups that came or went: they are told which peers serve them. Not before, because the network
-    /// names no peers of a group that it does not serve itself, and a peer that announced it first announces it only once.
+    /// Refreshes each group's peers. Call it after the network has the new list of groups: the network reports no peers for a group that it
+    /// does not serve, and a peer announces a group only once.
     pub fn served_by_network(&self) {
         self.changed.notify_one();
     }
 
-    /// Takes a group from those that run or failed: a person decided that it does not run. It still has to be stopped.
-    pub(crate) fn deactivate(&self, id: GroupId, decided: RequestedState) {
+    /// Marks a group as stopped or removed by an administrator. The caller must still stop it.
+    pub(crate) fn deactivate(&self, id: GroupId, requested: RequestedState) {
         let mut state = self.state.write();
         state.running.remove(&id);
         state.failed.remove(&id);
-        state.inactive.insert(id, decided);
+        state.inactive.insert(id, requested);
     }
 
-    /// Every group that a person decided not to run.
+    /// The groups that an administrator has stopped or removed.
     pub(crate) fn inactive(&self) -> BTreeMap<GroupId, RequestedState> {
         self.state.read().inactive.clone()
     }
 
-    /// Notes why a group does not run; whether that is news. One that ran still has to be stopped.
+    /// Records a group's failure and returns whether the reason is new. The caller must still stop a running group.
     pub fn fail(&self, id: GroupId, failure: HaltReason) -> bool {
         let mut state = self.state.write();
         state.running.remove(&id);
@@ -83,7 +82,7 @@ impl Groups {
         locked.map(|(id, _)| *id).collect()
     }
 
-    /// Forgets why a group does not run; whether there was a reason.
+    /// Clears a group's failure and returns whether there was one.
     pub(crate) fn forget(&self, id: GroupId) -> bool {
         self.state.write().failed.remove(&id).is_some()
     }
@@ -128,7 +127,7 @@ impl Groups {
         }
     }
 
-    /// Whether the groups that `counts` are ready; the first that is not says why. One that the node has left, or is yet to join, is no obstacle.
+    /// Checks the groups that `counts` selects and returns the first error. Membership is not required.
     pub fn readiness_among(&self, counts: impl Fn(GroupId) -> bool) -> Result<(), String> {
         if let Some((_, why)) = self.failures().into_iter().find(|(id, _)| counts(*id)) {
             return Err(why.message);
@@ -140,7 +139,7 @@ impl Groups {
             .try_for_each(|group| group.readiness())
     }
 
-    /// Whether the node serves anybody: one of its groups does, even if it abstains there, or it has none. Otherwise the first that is not says why.
+    /// Succeeds if any group serves clients, even while abstaining, or if there are no groups. Otherwise returns the first group's error.
     pub fn serves(&self) -> Result<(), String> {
         match self.running().iter().any(|group| group.serves().is_ok()) {
             true => Ok(()),
@@ -157,18 +156,18 @@ impl Groups {
             (Some(group), _) => group.readiness(),
             (None, Some(why)) => Err(why),
             (None, None) => Err(match self.inactive().get(&id) {
-                Some(decided) => describe_inactive(id, *decided),
+                Some(requested) => describe_inactive(id, *requested),
                 None => format!("this node is not in group {id}"),
             }),
         }
     }
 
-    /// Tells the groups which of their peers come and go, until `stop`.
+    /// Forwards peer connections and disconnections to the groups, until `stop`.
     pub fn follow_peers(self: &Arc<Self>, network: NetworkHandle, stop: CancellationToken) {
         let groups = Arc::clone(self);
         let mut events = network.events();
         tokio::spawn(async move {
-            let mut members = Members::default();
+            let mut members = ReportedPeers::default();
             members.refresh(&groups, &network);
             loop {
                 let event = tokio::select! {
@@ -202,19 +201,19 @@ impl Groups {
     }
 }
 
-/// Why a group does not run that a person decided not to.
-pub(crate) fn describe_inactive(id: GroupId, decided: RequestedState) -> String {
-    match decided {
+/// The status text of a group that an administrator has stopped or removed.
+pub(crate) fn describe_inactive(id: GroupId, requested: RequestedState) -> String {
+    match requested {
         RequestedState::Deleted => format!("group {id} was removed; recoverGroup and startGroup bring it back"),
         RequestedState::Stopped | RequestedState::Running => format!("group {id} is stopped; startGroup starts it"),
     }
 }
 
-/// Which peers each group has been told of. A group that was stopped and started again has been told of none.
+/// The peers that have been reported to each group. A restarted group begins with none.
 #[derive(Default)]
-struct Members(BTreeMap<GroupId, (Weak<Group>, Vec<althing_types::NodeId>)>);
+struct ReportedPeers(BTreeMap<GroupId, (Weak<Group>, Vec<althing_types::NodeId>)>);
 
-impl Members {
+impl ReportedPeers {
     fn notified(&mut self, group: &Arc<Group>) -> &mut Vec<althing_types::NodeId> {
         let (known, notified) = self.0.entry(group.id()).or_default();
         if !std::ptr::eq(known.as_ptr(), Arc::as_ptr(group)) {
@@ -224,7 +223,7 @@ impl Members {
         notified
     }
 
-    /// Tells each group the difference to what the network says now: a peer counts when it serves the same block 0.
+    /// Reports the changes in each group's peers. A peer counts if it serves the same block 0.
     fn refresh(&mut self, groups: &Groups, network: &NetworkHandle) {
         for group in groups.running() {
             let now = network.peers_of(group.id());
@@ -232,14 +231,14 @@ impl Members {
             for lost in before.iter().filter(|peer| !now.contains(peer)) {
                 group.peer(*lost, false);
             }
-            for come in now.iter().filter(|peer| !before.contains(peer)) {
-                group.peer(*come, true);
+            for added in now.iter().filter(|peer| !before.contains(peer)) {
+                group.peer(*added, true);
             }
             *before = now;
         }
     }
 
-    /// A peer whose connection was replaced is told as lost and come, so that it hears again where this node is.
+    /// A replaced connection is reported as down and then up, so that the peer is sent this node's status again.
     fn down(&mut self, groups: &Groups, peer: &althing_types::NodeId) {
         for group in groups.running() {
             let notified = self.notified(&group);

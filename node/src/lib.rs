@@ -6,8 +6,8 @@
 //!                               └────▶ rpc, admin port ───reads, submits──▶ ledger (RocksDB)
 //! ```
 //!
-//! Invariants: a group's trouble stays in the group; nothing is acknowledged before it is durable; the consensus is told the
-//! time, never asks for it.
+//! Invariants: a group's failure affects no other group; nothing is acknowledged before it is durable; the consensus receives the time
+//! as input and never reads a clock.
 
 pub mod admin;
 pub mod app;

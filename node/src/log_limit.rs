@@ -9,7 +9,7 @@ use tracing::{Event, Level, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// Lines of one statement in one period: enough for every peer to come and go.
+/// Lines per log statement and period: enough for every peer to connect and disconnect.
 const LINES_MAX: usize = 120;
 const PERIOD: Duration = Duration::from_secs(60);
 

@@ -92,7 +92,6 @@ fn disk_histogram() -> Histogram {
 pub struct NodeMetrics(Arc<Families>);
 
 impl NodeMetrics {
-    /// Registers everything.
     pub fn register(registry: &mut Registry) -> Self {
         let families = Families::new();
         let registry = registry.sub_registry_with_prefix("althing");
@@ -101,7 +100,7 @@ impl NodeMetrics {
         Self(Arc::new(families))
     }
 
-    /// When a certificate ends, seconds since 1970.
+    /// Sets a certificate's expiry time.
     pub fn certificate_end(&self, r#use: &'static str, unix_seconds: u64) {
         let end = self.0.certificate_end.get_or_create(&UseLabel { r#use });
         end.set(signed(unix_seconds));
@@ -113,7 +112,6 @@ impl NodeMetrics {
         self.0.data_size.set(signed(size));
     }
 
-    /// The metrics of one group.
     pub fn group(&self, group: GroupId) -> Metrics {
         Metrics {
             group: group.get(),
@@ -170,12 +168,12 @@ impl Families {
         );
         r.register(
             "genesis_differs",
-            "1 when group.N.genesis is not what block 0 holds",
+            "1 when group.N.genesis differs from block 0",
             self.genesis_differs.clone(),
         );
         r.register(
             "recovery_refused",
-            "1 when the group does not follow what group.N.recovery says",
+            "1 when group.N.recovery is refused",
             self.recovery_refused.clone(),
         );
         r.register(
@@ -185,7 +183,7 @@ impl Families {
         );
         r.register(
             "block_height_highest",
-            "Highest block announced by a peer, or the own",
+            "Highest block announced by peers or held by this node",
             self.highest.clone(),
         );
         r.register("syncing", "1 while blocks are fetched from peers", self.syncing.clone());
@@ -233,15 +231,19 @@ impl Families {
         );
         r.register(
             "txpool_refused",
-            "Transactions the pool did not take, by reason",
+            "Transactions refused by the pool, by reason",
             self.pool_refused.clone(),
         );
         r.register(
             "messages_refused",
-            "Messages of peers that were not taken, by reason",
+            "Refused messages from peers, by reason",
             self.messages_refused.clone(),
         );
-        r.register("evidence", "Proofs that a sealer lied", self.evidence.clone());
+        r.register(
+            "evidence",
+            "Proofs that a sealer signed conflicting messages",
+            self.evidence.clone(),
+        );
         r.register_with_unit(
             "stage_cpu",
             "Processor time spent by stage of a block",
@@ -287,7 +289,7 @@ impl Families {
         );
         r.register(
             "in_sync",
-            "1 when this node holds the newest block it knows of and, as a sealer, votes",
+            "1 when this node holds the newest announced block and, as a sealer, votes",
             self.in_sync.clone(),
         );
         r.register(
@@ -318,7 +320,7 @@ impl Families {
         );
         r.register_with_unit(
             "data_free",
-            "Room left in the file system of the data folder",
+            "Free space in the file system of the data folder",
             Unit::Bytes,
             self.data_free.clone(),
         );
@@ -355,7 +357,7 @@ impl Metrics {
         self.families.halted.get_or_create(&self.label()).set(i64::from(halted));
     }
 
-    /// Whether the genesis file is not what block 0 holds.
+    /// Whether the genesis file differs from block 0.
     pub fn genesis_differs(&self, differs: bool) {
         self.families
             .genesis_differs
@@ -363,7 +365,7 @@ impl Metrics {
             .set(i64::from(differs));
     }
 
-    /// Whether the group does not follow what `group.N.recovery` says.
+    /// Whether `group.N.recovery` is refused.
     pub fn recovery_refused(&self, refused: bool) {
         self.families
             .recovery_refused
@@ -391,7 +393,7 @@ impl Metrics {
         self.families.views.get_or_create(&self.label()).inc_by(view);
     }
 
-    /// How the group fares.
+    /// Sets the gauges that follow from the group's status.
     pub fn status(&self, status: &GroupStatus, fault_model: FaultModel, block_unix_ms: u64) {
         let (f, label) = (&self.families, self.label());
         let set = |family: &ByGroup<Gauge>, value: u64| {
@@ -408,7 +410,7 @@ impl Metrics {
         set(&f.ready, u64::from(status.not_ready.is_none()));
     }
 
-    /// The group was stopped or removed: nothing that was last measured of it holds any more.
+    /// Resets the gauges of a stopped or removed group.
     pub fn inactive(&self) {
         let (f, label) = (&self.families, self.label());
         for family in [
@@ -424,7 +426,6 @@ impl Metrics {
         }
     }
 
-    /// How much the pool holds.
     pub fn pool(&self, size: PoolSize) {
         self.families
             .pool_executable
@@ -436,7 +437,7 @@ impl Metrics {
             .set(size.queued as i64);
     }
 
-    /// The pool dropped so many transactions that had waited too long.
+    /// Counts transactions that expired in the pool.
     pub fn pool_expired(&self, count: usize) {
         self.families
             .pool_expired
@@ -444,22 +445,21 @@ impl Metrics {
             .inc_by(count as u64);
     }
 
-    /// The pool did not take a transaction.
+    /// Counts a refused transaction.
     pub fn pool_refused(&self, reason: &'static str) {
         self.families.pool_refused.get_or_create(&self.reason(reason)).inc();
     }
 
-    /// A message was not taken.
+    /// Counts a refused peer message.
     pub fn message_refused(&self, reason: &'static str) {
         self.families.messages_refused.get_or_create(&self.reason(reason)).inc();
     }
 
-    /// A sealer lied provably.
+    /// Counts a proof of equivocation.
     pub fn evidence(&self) {
         self.families.evidence.get_or_create(&self.label()).inc();
     }
 
-    /// Where sync stands.
     pub fn sync(&self, syncing: bool, highest: u64) {
         self.families
             .syncing
@@ -488,7 +488,7 @@ impl Metrics {
         gauge.set(i64::from(is_member));
     }
 
-    /// How many blocks the node lacks of those announced.
+    /// The distance to the highest announced block.
     pub fn behind(&self, blocks: u64) {
         self.families.behind.get_or_create(&self.label()).set(signed(blocks));
     }

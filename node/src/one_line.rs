@@ -1,6 +1,6 @@
 //! Errors as one line of text.
 
-/// An error and its causes in one line. A cause that its effect repeats already is left out, and so are line breaks.
+/// Joins an error and its causes, leaving out line breaks and causes that the text already contains.
 pub(crate) fn one_line(error: &anyhow::Error) -> String {
     let mut line = String::new();
     for cause in error.chain() {

@@ -27,7 +27,7 @@ struct Arguments {
     ports: Option<Ports>,
 }
 
-/// Runs a node until SIGTERM; what keeps it from starting is told in one line, on the standard error and in the log.
+/// Runs a node until SIGTERM. A start-up error is written as one line to standard error and to the log.
 pub fn main() -> ExitCode {
     match start(&Arguments::parse()) {
         Ok(()) => ExitCode::SUCCESS,
@@ -52,7 +52,7 @@ fn start(arguments: &Arguments) -> anyhow::Result<()> {
         .enable_all()
         .build()?;
     let ended = runtime.block_on(app::run(files, config));
-    // Threads that wait for frames would be waited for otherwise.
+    // Dropping the runtime would block on threads that wait for frames.
     runtime.shutdown_background();
     ended.map_err(|error| match arguments.ports {
         // The errors of the three listeners name config.ini. Every pod has the variable, so other errors must not mention it.

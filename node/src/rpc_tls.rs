@@ -1,6 +1,5 @@
-//! TLS of the RPC listener: its own certificate, TLS 1.2 where clients need it, client certificates where asked for
-//! (spec/ledger.md 6: apart from the TLS between peers, and of the standard kind in both editions). All of it reloads; a client is held to
-//! the same blacklist as a peer.
+//! TLS of the RPC listener, with its own certificate, support for TLS 1.2 and optional client certificates. It is separate from peer TLS
+//! and uses standard algorithms in both editions (spec/ledger.md 6). All of it reloads, and the peer blacklist also applies to clients.
 
 use std::sync::Arc;
 
@@ -22,13 +21,12 @@ use rustls::{
 use crate::clock::unix_seconds;
 use crate::files::{FilesError, NodeFiles};
 
-/// Why the listener cannot speak TLS.
+/// The listener's TLS files cannot be loaded.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RpcTlsError {
-    /// A file cannot be read.
     #[error(transparent)]
     Files(#[from] FilesError),
-    /// A file is not what it should be.
+    /// A file has invalid contents.
     #[error("config.ini [rpc] TLS: {file}: {what}")]
     Content {
         file: String,
@@ -37,12 +35,12 @@ pub(crate) enum RpcTlsError {
     },
 }
 
-/// The files of one state.
+/// One snapshot of the files.
 struct PemFiles {
     certificate: PemText,
     key: PemText,
     client_ca: Option<PemText>,
-    /// The node's certificate between peers.
+    /// The node's certificate for peer connections.
     own: PemText,
 }
 
@@ -51,10 +49,10 @@ struct PemFiles {
 struct ClientPolicy {
     roots: TrustSet,
     blacklist: Blacklist,
-    /// The keys that certificates of ours were signed with: whoever else has one signed with such a key is of our agency.
+    /// The issuer keys of this node's certificates. A client with one of these issuers belongs to this node's agency.
     own_issuers: Vec<Vec<u8>>,
-    /// The certificates above our own: a client of our agency that shows an older one of the agency's certificates is
-    /// under the newer one as well, because a renewal keeps the key. So no session ends when a chain certificate goes.
+    /// The issuer chain of this node's certificates. A renewal keeps the agency's key, so a client that presents an older agency
+    /// certificate also verifies under the newer one. Removing an old chain certificate therefore ends no session.
     own_chain: Vec<CertificateDer<'static>>,
 }
 
@@ -80,7 +78,7 @@ impl ClientPolicy {
     }
 }
 
-/// One state of the files, in use.
+/// The configuration built from one snapshot of the files.
 #[derive(Debug)]
 struct LoadedTls {
     config: Arc<ServerConfig>,
@@ -88,7 +86,7 @@ struct LoadedTls {
     not_after: u64,
 }
 
-/// The listener's TLS, as the files were last found good.
+/// The listener's last valid TLS configuration.
 #[derive(Debug)]
 pub(crate) struct RpcListenerTls(ArcSwap<LoadedTls>);
 
@@ -98,7 +96,7 @@ impl RpcListenerTls {
         LoadedTls::load(files, config, tls).map(|current| Self(ArcSwap::from_pointee(current)))
     }
 
-    /// Reads them again; what cannot be used changes nothing.
+    /// Keeps the current configuration on an error.
     pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, tls: &RpcTls) -> Result<(), RpcTlsError> {
         self.0.store(Arc::new(LoadedTls::load(files, config, tls)?));
         Ok(())
@@ -161,7 +159,7 @@ impl PemFiles {
         let mut config = builder
             .with_single_cert(chain, key)
             .map_err(|e| content(&self.certificate, e))?;
-        // A resumed session shows no certificate: it would skip the lists.
+        // A resumed session presents no certificate, so it would bypass the lists.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
         Ok(LoadedTls {
@@ -171,8 +169,8 @@ impl PemFiles {
         })
     }
 
-    /// Our agency is whoever signed what we show: the listener's certificate, and the one between peers, as far as clients are under the
-    /// same roots. Of the SM edition's two sets that is the listener's; where somebody else issues the listener's, it is the other one.
+    /// The node's agency is the issuer of its listener certificate or its peer certificate, whichever verify under the clients' roots. In
+    /// the SM edition that is the listener certificate. If a third party issues the listener certificate, it is the peer certificate.
     fn policy(
         &self,
         client_ca: &PemText,
@@ -192,7 +190,10 @@ impl PemFiles {
                     let above = shown.into_iter().skip(1).filter(|it| !own_chain.contains(it));
                     own_chain.extend(above.collect::<Vec<_>>());
                 }
-                Err(refusal) => tracing::debug!("{} names nobody who administers this node: {refusal}", file.file()),
+                Err(refusal) => tracing::debug!(
+                    "{} does not identify an agency that administers this node: {refusal}",
+                    file.file()
+                ),
             }
         }
         Ok(ClientPolicy {
@@ -204,7 +205,7 @@ impl PemFiles {
     }
 }
 
-/// The verifier of client certificates: the chain and the lists by the judge, the handshake's signature by rustls.
+/// [`ClientPolicy`] checks the chain and the lists; rustls checks the handshake signature.
 #[derive(Debug)]
 struct ClientVerifier {
     policy: Arc<ClientPolicy>,

@@ -9,7 +9,6 @@ use crate::groups::Groups;
 use crate::metrics::NodeMetrics;
 use crate::rpc_tls::RpcListenerTls;
 
-/// Measures into the metrics.
 #[derive(Debug)]
 pub struct Sampler {
     pub(crate) metrics: NodeMetrics,
@@ -21,7 +20,6 @@ pub struct Sampler {
 }
 
 impl Sampler {
-    /// Measures.
     pub fn sample(&self) {
         for group in self.groups.running() {
             let (status, head) = (group.status(), group.ledger().head());
@@ -33,7 +31,7 @@ impl Sampler {
             group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));
         }
-        // A group that a person stopped is not ready, and says nothing more.
+        // A stopped group no longer updates its gauges, so they are reset here.
         for id in self.groups.inactive().into_keys() {
             self.metrics.group(id).inactive();
         }
@@ -41,7 +39,7 @@ impl Sampler {
         if let Some(tls) = &self.rpc_tls {
             self.metrics.certificate_end("rpc", tls.not_after());
         }
-        // Without a data folder there is nothing to say; its groups have halted and told why.
+        // A missing data folder is already reported by the groups that it halted.
         if let Ok(disk) = rustix::fs::statvfs(&self.data) {
             self.metrics.data(
                 disk.f_bavail.saturating_mul(disk.f_frsize),

@@ -1,5 +1,4 @@
-//! From a group's files to a running group, and back: at the node's start, whenever files of a new group appear, and when a person
-//! asks for it.
+//! Starts and stops groups: at node start-up, when a new group's files appear, and on an administrator's request.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -36,7 +35,7 @@ pub(crate) struct Starter {
     pub(crate) groups: Arc<Groups>,
     /// Runs the tasks of groups, also of one that a client starts from its own threads.
     pub(crate) runtime: tokio::runtime::Handle,
-    /// Held by whoever changes which groups run.
+    /// Serialises changes to the set of running groups.
     pub(crate) change_lock: Mutex<()>,
 }
 
@@ -59,9 +58,9 @@ impl Starter {
         for id in groups.into_iter().filter(|id| self.groups.get(*id).is_none()) {
             match self.record(id).read() {
                 Ok(None | Some(RequestedState::Running)) => {}
-                Ok(Some(decided)) => {
-                    info!(group = %id, "group {id} is {} and is not started", decided.as_str());
-                    self.groups.deactivate(id, decided);
+                Ok(Some(requested)) => {
+                    info!(group = %id, "group {id} is {} and is not started", requested.as_str());
+                    self.groups.deactivate(id, requested);
                     continue;
                 }
                 Err(why) => {
@@ -100,8 +99,8 @@ impl Starter {
         self.start([id]);
     }
 
-    /// Opens and starts one group, whatever was decided about it; the caller has the turn. It is no alarm when it fails: somebody
-    /// waits for the answer.
+    /// Opens and starts one group, regardless of its requested state. The caller holds `change_lock`. A failure is returned to the caller
+    /// and raises no alarm.
     pub(crate) fn start_one(&self, id: GroupId) -> Result<(), String> {
         let group = self.open(id).map_err(|why| one_line(&why))?;
         self.run(group).map_err(|why| one_line(&why))?;
@@ -110,14 +109,14 @@ impl Starter {
         Ok(())
     }
 
-    /// Takes a group from those that run or failed; the caller has the turn. It still has to be stopped.
-    pub(crate) fn retire(&self, id: GroupId, decided: RequestedState) {
-        self.groups.deactivate(id, decided);
+    /// Marks a group as inactive. The caller holds `change_lock` and must still stop the group.
+    pub(crate) fn retire(&self, id: GroupId, requested: RequestedState) {
+        self.groups.deactivate(id, requested);
         self.metrics.group(id).halted(false);
         self.announce_groups();
     }
 
-    /// Forgets a group that could not be started; whether it was one.
+    /// Clears a group's start failure and returns whether there was one.
     pub(crate) fn forget(&self, id: GroupId) -> bool {
         let has_failed = self.groups.forget(id);
         if has_failed {
@@ -127,7 +126,7 @@ impl Starter {
         has_failed
     }
 
-    /// Waits for whoever changes which groups run; nobody else does until it is dropped.
+    /// Blocks until no other thread is starting or stopping groups.
     pub(crate) fn change_lock(&self) -> MutexGuard<'_, ()> {
         self.change_lock.lock()
     }
@@ -153,7 +152,7 @@ impl Starter {
         let started = Group::start(group, Arc::clone(&self.key), &self.network, self.clock);
         let group = started.with_context(|| format!("group {id}: its threads cannot be started"))?;
         if !self.groups.add(&group) {
-            // The node stops, and with it every group.
+            // The node is shutting down.
             group.stop();
         }
         Ok(())

@@ -20,14 +20,13 @@ use crate::log_limit::LogLimit;
 /// Why logs cannot be written.
 #[derive(Debug, thiserror::Error)]
 pub enum TelemetryError {
-    /// The folder cannot be used.
     #[error(
         "config.ini [log] log_path: the folder {folder} cannot be used: {source}; make it writable or name another"
     )]
     Folder { folder: PathBuf, source: io::Error },
     /// Logging was set up twice.
     #[error("set up logging: {0}")]
-    RecoveryFile(String),
+    AlreadyInstalled(String),
 }
 
 /// A log file that rotates, shared by all threads.
@@ -65,7 +64,7 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_target(false)
-        // It would tell on standard error that standard error is closed, and panic.
+        // Otherwise a closed standard error would be reported on standard error, which panics.
         .log_internal_errors(false)
         .with_ansi(false);
     let builder = builder.with_writer(match config.console || !config.enable {
@@ -83,7 +82,7 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
             .try_init(),
         LogFormat::Text => builder.finish().with(limit).try_init(),
     };
-    installed.map_err(|e| TelemetryError::RecoveryFile(e.to_string()))
+    installed.map_err(|e| TelemetryError::AlreadyInstalled(e.to_string()))
 }
 
 fn open(config: &LogConfig, base: &Path) -> Result<RotatingFile, TelemetryError> {

@@ -1,4 +1,4 @@
-//! A shortest pause between two things of one kind that a peer can cause.
+//! Rate limits for actions that a peer can trigger.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -252,7 +252,7 @@ mod tests {
     #[test]
     fn a_recovery_that_is_not_followed_is_told_with_its_reason() {
         let log = "2026 ERROR group 1 does not follow the recovery in group.1.recovery: seats of weight 1 signed it, 2 are needed; \
-                   the group goes on as it is alarm=\"recovery_refused\" group=1\n";
+                   the group continues unchanged alarm=\"recovery_refused\" group=1\n";
         let case = NodeFixture::new(
             log,
             &[

@@ -244,7 +244,7 @@ async fn failed_recovery_is_superseded_by_its_replacement() {
     let first = scene.recover("first", &sealers("node-0,node-1")).await;
     scene.install(&first, &[0]);
     until("node-0 to follow the first document", PATIENCE, || async {
-        scene.nodes[0].log().contains("goes on by its committee's recovery")
+        scene.nodes[0].log().contains("has adopted its committee's recovery")
     })
     .await
     .unwrap();

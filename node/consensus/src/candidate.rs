@@ -1,4 +1,4 @@
-//! Blocks as the consensus sees them: opaque bytes with a fixed hash.
+//! Proposed blocks, which the consensus treats as opaque bytes with a fixed hash.
 
 use alloy_primitives::{B256, Bytes};
 use alloy_rlp::{RlpDecodable, RlpEncodable};
@@ -9,11 +9,8 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 /// On the wire only `bytes` travel; the other fields come from [`BlockDecoder::describe`].
 #[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Candidate {
-    /// The block's height.
     pub height: u64,
-    /// The hash of the block before it.
     pub parent: B256,
-    /// The block's hash.
     pub hash: B256,
     /// The block's time in milliseconds since 1970.
     pub unix_ms: u64,
@@ -24,9 +21,7 @@ pub struct Candidate {
 /// Metadata decoded from a block's bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockSummary {
-    /// The block's height.
     pub height: u64,
-    /// The hash of the block before it.
     pub parent: B256,
     /// The hash, recomputed from the bytes, never read from them.
     pub hash: B256,
@@ -34,9 +29,9 @@ pub struct BlockSummary {
     pub unix_ms: u64,
 }
 
-/// The shell's reading of block bytes: the consensus never decodes them itself.
+/// Implemented by the shell: the consensus never decodes a block itself.
 pub trait BlockDecoder {
-    /// Decodes a block of outside bytes: bounded, its body bound to its header. None when the bytes are no block.
+    /// Decodes untrusted bytes within the size limits and checks the body against the header. `None` if either fails.
     fn describe(&self, bytes: &Bytes) -> Option<BlockSummary>;
 }
 
@@ -47,7 +42,7 @@ impl<F: Fn(&Bytes) -> Option<BlockSummary>> BlockDecoder for F {
 }
 
 impl Candidate {
-    /// The candidate these bytes are, if they are a block.
+    /// `None` if the bytes are not a well-formed block.
     pub fn describe(bytes: Bytes, blocks: &dyn BlockDecoder) -> Option<Self> {
         let BlockSummary {
             height,

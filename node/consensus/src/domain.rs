@@ -1,9 +1,8 @@
-//! The signing domain of a height: the genesis hash, or at a height that a recovery decides also that recovery's
-//! digest (ADR 0016).
+//! The signing domain of a height: the genesis hash, combined with a recovery's digest at the height that it decides (ADR 0016).
 //!
-//! So a sealer that has voted at that height in the set that is gone votes once more in the new one without ever signing twice in one
-//! domain, and a certificate of one of them proves nothing in the other. Such messages travel in an envelope that names the digest, since
-//! an honest peer may not follow this recovery, or not yet.
+//! A sealer that voted at that height in the old sealer set can therefore vote again in the new one without signing twice in one domain,
+//! and a certificate of one domain is invalid in the other. Messages of that height have an envelope with the digest, because an honest
+//! peer may not have adopted the recovery.
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::HashFn;
@@ -19,12 +18,11 @@ const ENVELOPE_BYTES: usize = 33;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecoveredHeight {
     pub height: u64,
-    /// The digest of the recovery.
     pub digest: B256,
 }
 
-/// The signing domains of every height of a ledger. One recovered height is known: the one in flight or the last one decided, which is all that
-/// messages are about.
+/// The signing domains of a ledger. One recovered height is enough, because messages concern only the height in flight and the last decided
+/// one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Domains {
     genesis: B256,
@@ -32,7 +30,7 @@ pub struct Domains {
 }
 
 impl From<B256> for Domains {
-    /// Of a ledger with this genesis hash that no recovery touches.
+    /// For a ledger with this genesis hash and no recovery.
     fn from(genesis: B256) -> Self {
         Self {
             genesis,
@@ -42,18 +40,15 @@ impl From<B256> for Domains {
 }
 
 impl Domains {
-    /// Those of a ledger with this genesis hash, where one height may be recovered.
     pub const fn new(genesis: B256, recovered: Option<RecoveredHeight>) -> Self {
         Self { genesis, recovered }
     }
 
-    /// The same ledger with another recovered height, or none.
     #[must_use]
     pub const fn with(self, recovered: Option<RecoveredHeight>) -> Self {
         Self { recovered, ..self }
     }
 
-    /// The recovered height that is known.
     pub const fn recovered(&self) -> Option<RecoveredHeight> {
         self.recovered
     }
@@ -72,7 +67,7 @@ impl Domains {
         }
     }
 
-    /// A message of a height as it travels.
+    /// Adds the envelope if a recovery decides `height`.
     pub fn wrap(&self, height: u64, message: Bytes) -> Bytes {
         match self.recovery_of(height) {
             None => message,
@@ -81,8 +76,7 @@ impl Domains {
     }
 }
 
-/// The digest that an envelope names, none where there is no envelope, and the message in it. Bytes that are neither are left as they are,
-/// for the decoder to refuse.
+/// Returns the envelope's digest, if there is an envelope, and the message. Malformed bytes are passed on for the decoder to refuse.
 pub fn open_envelope(bytes: &Bytes) -> (Option<B256>, Bytes) {
     match bytes.split_at_checked(ENVELOPE_BYTES) {
         Some(([ENVELOPE, digest @ ..], _)) => (Some(B256::from_slice(digest)), bytes.slice(ENVELOPE_BYTES..)),

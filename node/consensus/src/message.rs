@@ -14,7 +14,7 @@ use althing_types::{NodeId, SealerSet};
 
 use crate::{BlockDecoder, Domains};
 
-/// The bounds a message is held to before anything is allocated for it.
+/// Limits that are checked before anything is allocated for a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// Bytes of a block (genesis), with room for its envelope.

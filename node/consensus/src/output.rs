@@ -14,20 +14,19 @@ pub enum To {
     One(NodeId),
 }
 
-/// A signature and what it was made over.
+/// A signature and its subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SignedTag {
-    /// The hash the tag names.
+    /// The block hash; for a round change, the hash of its claim.
     pub subject: B256,
     /// r‖s.
     pub signature: [u8; 64],
 }
 
-/// Proof that a sealer signed two different things of one height, view and phase.
+/// Proof that a sealer signed two conflicting messages for one height, view and phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Evidence {
     pub offender: NodeId,
-    /// The round.
     pub slot: Slot,
     /// The protocol's name for the kind of both statements.
     pub phase: &'static str,
@@ -37,12 +36,12 @@ pub struct Evidence {
     pub second: SignedTag,
 }
 
-/// Why a message with good signatures was not taken: counted, and charged to its sender where it can only be malice.
+/// The reason why a message with valid signatures was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Refusal {
-    /// The sender seals nothing at this height. May be honest around a membership change.
+    /// The sender is not a sealer at this height. It may be honest around a membership change.
     NotASealer,
-    /// A proposal by somebody who does not lead that view.
+    /// A proposal from a sealer that does not lead that view.
     NotTheLeader,
     /// A proposal or round change without the proof it needs.
     Unjustified,
@@ -55,7 +54,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// A short fixed name, for metric labels.
+    /// A stable identifier for metric labels.
     pub const fn name(self) -> &'static str {
         match self {
             Self::NotASealer => "not_a_sealer",
@@ -67,8 +66,8 @@ impl Refusal {
         }
     }
 
-    /// Whether only a liar sends such a message. Proofs are not covered by the sender's signature, so it is charged only
-    /// to a peer who sent it on its own connection; messages are not relayed.
+    /// Whether only a Byzantine node sends such a message. The sender's signature does not cover proofs, so blaming the sender is sound
+    /// only because messages are never relayed.
     pub const fn is_malice(self) -> bool {
         matches!(self, Self::NotTheLeader | Self::Unjustified)
     }
@@ -80,7 +79,7 @@ pub enum Output {
     /// Append to the vote log and make durable, then answer [`crate::Input::Persisted`]. Records of one step may share one
     /// disk synchronisation. Records of heights the ledger has passed may be dropped.
     Persist {
-        /// The name to answer with.
+        /// Returned in [`crate::Input::Persisted`].
         id: PersistId,
         /// The height the record belongs to.
         height: u64,
@@ -89,65 +88,60 @@ pub enum Output {
     },
     /// Send a signed, encoded message, but never before `after` (and everything before it) is durable.
     Send {
-        /// To whom.
         to: To,
         message: Bytes,
         /// The record it must wait for.
         after: Option<PersistId>,
     },
-    /// Wake this timer after so many milliseconds, instead of when it was set to before.
+    /// Set a timer, replacing its previous deadline.
     Timer {
         timer: Timer,
         /// From now.
         after_ms: u64,
     },
-    /// Do not wake this timer.
+    /// Stop a timer.
     Cancel { timer: Timer },
-    /// Build a block on this parent and answer [`crate::Input::Built`]. In view 0 never an empty one; in a later view an
-    /// empty one if there is nothing else. A question about a newer slot replaces an older one.
+    /// Build a block on this parent and answer [`crate::Input::Built`]. In view 0 the block may be empty only for a heartbeat; a later view
+    /// requires a block even without transactions. A request for a newer slot replaces an older one.
     Build {
-        /// The round.
         slot: Slot,
         /// The block to build on.
         parent: Head,
     },
     /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`].
     Execute {
-        /// The parent's hash.
         parent: B256,
         /// The candidate; its hash is the key of the overlay.
         candidate: Candidate,
     },
-    /// Forget a candidate: its overlay is of no use any more, an execution under way may be cancelled.
+    /// Drop a candidate's overlay. A running execution of it may be cancelled.
     Discard(B256),
     /// Aura only: the tip that reads shall see, which is not final.
     Head(B256),
-    /// Write this block to the ledger, irrevocably: receipts are released, `safe` and `finalized` move. Everything after
-    /// this output stands on it. A block that sync has written in the meantime is the same block and changes nothing.
+    /// Write this block to the ledger, irrevocably: receipts are released, `safe` and `finalized` move. All later outputs depend on it. It
+    /// has no effect if sync has already written the block.
     Commit {
-        /// The block's hash.
         hash: B256,
         /// The block, executed as [`crate::Outcome::Valid`].
         candidate: Candidate,
         /// Its certificate, stored beside it.
         certificate: CommitCertificate,
     },
-    /// Get the blocks up to this height through sync, from one of these peers; answered by [`crate::Input::Imported`].
-    /// Only a hint: a liar can cause it.
+    /// Fetch the blocks up to this height from one of these peers; answered by [`crate::Input::Imported`]. Only a hint, because a Byzantine
+    /// peer can trigger it.
     Fetch {
-        /// The height others are thought to have.
+        /// The height that peers appear to have.
         height: u64,
         /// The block's hash, where it is certified.
         hash: Option<B256>,
         /// The nodes expected to have it.
         from: Vec<NodeId>,
     },
-    /// A sealer lied provably.
+    /// A sealer equivocated.
     Evidence(Box<Evidence>),
-    /// A message was not taken.
+    /// A message with valid signatures was refused.
     Refused { sender: NodeId, reason: Refusal },
-    /// A block with a valid certificate is not what this node executed: the group halts on this node, with an alarm.
-    /// Nothing is answered after it.
+    /// A certified block conflicts with this node's result: the group halts on this node, with an alarm. No further outputs follow.
     Halt {
         height: u64,
         /// The certified block.

@@ -54,18 +54,11 @@ pub trait Consensus: Debug + Send {
     fn status(&self) -> ConsensusStatus;
 }
 
-/// Why a commit certificate proves nothing.
+/// The reason why a commit certificate is invalid.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateError {
-    /// Too few sealers signed.
     #[error("the certificate of height {height} has {found} signatures, the quorum is {quorum}")]
-    TooFew {
-        height: u64,
-        /// How many there are.
-        found: usize,
-        /// How many there must be.
-        quorum: usize,
-    },
+    TooFew { height: u64, found: usize, quorum: usize },
     /// More signatures than sealers, sealers not ascending, or one twice.
     #[error("the signatures of the certificate of height {height} must ascend by sealer, at {sealer} they do not")]
     Unordered {
@@ -77,12 +70,10 @@ pub enum CertificateError {
     #[error("the certificate of height {height} names sealer {sealer}, there are {sealers}")]
     NoSuchSealer {
         height: u64,
-        /// The position.
         sealer: u64,
         /// The size of the set.
         sealers: usize,
     },
-    /// A signature that does not hold.
     #[error("sealer {} did not sign the certificate of height {height}", node.short())]
     Signature {
         height: u64,

@@ -14,7 +14,7 @@ pub enum Record {
     /// No vote up to this height. Every log begins with one, because a new log looks like a lost one. The last such record applies, so
     /// that a node that crashes while it abstains goes on abstaining.
     Abstain {
-        /// The last height without a vote; 0 when votes are free; `u64::MAX` while it is not known yet.
+        /// The last height without a vote; 0 for no abstention; `u64::MAX` while the height is undetermined.
         through: u64,
     },
     /// Written before the first vote at the height that a recovery decides. Earlier records of that height were signed for the old sealer
@@ -49,7 +49,7 @@ impl Record {
         signed
     }
 
-    /// The recovery that a log says this height is decided under.
+    /// The last recovery that the log records for this height.
     pub fn recovery(log: &[Self], height: u64) -> Option<&Recovery> {
         log.iter().rev().find_map(|record| match record {
             Self::Recovered(recovery) if recovery.recovered_height() == height => Some(recovery.as_ref()),
@@ -57,7 +57,7 @@ impl Record {
         })
     }
 
-    /// Through which height a log says to abstain; none where no record says it.
+    /// The height in the log's last abstention record.
     pub fn abstention(log: &[Self]) -> Option<u64> {
         log.iter().rev().find_map(|record| match record {
             Self::Abstain { through } => Some(*through),

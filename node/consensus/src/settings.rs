@@ -1,6 +1,5 @@
 //! Consensus settings from genesis, votes and the node's configuration.
 
-/// The numbers of a group's consensus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// How long round 0 may last, in milliseconds (genesis `timeout`, or what was voted on since). Each later view of a height lasts half as long
@@ -10,7 +9,7 @@ pub struct Settings {
     pub timeout_ms_max: u64,
     /// How long a round may last while its leader is disconnected or missed its last turn, until a proposal is seen.
     pub timeout_ms_absent: u64,
-    /// The least time between the parent's proposal and the next block, in milliseconds (ADR 0040).
+    /// The minimum time between the parent's proposal and the next block, in milliseconds (ADR 0040).
     pub seal_pause_ms: u64,
     /// How often an unanswered round change, or a vote of a later view, is sent again, in milliseconds.
     pub resend_ms: u64,

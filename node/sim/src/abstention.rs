@@ -1,7 +1,7 @@
-//! Whether votes may have been lost, and what a node does then: as the node's shell does it (spec/ledger.md 3).
+//! Abstention after a possible loss of votes, modelled on the node's shell (spec/ledger.md 3).
 //!
-//! A new vote log and a lost one look alike. So a node whose log has no word sends no vote until the others have said
-//! where they are: either a quorum that has not begun frees it, or it abstains through the heights where it may have voted.
+//! A new vote log is indistinguishable from a lost one, so a node without an abstention record sends no vote until its peers report their
+//! status. If a quorum has not begun, it may vote. Otherwise it abstains through the heights at which it may have voted.
 
 use althing_consensus::{Input, PersistId, Start};
 
@@ -11,7 +11,7 @@ use crate::network::Packet;
 use crate::peer_statuses::Status;
 use crate::plan::NodeFault;
 
-/// How long after healing a person looks after those that still abstain.
+/// The delay between healing and the manual intervention for nodes that still abstain.
 pub(crate) const INTERVENTION_MS: u64 = 10_000;
 
 impl Cluster {
@@ -25,10 +25,11 @@ impl Cluster {
     /// The status that a node reports, which may be false if the node is Byzantine.
     pub(crate) fn reported_status(&mut self, n: usize) -> Status {
         let status = self.true_status(n);
-        self.lie(n, |liar, world| liar.status(world, status)).unwrap_or(status)
+        self.lie(n, |liar, context| liar.status(context, status))
+            .unwrap_or(status)
     }
 
-    /// Says where this node is on a new connection, where nothing is lost while it stands.
+    /// Sends this node's status over a connection, which is reliable while it is open.
     pub(crate) fn on_connect(&mut self, n: usize, other: usize) {
         let status = self.reported_status(n);
         let Some(process) = self.nodes.get(other).map(|node| node.process) else {
@@ -51,14 +52,14 @@ impl Cluster {
         };
         node.beginnings.announced(identity, status);
         let mine = node.ledger.head().height;
-        self.settle(to);
+        self.determine_abstention(to);
         if status.height > mine {
             self.ask(to, from, mine);
         }
     }
 
-    /// Finds out, if it is still open and can be known, through which height this node abstains.
-    fn settle(&mut self, n: usize) {
+    /// Determines the abstention height, if it is still open and enough statuses have arrived.
+    fn determine_abstention(&mut self, n: usize) {
         let status = self.true_status(n);
         let Some(node) = self.nodes.get(n).filter(|node| node.open) else {
             return;
@@ -81,11 +82,11 @@ impl Cluster {
         } else {
             self.oracle.counts.abstentions += 1;
         }
-        self.start_again(n, through);
+        self.restart_core(n, through);
     }
 
-    /// The same process starts its core again, knowing through which height to abstain.
-    fn start_again(&mut self, n: usize, through: u64) {
+    /// Restarts the core within the same process, with the determined abstention height.
+    fn restart_core(&mut self, n: usize, through: u64) {
         self.flush(n);
         let Some(node) = self.nodes.get_mut(n) else { return };
         node.open = false;
@@ -93,7 +94,7 @@ impl Cluster {
         let sealers = self.plan.sealers(node.ledger.epoch());
         node.log.sync(PersistId(u64::MAX));
         let log = node.log.read(self.plan.protocol);
-        // The ids of a new start begin anew, so nothing of the old one may be waited for.
+        // Persist ids restart with the core, so pending events of the old one must be invalidated.
         node.life += 1;
         node.saved = None;
         node.withheld.clear();
@@ -119,8 +120,8 @@ impl Cluster {
         }
     }
 
-    /// A person frees the nodes that abstain although no disk was ever lost: those that a crash or a split kept from
-    /// hearing how the group began. They have never voted. spec/ledger.md 3 leaves that to a person.
+    /// Models an administrator who ends the abstention of nodes that never lost a disk (spec/ledger.md 3). They missed the group's start
+    /// because of a crash or a partition, and have never voted.
     pub(crate) fn intervene(&mut self) {
         for n in 0..self.nodes.len() {
             let Some(node) = self.nodes.get(n).filter(|node| node.up) else {
@@ -129,7 +130,7 @@ impl Cluster {
             let abstains = node.core.status().abstaining_through.is_some();
             if abstains && self.plan.faults.get(node.identity) == Some(&NodeFault::Honest) {
                 self.oracle.counts.interventions += 1;
-                self.start_again(n, 0);
+                self.restart_core(n, 0);
             }
         }
     }

@@ -7,7 +7,7 @@ use crate::event::Event;
 use crate::sync::STATUS_MS;
 
 impl Cluster {
-    /// Queues everything that the plan foresees.
+    /// Starts the nodes and schedules the plan's partitions and crashes.
     pub(crate) fn begin(&mut self) {
         for node in 0..self.nodes.len() {
             self.start(node);
@@ -25,7 +25,7 @@ impl Cluster {
         }
     }
 
-    /// The process is killed; what was not synchronised may or may not have reached the disk.
+    /// Kills the process. Unsynced records may or may not have reached the disk.
     pub(crate) fn crash(&mut self, n: usize, down_ms: u64) {
         if self.is_healed {
             return;
@@ -64,7 +64,7 @@ impl Cluster {
         self.clock.after(notice, Event::Links);
     }
 
-    /// Tells one instance that another is there or gone, if it did not know.
+    /// Reports a connection or disconnection to instance `n`, if it is a change.
     pub(crate) fn connect(&mut self, n: usize, other: usize, up: bool) {
         let Some(identity) = self.nodes.get(other).map(|node| node.identity) else {
             return;
@@ -79,13 +79,13 @@ impl Cluster {
         else {
             return;
         };
-        let news = if up {
+        let changed = if up {
             node.connected.insert(other)
         } else {
             node.beginnings.lost(identity);
             node.connected.remove(&other)
         };
-        if !news {
+        if !changed {
             return;
         }
         self.feed(n, Input::Peer { id, up });
@@ -101,7 +101,7 @@ impl Cluster {
         }
     }
 
-    /// In a fragile run processes die just when something is being written.
+    /// With a probability of `Plan::fragile`, schedules a crash during the current write.
     pub(crate) fn perhaps_crash(&mut self, n: usize) {
         if !self.is_healed && self.plan.fragile > 0 && self.random.per_mille(self.plan.fragile) {
             let (soon, down_ms) = (self.random.below(4), self.random.between(1, 3_000));
@@ -109,7 +109,7 @@ impl Cluster {
         }
     }
 
-    /// Every connection becomes what the network allows.
+    /// Updates all connections to match the network's reachability.
     pub(crate) fn links(&mut self) {
         for a in 0..self.nodes.len() {
             for b in 0..self.nodes.len() {

@@ -1,5 +1,5 @@
-//! The simulator's blocks: as small as a block can be while everything that can be wrong with one can be wrong. Like a real one, a
-//! block is a header, whose hash is its name, and the body that the header commits to.
+//! Minimal blocks that can still have every defect of a real one. A block consists of a header, whose hash identifies it, and a body that
+//! the header commits to.
 
 use alloy_primitives::{B256, Bytes};
 use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
@@ -9,15 +9,13 @@ use althing_crypto::HashFn;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
     pub height: u64,
-    /// The hash of the block before it.
     pub parent: B256,
-    /// Its time.
     pub unix_ms: u64,
     /// The identity that made it.
     pub proposer: u8,
     /// Makes otherwise equal blocks differ.
     pub salt: u64,
-    /// Stands for a wrong state root: execution finds out.
+    /// Models a wrong state root, which execution detects.
     pub corrupt: bool,
     /// The transactions, by number.
     pub transactions: Vec<u64>,
@@ -40,7 +38,7 @@ struct WireBlock {
     transactions: Vec<u64>,
 }
 
-/// Stands for the root of the transactions.
+/// Models the transactions root.
 fn root(transactions: &[u64]) -> u64 {
     let mix = |root: u64, transaction: &u64| root.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ transaction;
     transactions.iter().fold(1, mix)
@@ -73,18 +71,17 @@ impl Block {
         }
     }
 
-    /// The bytes.
     pub fn encode(&self) -> Bytes {
         self.encode_with(self.transactions.clone())
     }
 
-    /// The bytes of this block's header with these transactions below it.
+    /// Encodes this block's header with the given body.
     pub fn encode_with(&self, transactions: Vec<u64>) -> Bytes {
         let header = self.header();
         alloy_rlp::encode(WireBlock { header, transactions }).into()
     }
 
-    /// The block of these bytes, if its transactions are those of its header.
+    /// `None` if the bytes are malformed or the body does not match the header.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         let WireBlock { header, transactions } = alloy_rlp::decode_exact(bytes).ok()?;
         (root(&transactions) == header.body).then_some(Self {
@@ -98,12 +95,11 @@ impl Block {
         })
     }
 
-    /// Its hash, which is its header's.
+    /// The hash of the header.
     pub fn hash(&self, hash: HashFn) -> B256 {
         self.header().hash(hash)
     }
 
-    /// The candidate this block is.
     pub fn candidate(&self, hash: HashFn) -> Candidate {
         let Self {
             height,
@@ -143,12 +139,12 @@ impl Header {
 pub struct Reader {
     /// The hash of the edition.
     pub hash: HashFn,
-    /// The planted mistake: the body is not compared with the header.
+    /// An injected bug: the body is not compared with the header.
     pub skips_body_check: bool,
 }
 
 impl Reader {
-    /// A reader without mistakes.
+    /// Without the injected bug.
     pub const fn new(hash: HashFn) -> Self {
         Self {
             hash,

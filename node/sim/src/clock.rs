@@ -31,7 +31,7 @@ impl<E> Ord for Due<E> {
     }
 }
 
-/// The time and what is to come.
+/// The current time and the scheduled events.
 #[derive(Debug)]
 pub(crate) struct Clock<E> {
     now_ms: u64,
@@ -65,7 +65,7 @@ impl<E> Clock<E> {
         }));
     }
 
-    /// The next event, if it comes no later than `until_ms`; time goes there.
+    /// Returns the next event up to `until_ms`, and advances the time.
     pub(crate) fn next(&mut self, until_ms: u64) -> Option<E> {
         if self.queue.peek()?.0.at_ms > until_ms {
             self.now_ms = until_ms;

@@ -1,4 +1,4 @@
-//! The cluster: carries inputs to the cores and their outputs to the simulated world, event by event.
+//! The event loop, which passes inputs to the cores and their outputs to the simulated environment.
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::Pbft;
@@ -23,7 +23,7 @@ const BEGINNING_UNIX_MS: u64 = 1_800_000_000_000;
 /// Bounds of the simulator's messages.
 pub(crate) const LIMITS: Limits = Limits { block_bytes: 4_096 };
 
-/// The world of a run.
+/// The whole state of a run.
 #[derive(Debug)]
 pub(crate) struct Cluster {
     pub(crate) plan: Plan,
@@ -43,7 +43,6 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// The world of this seed.
     pub(crate) fn new(seed: u64, options: &Options) -> Self {
         let mut random = Random::new(seed);
         let crypto = options.crypto.clone();
@@ -107,7 +106,7 @@ impl Cluster {
         }
     }
 
-    /// The heights of the ledgers of instances that never lie.
+    /// The ledger heights of the honest instances.
     pub(crate) fn honest_heights(&self) -> impl Iterator<Item = (usize, u64)> + '_ {
         let honest = self.nodes.iter().enumerate().filter(|(_, node)| !node.faulty);
         honest.map(|(n, node)| (n, node.ledger.head().height))
@@ -117,7 +116,6 @@ impl Cluster {
         self.nodes.get(node).is_some_and(|node| node.up && node.life == life)
     }
 
-    /// Lets one event happen.
     pub(crate) fn handle(&mut self, event: Event) {
         self.trace.event(self.clock.now_ms(), &event);
         match event {
@@ -175,7 +173,7 @@ impl Cluster {
         }
     }
 
-    /// Gives a core an input and carries out what it asks.
+    /// Steps a core and applies its outputs.
     pub(crate) fn feed(&mut self, n: usize, input: Input) {
         let monotonic_ms = self.clock.now_ms();
         let unix_ms = self.unix_ms(n);
@@ -217,7 +215,7 @@ fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options
     Some(node)
 }
 
-/// Each peer knows the first twin, the second, or both.
+/// Each peer can reach the first twin, the second, or both.
 fn hide_twins(network: &mut Network, random: &mut Random, identities: usize, first: usize, second: usize) {
     for peer in (0..identities).filter(|peer| *peer != first) {
         match random.below(3) {

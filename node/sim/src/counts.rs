@@ -2,7 +2,6 @@
 
 macro_rules! counts {
     ($($(#[$doc:meta])* $name:ident: $label:literal,)+) => {
-        /// How often something out of the ordinary happened.
         #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
         pub struct Counts {
             $($(#[$doc])* pub $name: u64,)+
@@ -25,15 +24,12 @@ macro_rules! counts {
 counts! {
     /// Packets lost by chance.
     dropped: "packets dropped",
-    /// Packets that came twice.
     duplicated: "packets duplicated",
-    /// Packets that came very late.
     late: "packets very late",
     /// Packets that overtook an earlier one of the same link.
     reordered: "packets reordered",
-    /// Packets that a split kept back.
+    /// Packets that a partition blocked.
     cut_off: "packets cut off by a split",
-    /// Splits of the network.
     splits: "splits of the network",
     /// Processes killed.
     crashes: "crashes",
@@ -41,35 +37,28 @@ counts! {
     torn_logs: "crashes that tore the vote log",
     /// Crashes between the decision of a block and its writing.
     unwritten_blocks: "crashes before a decided block was written",
-    /// Vote logs lost.
     lost_logs: "vote logs lost",
     /// Ledgers lost with them.
     lost_ledgers: "ledgers lost with them",
-    /// Times a node learned through which height to abstain.
+    /// Abstention heights determined.
     abstentions: "abstentions through a height",
-    /// Times a node learned from a quorum that the group has not begun.
+    /// Abstentions ended because a quorum had not begun.
     beginnings: "votes freed by a quorum that had not begun",
-    /// Times a person had to free a node that never voted.
+    /// Manual interventions for nodes that never voted.
     interventions: "abstentions lifted by a person",
-    /// Identities that lie.
+    /// Byzantine identities.
     liars: "liars",
-    /// Liars that are twins.
     twins: "liars that are twins",
-    /// Liars that equivocate.
     equivocators: "liars that equivocate",
-    /// Liars that say nothing, or nothing to some.
+    /// Liars that withhold messages.
     silent: "liars that are silent",
     /// Liars that forge signatures, claims and views.
     forgers: "liars that forge",
     /// Liars that forge a new view against what others decide.
     usurpers: "liars that usurp the next view",
-    /// Liars without memory.
     amnesiacs: "liars without memory",
-    /// Liars in sync.
     lying_sync: "liars in sync",
-    /// Liars that propose bad blocks.
     bad_blocks: "liars that propose bad blocks",
-    /// Liars that swap the bodies of blocks.
     body_swappers: "liars that swap the bodies of blocks",
     /// Blocks sent with another body than their header's.
     swapped_bodies: "bodies swapped",
@@ -77,7 +66,7 @@ counts! {
     forged_views: "new views forged",
     /// Proposals and votes that contradict another of the same liar.
     equivocations: "equivocations sent",
-    /// Answers of sync that were lies.
+    /// Forged sync responses.
     sync_lies: "lying answers of sync",
     /// Proofs of a double signature that honest nodes found.
     evidence: "double signatures proven",
@@ -95,6 +84,6 @@ counts! {
     membership_changes: "membership changes",
     /// Transactions submitted before healing.
     submitted: "transactions submitted in the chaos",
-    /// Transactions that only one node thinks executable.
+    /// Transactions that one node treats as pending and no leader includes.
     phantoms: "transactions executable on one node only",
 }

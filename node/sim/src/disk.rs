@@ -1,4 +1,4 @@
-//! A node's disk: the vote log, where only what was reported durable survives a crash for certain, and the ledger.
+//! A node's disk: the ledger, and the vote log, in which only synced records are certain to survive a crash.
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::SignedRecord;
@@ -13,7 +13,7 @@ use crate::random::Random;
 pub struct VoteLog {
     durable: Vec<(u64, Bytes)>,
     unsynced: Vec<(PersistId, u64, Bytes)>,
-    /// The planted mistake: locks are reported durable and were never written.
+    /// An injected bug: locks are reported durable but never written.
     pub forgets_locks: bool,
 }
 
@@ -23,7 +23,7 @@ impl VoteLog {
         self.unsynced.push((id, height, record));
     }
 
-    /// A log that says that votes are free, as every log does once its group has begun.
+    /// Records that there is no abstention, as in a group that has already begun.
     pub fn begin(&mut self) {
         let record = Record::Abstain { through: 0 };
         self.durable.push((record.height(), record.encode()));
@@ -44,13 +44,12 @@ impl VoteLog {
             .extend(synced.into_iter().filter(|(_, record)| kept(record)));
     }
 
-    /// Drops what the ledger has passed.
+    /// Drops the records up to `height`.
     pub fn prune(&mut self, height: u64) {
         self.durable.retain(|(of, _)| *of > height);
     }
 
-    /// A crash: of what was not yet durable any prefix may have reached the disk, the rest is torn off: whether
-    /// there was any.
+    /// Keeps a random prefix of the unsynced records, and returns whether any were lost.
     pub fn crash(&mut self, random: &mut Random) -> bool {
         let survivors = random.index(self.unsynced.len() + 1);
         if let Some((id, ..)) = survivors.checked_sub(1).and_then(|last| self.unsynced.get(last)) {
@@ -61,7 +60,7 @@ impl VoteLog {
         torn
     }
 
-    /// Everything is gone.
+    /// Simulates the loss of the file.
     pub fn lose(&mut self) {
         self.durable.clear();
         self.unsynced.clear();
@@ -82,7 +81,7 @@ pub struct StoredBlock {
     pub block: Block,
     pub hash: B256,
     pub certificate: CommitCertificate,
-    /// Which set of sealers follows it, as the node that stores it found by executing it.
+    /// The index of the next sealer set, as computed by the storing node.
     pub epoch: usize,
 }
 
@@ -111,7 +110,7 @@ impl Ledger {
         })
     }
 
-    /// Which set of sealers seals the next block.
+    /// The index of the next block's sealer set.
     pub fn epoch(&self) -> usize {
         self.blocks.last().map_or(0, |stored| stored.epoch)
     }
@@ -121,7 +120,7 @@ impl Ledger {
         self.blocks.push(stored);
     }
 
-    /// The blocks above a height, a few of them.
+    /// Up to 16 blocks above `height`.
     pub fn above(&self, height: u64) -> Vec<StoredBlock> {
         let from = usize::try_from(height).unwrap_or(usize::MAX);
         self.blocks.iter().skip(from).take(16).cloned().collect()
@@ -134,7 +133,7 @@ impl Ledger {
             .any(|stored| stored.block.transactions.contains(&transaction))
     }
 
-    /// Everything is gone.
+    /// Simulates the loss of the database.
     pub fn lose(&mut self) {
         self.blocks.clear();
     }

@@ -36,17 +36,17 @@ pub(crate) enum Event {
     Gossip { node: usize, transaction: u64 },
     /// A client submits a transaction.
     Submit,
-    /// A node tells others its height, and gossips again.
+    /// A node announces its height, and gossip is repeated.
     Status { node: usize },
     /// Connections are made and lost as the network allows.
     Links,
-    /// A node dies.
+    /// A node's process is killed.
     Crash { node: usize, down_ms: u64 },
     /// A node starts again.
     Restart { node: usize },
     /// Decided blocks are on the disk.
     Written { node: usize, process: u32 },
-    /// A person looks after nodes that abstain without need.
+    /// An administrator ends unnecessary abstentions.
     Intervention,
     /// The network splits.
     Split { heal_ms: u64 },

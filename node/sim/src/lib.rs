@@ -1,4 +1,4 @@
-//! The seeded simulator of the consensus: the same core through the same trait as in the node, in a world of its own.
+//! A deterministic, seeded simulator. It runs the node's consensus core through the same trait, in a simulated environment.
 //!
 //! ```text
 //!  seed ─▶ plan ─▶ cluster: cores ◀─ inputs ── clock, network, disk, workload, adversity
@@ -46,21 +46,19 @@ pub struct Report {
     pub seed: u64,
     /// The hash of everything that happened.
     pub trace_hash: u64,
-    /// How many events that was.
     pub events: u64,
     /// The highest height an honest node reached.
     pub height: u64,
     /// Simulated milliseconds from healing to progress.
     pub healed_ms: u64,
-    /// How rough it was.
+    /// The faults that occurred.
     pub counts: Counts,
-    /// The first broken promise.
+    /// The first violation of an invariant.
     pub violation: Option<Violation>,
-    /// The trace, if wanted.
+    /// Empty unless [`Options::trace`] is set.
     pub lines: Vec<String>,
 }
 
-/// Runs a seed.
 pub fn run(seed: u64, options: &Options) -> Report {
     let mut cluster = cluster::Cluster::new(seed, options);
     cluster.run();

@@ -1,4 +1,4 @@
-//! The second half of a run: the network heals, everybody comes back, and progress must follow.
+//! The second phase of a run: the network heals, all nodes restart, and the group must make progress.
 
 use crate::abstention::INTERVENTION_MS;
 use crate::cluster::Cluster;
@@ -9,13 +9,13 @@ use crate::network::LinkQuality;
 
 /// How long after healing every honest node must have made progress: a few rounds of the longest length.
 const HEALED_MS: u64 = 300_000;
-/// How often work comes then.
+/// The interval between transactions after healing.
 const WORK_MS: u64 = 400;
-/// Events a run may have; no run comes near.
+/// Detects message storms; normal runs stay far below it.
 const EVENTS_MAX: u64 = 1_000_000;
 
 impl Cluster {
-    /// Runs the chaos and then the calm.
+    /// Runs the fault phase and then the healed phase.
     pub(crate) fn run(&mut self) {
         self.begin();
         self.submit_work();
@@ -41,12 +41,12 @@ impl Cluster {
         }
     }
 
-    /// Runs until that moment; says whether the goal was reached before.
+    /// Runs until `until_ms` and returns whether the goal is reached.
     fn run_until(&mut self, until_ms: u64, reached: impl Fn(&Self) -> bool) -> bool {
         while let Some(event) = self.clock.next(until_ms) {
             self.handle(event);
             if self.trace.events() > EVENTS_MAX {
-                let what = format!("more than {EVENTS_MAX} events: messages beget messages");
+                let what = format!("more than {EVENTS_MAX} events: nodes are in a message loop");
                 self.oracle.violation.get_or_insert(Violation {
                     invariant: "progress",
                     what,

@@ -1,4 +1,4 @@
-//! The network: what is dropped, delayed, duplicated, reordered, and who cannot reach whom.
+//! The simulated network: packet loss, delay, duplication, reordering and partitions.
 
 use alloy_primitives::Bytes;
 
@@ -11,31 +11,30 @@ use crate::random::Random;
 pub enum Packet {
     /// A consensus message.
     Consensus(Bytes),
-    /// Sync: how high the sender's ledger is.
+    /// Sync: the sender's height.
     Status {
-        /// Where the sender is.
         status: Status,
         /// Which process of the receiver it was sent to.
         process: u32,
     },
-    /// Sync: send what lies above this height.
+    /// Sync: a request for the blocks above this height.
     Request(u64),
     /// Sync: some blocks.
     Blocks(Vec<StoredBlock>),
 }
 
-/// How bad the network is.
+/// Delays and fault rates of all links.
 #[derive(Clone, Debug)]
 pub struct LinkQuality {
     /// Usual delay, in milliseconds.
     pub delay_ms: u64,
-    /// Packets that are dropped, of a thousand.
+    /// The loss rate, per mille.
     pub dropped: u64,
-    /// Packets that come twice.
+    /// The duplication rate, per mille.
     pub duplicated: u64,
-    /// Packets that come very late, and so out of order.
+    /// The rate of very late, and therefore reordered, packets, per mille.
     pub late: u64,
-    /// How late those are, at most.
+    /// The maximum extra delay of a late packet.
     pub late_ms: u64,
 }
 
@@ -51,7 +50,7 @@ impl LinkQuality {
         }
     }
 
-    /// A random bad one.
+    /// Draws random delays and fault rates.
     pub fn lossy(random: &mut Random) -> Self {
         let worst = |random: &mut Random, most| if random.per_mille(400) { 0 } else { random.below(most) };
         Self {
@@ -67,11 +66,10 @@ impl LinkQuality {
 /// The links between instances.
 #[derive(Debug)]
 pub struct Network {
-    /// How bad it is now.
     pub quality: LinkQuality,
-    /// `blocked[from][to]`, for a while.
+    /// `blocked[from][to]`: a temporary partition.
     blocked: Vec<Vec<bool>>,
-    /// `hidden[a][b]`: for good, between twins and those that know the other twin.
+    /// `hidden[a][b]`: a permanent one, between a twin and the peers of the other twin.
     hidden: Vec<Vec<bool>>,
     /// When the last packet of each link arrives.
     last_ms: Vec<Vec<u64>>,
@@ -81,7 +79,6 @@ pub struct Network {
 }
 
 impl Network {
-    /// A network of so many instances.
     pub fn new(instances: usize, quality: LinkQuality, random: Random) -> Self {
         let open = vec![vec![false; instances]; instances];
         Self {
@@ -115,10 +112,10 @@ impl Network {
         delays
     }
 
-    /// The delay of a packet on a connection that loses nothing while it stands; none when there is no connection.
+    /// The delay of a packet on a reliable connection; `None` if there is no connection.
     pub fn send_on_connection(&mut self, from: usize, to: usize) -> Option<u64> {
-        let stands = self.connected(from, to);
-        stands.then(|| 1 + self.random.below(2 * self.quality.delay_ms))
+        let is_open = self.connected(from, to);
+        is_open.then(|| 1 + self.random.below(2 * self.quality.delay_ms))
     }
 
     fn delay(&mut self) -> u64 {
@@ -162,7 +159,7 @@ impl Network {
         self.blocked.iter_mut().flatten().for_each(|blocked| *blocked = false);
     }
 
-    /// Hides two instances from each other for good.
+    /// Disconnects two instances permanently.
     pub fn hide(&mut self, a: usize, b: usize) {
         for (from, to) in [(a, b), (b, a)] {
             if let Some(hidden) = self.hidden.get_mut(from).and_then(|row| row.get_mut(to)) {

@@ -1,4 +1,4 @@
-//! One instance of a node: the true core, and a shell as thin as the simulator needs.
+//! One instance of a node: the real core with a minimal shell.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -10,29 +10,26 @@ use crate::byzantine::Liar;
 use crate::disk::{Ledger, StoredBlock, VoteLog};
 use crate::peer_statuses::PeerStatuses;
 
-/// Transactions named to the core as waiting, at once.
+/// The number of transactions that are reported to the core as waiting.
 const WAITING: usize = 3;
-/// Transactions from here on execute on one node only: to it they are executable, no leader ever takes them.
+/// Transactions from this number on appear executable to one node, but no leader includes them.
 pub(crate) const PHANTOMS_FROM: u64 = 1 << 40;
 
-/// An instance.
 #[derive(Debug)]
 pub(crate) struct Node {
     /// Which identity it runs under. Twins share one.
     pub(crate) identity: usize,
-    /// Whether it runs.
     pub(crate) up: bool,
-    /// How often it was started: what was queued for an earlier life is void.
+    /// Incremented when the core is reset, which invalidates the events queued for it.
     pub(crate) life: u32,
     pub(crate) core: Box<dyn Consensus>,
-    /// Whether it lies, and how.
+    /// Its Byzantine behaviour, if any.
     pub(crate) liar: Option<Box<dyn Liar>>,
-    /// Whether nothing it does is held against it: liars and twins.
+    /// Exempt from the invariants: liars and twins.
     pub(crate) faulty: bool,
-    /// Its vote log.
     pub(crate) log: VoteLog,
     pub(crate) ledger: Ledger,
-    /// Transactions it knows and its ledger lacks.
+    /// Received transactions that are not in its ledger.
     pub(crate) pool: BTreeSet<u64>,
     waiting: BTreeSet<u64>,
     /// Which setting of each timer is the current one.
@@ -45,9 +42,9 @@ pub(crate) struct Node {
     pub(crate) connected: BTreeSet<usize>,
     /// How often the process was started.
     pub(crate) process: u32,
-    /// Whether it has ever signed something in this group, as far as its log knows.
+    /// Whether it has signed anything in this group, according to its log.
     pub(crate) voted: bool,
-    /// Whether it is open through which height it abstains.
+    /// Whether its abstention height is undetermined.
     pub(crate) open: bool,
     /// Tracks whether the peers have begun voting.
     pub(crate) beginnings: PeerStatuses,
@@ -55,7 +52,7 @@ pub(crate) struct Node {
     pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
     pub(crate) lost: bool,
-    /// Whether it is still to lose its log once.
+    /// Whether its next crash loses the vote log.
     pub(crate) forgetful: bool,
 }
 
@@ -87,7 +84,7 @@ impl Node {
         }
     }
 
-    /// Everything that a process holds in memory is gone.
+    /// Clears all in-memory state, as a crash does.
     pub(crate) fn forget_memory(&mut self) {
         self.up = false;
         self.life += 1;
@@ -102,12 +99,12 @@ impl Node {
         self.decided.clear();
     }
 
-    /// A core that starts again is to be told every reason again.
+    /// A restarted core needs all work reasons again.
     pub(crate) fn forget_reasons(&mut self) {
         self.waiting.clear();
     }
 
-    /// The messages that no record holds back any longer.
+    /// Returns the withheld messages whose records are now durable.
     pub(crate) fn release(&mut self, saved: PersistId) -> Vec<(To, Bytes)> {
         self.saved = Some(self.saved.map_or(saved, |before| before.max(saved)));
         let free = |held: &mut (PersistId, To, Bytes)| Some(held.0) <= self.saved;
@@ -127,7 +124,7 @@ impl Node {
             .collect()
     }
 
-    /// Brings the pool in line with the ledger; gives the reasons that changed, as a shell tells them.
+    /// Removes included transactions from the pool, and returns the work reasons to report to the core.
     pub(crate) fn reasons(&mut self, hash: HashFn) -> Vec<(WorkReason, bool)> {
         let Self { ledger, pool, .. } = self;
         pool.retain(|transaction| !ledger.includes(*transaction));

@@ -5,16 +5,16 @@ use althing_consensus::pbft::{Faults, PbftProtocol};
 
 use crate::suite::Crypto;
 
-/// A mistake planted to see that it is found.
+/// A bug injected to check that the simulator detects it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PlantedBug {
     /// The quorum is one too small.
     QuorumTooSmall,
     /// Locks never reach the disk.
     LockNotPersisted,
-    /// Every signature holds.
+    /// Every signature is accepted.
     SignatureUnchecked,
-    /// Views already left are answered.
+    /// Messages of abandoned views are processed.
     StaleView,
     /// A new view needs no justification.
     UnjustifiedView,
@@ -23,7 +23,6 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    /// All of them.
     pub const ALL: [Self; 6] = [
         Self::QuorumTooSmall,
         Self::LockNotPersisted,
@@ -34,15 +33,13 @@ impl PlantedBug {
     ];
 }
 
-/// How to run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// Liars and planted mistakes exist for PBFT only.
+    /// Byzantine behaviours and injected bugs exist for PBFT only.
     pub protocol: &'static dyn Protocol,
 
     /// The suite and the keys.
     pub crypto: Crypto,
-    /// A planted mistake.
     pub planted: Option<PlantedBug>,
     /// Whether to keep the trace's lines.
     pub trace: bool,
@@ -51,7 +48,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// The cheap suite, no mistake, no lines.
+    /// The fast toy suite, without an injected bug or trace lines.
     pub fn toy() -> Self {
         Self {
             protocol: &PbftProtocol,

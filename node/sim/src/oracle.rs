@@ -24,14 +24,13 @@ pub struct Oracle {
     no_false_accusation: NoFalseAccusation,
     /// Which set of sealers follows each height.
     epochs: BTreeMap<u64, usize>,
-    /// The first broken promise.
+    /// The first violation of an invariant.
     pub violation: Option<Violation>,
-    /// How often something out of the ordinary happened, to see that runs are rough.
+    /// Shows that runs exercise the intended faults.
     pub counts: Counts,
 }
 
 impl Oracle {
-    /// An oracle for a run.
     pub fn new(plan: &Plan, crypto: &Crypto, genesis: B256) -> Self {
         Self {
             agreement: Agreement::default(),
@@ -51,12 +50,12 @@ impl Oracle {
         }
     }
 
-    /// An honest node's message left it.
+    /// Checks a message that an honest node sent.
     pub fn sent(&mut self, node: usize, message: &Message, plan: &Plan) {
         let Some(sender) = message.sender() else { return };
         let verdict = match plan.ids.get(node) {
             Some(own) if *own == sender => self.no_double_vote.sent(node, message),
-            // A node's shell refuses messages that somebody else signed.
+            // A node's shell refuses messages whose signer is not the sender.
             _ => Err(Violation {
                 invariant: "no relay",
                 what: format!("node {node} relayed a message of {}", sender.short()),
@@ -65,8 +64,8 @@ impl Oracle {
         self.note(verdict);
     }
 
-    /// A quorum that had not begun freed a node that had lost its votes. They can have decided nothing, so at height 1 it
-    /// counts as one of the faults, and what it signs from now on is held against itself only.
+    /// Records that a node lost its votes and resumed voting because a quorum had not begun. Those votes cannot have decided a block, so
+    /// the node counts as one of the faults at height 1 and its signing history is reset.
     pub fn begins_anew(&mut self, node: usize, plan: &Plan) {
         self.no_double_vote.begins_anew(node);
         if let Some(id) = plan.ids.get(node) {
@@ -101,7 +100,7 @@ impl Oracle {
         }
     }
 
-    /// An honest node accused another of having signed two things.
+    /// An honest node reported an equivocation.
     pub fn accused(&mut self, by: usize, evidence: &Evidence) {
         self.counts.evidence += 1;
         let verdict = self.no_false_accusation.evidence(by, evidence);
@@ -115,7 +114,7 @@ impl Oracle {
         self.note(verdict);
     }
 
-    /// An honest node's group halted: nothing in a run is a reason for that.
+    /// An honest node halted, which no simulated fault justifies.
     pub fn halted(&mut self, node: usize, height: u64, reason: &str) {
         let what = format!("node {node} halted at height {height}: {reason}");
         self.note(Err(Violation {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Where a node says it is.
+/// A node's announcement to its peers.
 #[derive(Clone, Copy, Debug)]
 pub struct Status {
     /// The height of its ledger.
@@ -32,11 +32,11 @@ impl PeerStatuses {
         self.statuses.remove(&peer);
     }
 
-    /// Through which height a node abstains whose log has no word; 0 when it need not, none while that is not known.
+    /// The abstention height of a node without an abstention record: 0 if it need not abstain, `None` while undetermined.
     pub(crate) fn abstain_through(&self, own: usize, status: Status, sealers: &[usize], quorum: usize) -> Option<u64> {
         let others = || {
-            let said = self.statuses.iter();
-            said.filter(|(peer, _)| **peer != own && sealers.contains(peer))
+            let reported = self.statuses.iter();
+            reported.filter(|(peer, _)| **peer != own && sealers.contains(peer))
         };
         let seals = sealers.contains(&own);
         let fresh = self

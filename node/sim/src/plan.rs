@@ -10,21 +10,20 @@ use crate::counts::Counts;
 use crate::random::Random;
 use crate::suite::{Crypto, IDENTITIES_MAX};
 
-/// One transaction of so many changes the members, while there is a further set.
+/// One in this many transactions changes the members, while the plan has a further set.
 const CHANGE_EVERY: u64 = 6;
 
 /// The fault, if any, assigned to an identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeFault {
-    /// Nothing: it may crash, and comes back with its disk.
+    /// It may crash, but keeps its disk.
     Honest,
     /// It loses its vote log once, and perhaps its ledger. It counts as a fault, as it is down until it may vote again.
     Forgetful,
-    /// It lies.
+    /// It is Byzantine.
     Liar(LiarKind),
 }
 
-/// The plan of a run.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub protocol: &'static dyn Protocol,
@@ -35,17 +34,17 @@ pub struct Plan {
     pub faults: Vec<NodeFault>,
     /// The sets of sealers, in the order in which blocks with a membership change install them.
     pub sets: Vec<SealerSet>,
-    /// Whether the group begins in the chaos; else every node has voted before.
+    /// Whether the nodes start with empty vote logs; otherwise their logs already allow voting.
     pub begins: bool,
-    /// How many of a thousand records and decisions are followed by a crash within milliseconds.
+    /// The probability, per mille, that a record or decision is followed by a crash within milliseconds.
     pub fragile: u64,
-    /// How long the network and the nodes are bad, in milliseconds.
+    /// The duration of the fault phase.
     pub chaos_ms: u64,
-    /// Splits of the network: when, and for how long.
+    /// Partitions as (start, duration), in milliseconds.
     pub splits: Vec<(u64, u64)>,
-    /// Crashes: when, who, and for how long.
+    /// Crashes as (time, identity, downtime).
     pub crashes: Vec<(u64, usize, u64)>,
-    /// How long an execution takes at most, in milliseconds; rarely.
+    /// The maximum duration of an occasional slow execution.
     pub slow_execution_ms: u64,
     /// How far each identity's wall clock is off, in milliseconds.
     pub skews_ms: Vec<i64>,
@@ -91,7 +90,7 @@ impl Plan {
         }
     }
 
-    /// The same with one fault alone: this identity's wall clock.
+    /// Makes every identity honest, and offsets this one's wall clock.
     pub fn with_clock_off(mut self, identity: usize, ms: i64) -> Self {
         self.faults.fill(NodeFault::Honest);
         if let Some(skew) = self.skews_ms.get_mut(identity) {
@@ -140,7 +139,7 @@ impl Plan {
         }
     }
 
-    /// Whether this identity never lies.
+    /// Whether this identity is not Byzantine.
     pub fn is_honest(&self, identity: usize) -> bool {
         !matches!(self.faults.get(identity), Some(NodeFault::Liar(_)) | None)
     }
@@ -218,7 +217,7 @@ fn draw_crashes(random: &mut Random, chaos_ms: u64, faults: &[NodeFault]) -> Vec
             crashes.push((random.below(chaos_ms), identity, random.between(1, 5_000)));
         }
     }
-    // Sometimes everybody at once, as when the power fails.
+    // Sometimes all nodes crash at once, as in a power failure.
     if random.per_mille(150) {
         let at = random.below(chaos_ms);
         crashes.extend((0..faults.len()).map(|identity| (at, identity, random.between(1, 2_000))));

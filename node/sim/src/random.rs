@@ -8,7 +8,6 @@ use rand_chacha::ChaCha8Rng;
 pub struct Random(ChaCha8Rng);
 
 impl Random {
-    /// The choices of this seed.
     pub fn new(seed: u64) -> Self {
         Self(ChaCha8Rng::seed_from_u64(seed))
     }
@@ -18,7 +17,6 @@ impl Random {
         Self::new(self.any())
     }
 
-    /// Any number.
     pub fn any(&mut self) -> u64 {
         self.0.next_u64()
     }
@@ -38,7 +36,7 @@ impl Random {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// True in so many of a thousand cases.
+    /// True with a probability of `cases` / 1000.
     pub fn per_mille(&mut self, cases: u64) -> bool {
         self.below(1_000) < cases
     }

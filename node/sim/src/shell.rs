@@ -9,7 +9,7 @@ use crate::disk::StoredBlock;
 use crate::invariants::Commitment;
 
 impl Cluster {
-    /// A block is decided on this node, for good, and is yet to be written.
+    /// Records a final decision and queues the block for writing.
     pub(crate) fn decide(&mut self, n: usize, stored: StoredBlock) {
         let Some(node) = self.nodes.get_mut(n) else { return };
         if !node.faulty {
@@ -33,7 +33,7 @@ impl Cluster {
         node.decided.push_back(stored);
     }
 
-    /// Writes what is decided: one job after the other, so that what comes after finds it written.
+    /// Writes the decided blocks. The real executor runs jobs in order, so later jobs must see them.
     pub(crate) fn flush(&mut self, n: usize) {
         let Some(node) = self.nodes.get_mut(n) else { return };
         while let Some(stored) = node.decided.pop_front() {
@@ -42,7 +42,7 @@ impl Cluster {
         }
     }
 
-    /// The disk has written what was decided.
+    /// Handles the completion of a block write.
     pub(crate) fn written(&mut self, n: usize) {
         self.flush(n);
         for input in self.work(n) {

@@ -20,7 +20,6 @@ pub struct Crypto {
 pub const IDENTITIES_MAX: usize = 9;
 
 impl Crypto {
-    /// The cheap edition.
     pub fn toy() -> Self {
         let keys = (0..IDENTITIES_MAX)
             .map(|n| Arc::new(ToyKey::new(n)) as Arc<dyn NodeKey>)
@@ -34,10 +33,10 @@ impl Crypto {
     }
 }
 
-/// The cheap edition.
+/// Fast and insecure.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ToySuite {
-    /// The planted mistake: every signature holds.
+    /// An injected bug: every signature is accepted.
     pub accepts_any_signature: bool,
 }
 

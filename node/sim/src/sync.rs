@@ -1,4 +1,4 @@
-//! Sync between nodes: heights are told, missing blocks asked for, sent, verified and imported.
+//! Block sync: nodes announce heights, and request, verify and import missing blocks.
 
 use althing_consensus::{Input, Outcome};
 use althing_types::NodeId;
@@ -9,11 +9,11 @@ use crate::disk::StoredBlock;
 use crate::event::Event;
 use crate::network::Packet;
 
-/// How often a node tells its height.
+/// The interval between status announcements.
 pub(crate) const STATUS_MS: u64 = 1_000;
 
 impl Cluster {
-    /// A node tells its height to all, and hears again of the transactions it lacks.
+    /// Announces a node's height to its peers, and gossips the recent transactions to it again.
     pub(crate) fn status(&mut self, n: usize) {
         self.clock.after(STATUS_MS, Event::Status { node: n });
         if !self.nodes.get(n).is_some_and(|node| node.up) {
@@ -32,7 +32,7 @@ impl Cluster {
         }
     }
 
-    /// The core thinks that blocks are missing here.
+    /// Requests the missing blocks from a random peer of `from`.
     pub(crate) fn fetch(&mut self, n: usize, from: &[NodeId]) {
         let asked = from
             .get(self.random.index(from.len()))
@@ -49,7 +49,7 @@ impl Cluster {
         }
     }
 
-    /// Sync: verifies each block by its certificate and by executing it, writes it, and tells the core.
+    /// Verifies each block's certificate, executes and writes the block, and notifies the core.
     pub(crate) fn import(&mut self, n: usize, blocks: Vec<StoredBlock>) {
         let reader = self.hash();
         self.flush(n);
@@ -59,13 +59,14 @@ impl Cluster {
             let bytes = stored.block.encode();
             let sealers = self.plan.sealers(epoch);
             let next = stored.block.height == head.height + 1 && stored.block.hash(reader) == stored.hash;
-            let about_it = stored.certificate.block == stored.hash && stored.certificate.height == stored.block.height;
+            let is_for_block =
+                stored.certificate.block == stored.hash && stored.certificate.height == stored.block.height;
             let suite = self.suite.as_ref();
             let certified =
                 self.plan
                     .protocol
                     .verify_certificate(&stored.certificate, suite, self.genesis.into(), &sealers);
-            if !next || !about_it || certified.is_err() {
+            if !next || !is_for_block || certified.is_err() {
                 continue;
             }
             let Outcome::Valid { next_sealers } = self.execute(n, &bytes) else {
@@ -99,7 +100,7 @@ impl Cluster {
             .get(to)
             .map(|node| node.ledger.above(above))
             .unwrap_or_default();
-        let lied = self.lie(to, |liar, world| liar.blocks(world, blocks.clone()));
+        let lied = self.lie(to, |liar, context| liar.blocks(context, blocks.clone()));
         let recipient = self.nodes.get(from).map(|node| Recipient::One(node.identity));
         if let Some(recipient) = recipient {
             self.send(to, recipient, &Packet::Blocks(lied.unwrap_or(blocks)));

@@ -7,7 +7,6 @@ use crate::plan::Plan;
 
 const PRIME: u64 = 0x0000_0100_0000_01B3;
 
-/// The trace of a run.
 #[derive(Debug)]
 pub(crate) struct Trace {
     hash: u64,
@@ -71,7 +70,7 @@ impl Trace {
         }
     }
 
-    /// An event is about to happen.
+    /// Records an event before it is handled.
     pub(crate) fn event(&mut self, now_ms: u64, event: &Event) {
         self.events += 1;
         self.mix(now_ms);
@@ -125,12 +124,11 @@ impl Trace {
         self.hash
     }
 
-    /// How many events there were.
     pub(crate) const fn events(&self) -> u64 {
         self.events
     }
 
-    /// The lines, if wanted.
+    /// Empty unless lines were enabled.
     pub(crate) fn into_lines(self) -> Vec<String> {
         self.lines.unwrap_or_default()
     }

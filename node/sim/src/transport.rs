@@ -20,7 +20,7 @@ impl Cluster {
         self.feed(n, Input::Persisted(id));
     }
 
-    /// A message leaves a node, or whatever its liar makes of it.
+    /// Sends a core's message, after any Byzantine alteration.
     pub(crate) fn transmit(&mut self, n: usize, to: To, bytes: Bytes) {
         let recipient = match to {
             To::All => Recipient::All,
@@ -48,7 +48,7 @@ impl Cluster {
         is_pbft.then(|| decode_message(bytes, LIMITS, &self.reader()).ok())?
     }
 
-    /// Asks the liar of this instance, if it is one.
+    /// Calls this instance's Byzantine behaviour, if it has one.
     pub(crate) fn lie<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> T) -> Option<T> {
         let unix_ms = self.unix_ms(n);
         let (hash, genesis) = (self.hash(), self.genesis);
@@ -81,8 +81,8 @@ impl Cluster {
         ))
     }
 
-    pub(crate) fn send_all(&mut self, n: usize, said: Outbox) {
-        for (recipient, bytes) in said {
+    pub(crate) fn send_all(&mut self, n: usize, outbox: Outbox) {
+        for (recipient, bytes) in outbox {
             self.send(n, recipient, &Packet::Consensus(bytes));
         }
     }
@@ -91,11 +91,11 @@ impl Cluster {
         let me = self.nodes.get(n).map(|node| node.identity);
         for to in 0..self.nodes.len() {
             let identity = self.nodes.get(to).map(|node| node.identity);
-            let meant = match recipient {
+            let is_recipient = match recipient {
                 Recipient::All => identity != me,
                 Recipient::One(one) => identity == Some(one) && identity != me,
             };
-            if !meant {
+            if !is_recipient {
                 continue;
             }
             for delay in self.network.send(self.clock.now_ms(), n, to) {

@@ -1,10 +1,10 @@
-//! Work that comes and goes: bursts, single transactions, silence, and transactions that only one node thinks executable.
+//! The client load: bursts, single transactions, idle periods, and transactions that appear executable to one node only.
 
 use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::node::PHANTOMS_FROM;
 
-/// How many transactions back gossip repeats itself.
+/// The number of recent transactions that gossip repeats.
 const GOSSIP_BACK: usize = 12;
 
 impl Cluster {
@@ -35,7 +35,7 @@ impl Cluster {
         }
     }
 
-    /// A client submits a transaction, which gossip carries to everybody in its own time.
+    /// Submits a transaction, which reaches each node after a random delay.
     pub(crate) fn submit(&mut self) {
         let transaction = self.submitted.len() as u64;
         self.submitted.push(transaction);

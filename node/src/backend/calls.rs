@@ -1,4 +1,4 @@
-//! Questions to the EVM, in RPC's words.
+//! Read-only EVM calls, converted from and to the RPC backend's types.
 
 use alloy_eips::eip2930::{AccessList, AccessListItem};
 use althing_execution as evm;
@@ -11,7 +11,7 @@ use althing_types::{Address, Bytes};
 use super::reads;
 use crate::group::Group;
 
-/// Runs a question with everything that lends it its context.
+/// Runs `query` with the state, block environment and overrides of `context`.
 fn with_state<T>(
     group: &Group,
     context: &CallContext,
@@ -180,7 +180,7 @@ fn account_override(over: &AccountOverride) -> evm::AccountOverride {
     }
 }
 
-/// Refuses what would otherwise be answered as if it had not been asked.
+/// Refuses overrides that would otherwise be silently ignored.
 fn check(over: &BlockOverrides) -> Result<(), BackendError> {
     if let Some(found) = over.base_fee.filter(|fee| !fee.is_zero()) {
         let why = format!("block override baseFee: found {found}, the base fee of this ledger is always 0");

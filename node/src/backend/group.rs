@@ -1,4 +1,4 @@
-//! One group, method by method; the work is in the rooms beside this one.
+//! The RPC backend of one group, which delegates to the sibling modules.
 
 use std::sync::Arc;
 
@@ -18,7 +18,6 @@ use tokio::sync::broadcast;
 use super::{calls, reads, submit};
 use crate::group::Group;
 
-/// One group as RPC sees it.
 #[derive(Debug)]
 pub struct GroupRpc {
     pub(super) group: Arc<Group>,

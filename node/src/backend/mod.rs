@@ -1,4 +1,4 @@
-//! The node as RPC sees it: the traits of `althing_rpc::backend` over the running groups.
+//! Implements the traits of `althing_rpc::backend` for the running groups.
 
 mod calls;
 mod group;

@@ -1,4 +1,4 @@
-//! The node: its groups, its peers, what it is.
+//! The RPC backend of the node: its groups, peers and identity.
 
 use std::sync::Arc;
 
@@ -22,31 +22,28 @@ pub struct NodeFacts {
     pub default_group: Option<GroupId>,
     /// The consortium's chain id.
     pub chain_id: u64,
-    /// The end of FISCO's version in its edition.
+    /// The edition's suffix of FISCO's version string.
     pub version_suffix: &'static str,
-    /// Its peers.
     pub network: NetworkHandle,
-    /// When it started, seconds since 1970.
+    /// Seconds since 1970.
     pub started_at: u64,
     /// `None` if group administration is disabled.
     pub(crate) lifecycle: Option<GroupLifecycles>,
 }
 
-/// One node as a server of its groups.
 #[derive(Debug)]
 pub struct NodeRpc {
     facts: NodeFacts,
 }
 
 impl NodeRpc {
-    /// The node's backend.
     pub const fn new(facts: NodeFacts) -> Self {
         Self { facts }
     }
 }
 
 impl NodeRpc {
-    /// Whether a group that does not run could.
+    /// Whether the group exists but has failed or is stopped.
     fn is_known(&self, id: GroupId) -> bool {
         let groups = &self.facts.groups;
         groups.failure(id).is_some() || groups.inactive().get(&id) == Some(&RequestedState::Stopped)
@@ -78,7 +75,7 @@ impl NodeBackend for NodeRpc {
 
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         match self.facts.groups.get(id) {
-            // Made for each request, which thereby holds the group's ledger no longer than it takes.
+            // Created per request, so that the ledger is held only for the request's duration.
             Some(group) => Ok(Arc::new(GroupRpc::new(group, self.facts.network.clone()))),
             None if self.is_known(id) => Err(GroupUnavailable::NotReady(id)),
             None => Err(GroupUnavailable::Missing(id)),

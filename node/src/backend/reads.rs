@@ -10,7 +10,7 @@ use althing_rpc::backend::{
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, Receipt, StateError, StateReader, U256};
 
-/// Blocks whose headers are searched before the caller is asked whether it still waits.
+/// The number of blocks searched between two checks for cancellation.
 const LOGS_STRIDE: u64 = 1_000;
 
 pub(super) fn error(error: LedgerError) -> BackendError {

@@ -1,4 +1,4 @@
-//! Transactions of clients on their way into the pool.
+//! Submits clients' transactions to the pool.
 
 use althing_execution::{InvalidReason, SenderError};
 use althing_rpc::backend::SubmitError;
@@ -7,7 +7,7 @@ use althing_types::{B256, Bytes};
 use crate::group::Group;
 use crate::txpool::{Origin, PoolError};
 
-/// Answers in the order given.
+/// Returns the results in input order.
 pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
     let answers = group
         .pool()

@@ -1,5 +1,5 @@
-//! The system configuration that the next block is held to: a function of the state after the head, as its sealers are. It is read
-//! from the state when the group is opened, and follows every block that is written.
+//! The system configuration that applies to the next block. Like the sealers, it follows from the state after the head. It is read when the
+//! group is opened and updated after every block.
 
 use std::sync::Arc;
 
@@ -62,7 +62,7 @@ impl ActiveConfig {
         changed.map_or_else(|| self.config(), |changed| changed.system_config(&self.genesis))
     }
 
-    /// A block was written that leaves this behind.
+    /// Stores the configuration that results from a written block.
     pub(super) fn set(&self, config: SystemConfig) {
         if self.config() != config {
             tracing::info!(

@@ -1,5 +1,5 @@
-//! Blocks made and checked. A header is a function of its parent, its section and what its transactions did; the leader
-//! and the voters compute it by the same code, so a proposal is right when it is equal to what this node would have made.
+//! Builds and verifies blocks. A header is a function of the parent, the section and the execution results. Leader and voters compute it
+//! with the same code, so a proposal is valid if it equals this node's result.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ pub struct SealedBlock {
     pub senders: Vec<Address>,
     /// The results of the block's transactions.
     pub executed: ExecutedBlock,
-    /// The state root with what the ledger needs to write it.
+    /// The state root and the data that the ledger needs to write it.
     pub prepared: PreparedState,
     /// The sealers of the height after it.
     pub next_sealers: SealerSet,
@@ -49,7 +49,6 @@ pub struct SealedBlock {
     pub(super) seconds: f64,
 }
 
-/// The block a new one stands on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parent {
     pub height: u64,
@@ -58,16 +57,15 @@ pub struct Parent {
     pub unix_ms: u64,
 }
 
-/// Why there is no block.
+/// A block could not be built or verified.
 #[derive(Debug, thiserror::Error)]
 pub enum AssembleError {
-    /// The block is not what its transactions make of its parent.
+    /// The block differs from the result of executing its transactions on its parent.
     #[error("{0}")]
     Invalid(String),
-    /// The work was called off.
     #[error("the execution was cancelled")]
     Cancelled,
-    /// This node cannot go on: unreadable state, a failing disk.
+    /// The group must halt on this node: unreadable state or a failing disk.
     #[error("{0}")]
     Fatal(HaltReason),
 }
@@ -116,18 +114,17 @@ pub struct StageTimes {
 pub struct Exclusions {
     /// Transactions that can never be included: the pool drops them.
     pub unusable: Vec<B256>,
-    /// The transaction for which there was no more time.
+    /// The transaction that was running when the time budget ended.
     pub interrupted: Option<InterruptedTransaction>,
 }
 
-/// A transaction that was stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InterruptedTransaction {
     pub hash: B256,
     pub sender: Address,
     /// Its processor time, microseconds.
     pub micros: u64,
-    /// Whether it had all the time of the block.
+    /// Whether the block was still empty, so that it had the whole time budget.
     pub was_alone: bool,
 }
 
@@ -143,7 +140,7 @@ pub struct Assembler {
 }
 
 impl Assembler {
-    /// An assembler by a ledger's fixed config, and by what was voted on since.
+    /// Uses the ledger's genesis and the configuration voted on since.
     pub fn new(ledger: &Ledger, suite: Arc<dyn Suite>) -> Result<Self, String> {
         let genesis = ledger.genesis();
         let rules = Rules::of_version(genesis.protocol_version, Arc::clone(&suite), genesis.evm_hash)
@@ -158,12 +155,10 @@ impl Assembler {
         })
     }
 
-    /// The rules in force.
     pub const fn rules(&self) -> &Rules {
         &self.rules
     }
 
-    /// The system configuration that the next block is held to.
     pub const fn active_config(&self) -> &ActiveConfig {
         &self.active_config
     }
@@ -178,7 +173,7 @@ impl Assembler {
         &self.ids
     }
 
-    /// The environment of a block that is held to a configuration.
+    /// The execution environment of a block under `config`.
     pub fn context(&self, height: u64, unix_ms: u64, proposer: Option<&NodeId>, config: &SystemConfig) -> BlockContext {
         BlockContext {
             number: height,
@@ -205,23 +200,22 @@ impl Assembler {
         parent: &Parent,
         first: Option<&Arc<Transaction>>,
     ) -> Result<Option<BlockRecovery>, AssembleError> {
-        let useless =
-            |fault: RecoveryRefusal| invalid(format!("it begins with a recovery that does not count: {fault}"));
-        let Some(recovery) = carried_recovery(first).map_err(useless)? else {
+        let invalid_recovery = |fault: RecoveryRefusal| invalid(format!("it begins with an invalid recovery: {fault}"));
+        let Some(recovery) = carried_recovery(first).map_err(invalid_recovery)? else {
             return Ok(None);
         };
         let state =
             governance(&ledger.state_latest()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
-        let state = state.ok_or_else(|| useless(RecoveryRefusal::NoCommittee))?;
+        let state = state.ok_or_else(|| invalid_recovery(RecoveryRefusal::NoCommittee))?;
         let suite = self.suite.as_ref();
-        check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(useless)?;
+        check_recovery(&state, &recovery, (parent.height, parent.hash), suite).map_err(invalid_recovery)?;
         Ok(Some(BlockRecovery {
             digest: recovery.digest(suite.hash_fn()),
             sealers: recovery.sealers,
         }))
     }
 
-    /// Makes a block of the offered transactions, after the one that has to be `first`. `wall_ms` is the leader's clock.
+    /// Builds a block from `first`, if given, and the offered transactions. `wall_ms` is the leader's clock.
     pub fn build(
         &self,
         ledger: &Ledger,
@@ -239,7 +233,7 @@ impl Assembler {
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let (transactions, executed, exclusions) = within(2 * budget, |is_over| {
+        let (transactions, executed, exclusions) = with_deadline(2 * budget, |is_over| {
             let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
             fill(builder, &state, first, offered, Instant::now() + budget)
         })?;
@@ -250,7 +244,7 @@ impl Assembler {
         Ok((sealed, exclusions, StageTimes { execute, ..times }))
     }
 
-    /// Executes a block over the ledger's head and compares it with what this node would have made of it.
+    /// Executes a block on the ledger's head and compares it with the result.
     pub fn verify(
         &self,
         ledger: &Ledger,
@@ -271,10 +265,10 @@ impl Assembler {
             )));
         }
         let carried = self.carried(ledger, parent, block)?;
-        let left = &ledger.head().next_sealers;
+        let parent_sealers = &ledger.head().next_sealers;
         if !carried
             .as_ref()
-            .map_or(left, |carried| &carried.sealers)
+            .map_or(parent_sealers, |carried| &carried.sealers)
             .contains(&proposer)
         {
             return Err(invalid(format!(
@@ -294,7 +288,7 @@ impl Assembler {
         let executed = execute_block(&self.rules, &state, &used, &context, &recovered, cancel)?;
         let execute = cpu.seconds();
         drop(used);
-        // That they are those of the header was seen when the block was read.
+        // Decoding has already checked the transactions against this root.
         let root = Some(block.header.transactions_root);
         let (mut sealed, times) = self.seal(ledger, parent, unix_ms, &proposer, recovered, executed, root)?;
         sealed.seconds = execute;
@@ -384,7 +378,7 @@ impl Assembler {
         ))
     }
 
-    /// The roots of transactions, unless it is known, and receipts, and the processor time of both.
+    /// Returns the transactions root (computed unless `known`), the receipts root, and the CPU seconds of both.
     fn roots(
         &self,
         transactions: &[RecoveredTransaction],
@@ -406,8 +400,8 @@ impl Assembler {
     }
 }
 
-/// Does something that is told when its time is over.
-fn within<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
+/// Runs `work` with a flag that is set once `budget` has elapsed.
+fn with_deadline<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
     let is_over = AtomicBool::new(false);
     std::thread::scope(|scope| {
         let (working, ended) = std::sync::mpsc::channel::<()>();
@@ -423,7 +417,7 @@ fn within<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
     })
 }
 
-/// Puts transactions into a block until it is full: what is in it, what that did, and what the pool need not offer again.
+/// Adds transactions until the block is full. Returns those included, their results, and the exclusions for the pool.
 fn fill(
     mut builder: BlockBuilder<'_>,
     state: &dyn StateReader,
@@ -435,7 +429,7 @@ fn fill(
     if let Some(first) = first {
         let pushed = builder.try_push(&first)?;
         if !matches!(pushed, PushOutcome::Included { .. }) {
-            return Err(invalid(format!("its first transaction cannot be in it: {pushed:?}")));
+            return Err(invalid(format!("its first transaction cannot be included: {pushed:?}")));
         }
     }
     while let Some((origin, recovered)) = offered.take().filter(|_| Instant::now() < deadline) {
@@ -447,9 +441,10 @@ fn fill(
         match pushed {
             PushOutcome::Included { .. } => {}
             PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
-            // A deployment in FISCO's format before it in this block took its nonce: it goes when that block is written.
+            // An earlier FISCO-format deployment in this block used the nonce. The pool drops the transaction only if the block is
+            // committed.
             PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
-                if is_next(state, &recovered.sender, transaction)? => {}
+                if is_nonce_unused(state, &recovered.sender, transaction)? => {}
             PushOutcome::Skipped(_) => exclusions.unusable.push(hash),
             PushOutcome::Full(Limit::Time) => {
                 exclusions.interrupted = Some(InterruptedTransaction {
@@ -467,8 +462,8 @@ fn fill(
     Ok((transactions, executed, exclusions))
 }
 
-/// Whether the state does not have that nonce used up yet.
-fn is_next(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
+/// Whether the nonce is unused in `state`.
+fn is_nonce_unused(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
     let account = state
         .account(sender)
         .map_err(|e| AssembleError::Fatal(HaltReason::storage(e)))?;
@@ -479,7 +474,7 @@ fn invalid(why: impl Into<String>) -> AssembleError {
     AssembleError::Invalid(why.into())
 }
 
-/// The first field in which a proposed block is not what this node computed.
+/// Describes the first field in which a proposed block differs from this node's result.
 fn difference(own: &Block, found: &Block) -> Option<String> {
     let (a, b) = (&own.header, &found.header);
     let fields: [(&str, String, String); 9] = [

@@ -31,14 +31,14 @@ sol! {
 }
 
 static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
-/// The group has no committee: any account acts.
+/// The group has no committee, so any account may change its settings.
 const ACCOUNT: Address = Address::repeat_byte(0xac);
 
 fn sealer() -> NodeId {
     NodeId::new([7; 64])
 }
 
-/// The edition under test: the name under which this room was included says which it is.
+/// The edition under test, selected by the name under which this module is included.
 fn edition() -> Edition {
     Edition::named(module_path!())
 }
@@ -51,15 +51,15 @@ fn genesis() -> Genesis {
     testing::genesis(edition(), &sealer())
 }
 
-/// A group of one, which writes what it builds.
-pub(super) struct Scene {
+/// A group with one sealer.
+pub(super) struct Fixture {
     folder: tempfile::TempDir,
     pub(super) ledger: Ledger,
     pub(super) assembler: Assembler,
     nonce: u64,
 }
 
-impl Scene {
+impl Fixture {
     pub(super) fn new() -> Self {
         Self::of(&genesis())
     }
@@ -85,7 +85,7 @@ impl Scene {
         }
     }
 
-    /// The account's next transactions, which are not used up before they are in a block.
+    /// The account's next transactions. Its nonce advances only when a block is written.
     fn transactions(&self, calls: &[(Address, Vec<u8>)]) -> Vec<RecoveredTransaction> {
         let chain_id = self.ledger.genesis().evm_chain_id;
         let calls = (self.nonce..).zip(calls);
@@ -119,7 +119,7 @@ impl Scene {
         found.map(drop)
     }
 
-    /// As the executor writes a block.
+    /// Writes a block as the executor does.
     pub(super) fn write(&mut self, sealed: SealedBlock) {
         self.nonce += sealed.block.transactions.len() as u64;
         let next = sealed.next_config;
@@ -159,7 +159,7 @@ impl Scene {
         self.write(sealed);
     }
 
-    /// An assembler that is held to something else than the state says.
+    /// An assembler whose configuration differs from the state's.
     fn liar(&self, config: SystemConfig) -> Assembler {
         let liar = Assembler::new(&self.ledger, suite()).unwrap();
         liar.active_config().set(config);
@@ -189,7 +189,7 @@ fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -
         value: U256::ZERO,
         input: Bytes::copy_from_slice(input),
     };
-    // Recovery is tested where it belongs.
+    // Sender recovery is tested elsewhere.
     let signature = Signature::new(U256::from(1), U256::from(1), false);
     let envelope: TxEnvelope = unsigned.into_signed(signature).into();
     let decoded = Transaction::decode(envelope.encoded_2718().into(), suite().hash_fn());
@@ -200,9 +200,9 @@ fn signed(chain_id: u64, nonce: u64, to: TxKind, gas_limit: u64, input: &[u8]) -
 }
 
 #[test]
-fn a_block_is_held_to_what_the_state_after_its_parent_says() {
-    let mut scene = Scene::new();
-    let mut block = scene.transactions(&[(
+fn block_limits_follow_from_the_parent_state() {
+    let mut fixture = Fixture::new();
+    let mut block = fixture.transactions(&[(
         SYSTEM_CONFIG,
         setValueByKeyCall {
             key: "tx_count_limit".to_owned(),
@@ -210,27 +210,27 @@ fn a_block_is_held_to_what_the_state_after_its_parent_says() {
         }
         .abi_encode(),
     )]);
-    scene.nonce = 1;
-    block.extend(scene.transfers(4));
-    scene.nonce = 0;
+    fixture.nonce = 1;
+    block.extend(fixture.transfers(4));
+    fixture.nonce = 0;
     // The block that changes the limit is held to the old one.
-    let sealed = scene.build(&scene.assembler, &block);
+    let sealed = fixture.build(&fixture.assembler, &block);
     assert_eq!(sealed.block.transactions.len(), 5);
-    scene.verify(&sealed).unwrap();
-    scene.write(sealed);
-    let sealed = scene.build(&scene.assembler, &scene.transfers(5));
+    fixture.verify(&sealed).unwrap();
+    fixture.write(sealed);
+    let sealed = fixture.build(&fixture.assembler, &fixture.transfers(5));
     assert_eq!(sealed.block.transactions.len(), 2);
-    scene.verify(&sealed).unwrap();
+    fixture.verify(&sealed).unwrap();
 }
 
 #[test]
 fn a_proposal_above_the_limit_that_was_voted_on_is_refused() {
-    let mut scene = Scene::new();
-    let before = scene.assembler.active_config().config();
-    scene.set(&[("tx_count_limit", "2")]);
-    let proposal = scene.build(&scene.liar(before), &scene.transfers(3));
+    let mut fixture = Fixture::new();
+    let before = fixture.assembler.active_config().config();
+    fixture.set(&[("tx_count_limit", "2")]);
+    let proposal = fixture.build(&fixture.liar(before), &fixture.transfers(3));
     assert_eq!(proposal.block.transactions.len(), 3);
-    let refused = scene.verify(&proposal).unwrap_err();
+    let refused = fixture.verify(&proposal).unwrap_err();
     assert!(matches!(refused, AssembleError::Invalid(_)));
     assert!(
         refused.to_string().contains("3 transactions, at most 2 are accepted"),
@@ -240,45 +240,45 @@ fn a_proposal_above_the_limit_that_was_voted_on_is_refused() {
 
 #[test]
 fn proposal_is_refused_when_gas_limit_differs_from_vote() {
-    let mut scene = Scene::new();
-    let before = scene.assembler.active_config().config();
-    scene.set(&[("tx_gas_limit", "20000000")]);
-    let proposal = scene.build(&scene.liar(before), &scene.transfers(1));
-    let refused = scene.verify(&proposal).unwrap_err().to_string();
+    let mut fixture = Fixture::new();
+    let before = fixture.assembler.active_config().config();
+    fixture.set(&[("tx_gas_limit", "20000000")]);
+    let proposal = fixture.build(&fixture.liar(before), &fixture.transfers(1));
+    let refused = fixture.verify(&proposal).unwrap_err().to_string();
     assert!(
         refused.contains("gasLimit is 300000000, this node computes 20000000"),
         "{refused}"
     );
-    let sealed = scene.build(&scene.assembler, &scene.transfers(1));
+    let sealed = fixture.build(&fixture.assembler, &fixture.transfers(1));
     assert_eq!(sealed.block.header.gas_limit, 20_000_000);
 }
 
 #[test]
-fn what_was_voted_on_is_read_from_the_ledger_after_a_restart() {
-    let mut scene = Scene::new();
-    scene.set(&[("tx_count_limit", "2"), ("consensus_timeout", "7")]);
-    let before = scene.assembler.active_config().config();
+fn voted_config_is_read_from_the_ledger_after_a_restart() {
+    let mut fixture = Fixture::new();
+    fixture.set(&[("tx_count_limit", "2"), ("consensus_timeout", "7")]);
+    let before = fixture.assembler.active_config().config();
     assert_eq!(
         (before.transactions, before.gas, before.timeout_ms),
         (2, 300_000_000, 7_000)
     );
-    let Scene {
+    let Fixture {
         folder,
         ledger,
         assembler,
         ..
-    } = scene;
+    } = fixture;
     drop((ledger, assembler));
     let again = Assembler::new(&open(&folder, &genesis()), suite()).unwrap();
     assert_eq!(again.active_config().config(), before);
 }
 
-/// A call of `recover` about the newest block, which nobody signed.
-pub(super) fn unsigned_recovery(scene: &Scene) -> RecoveredTransaction {
-    let head = scene.parent();
+/// A call of `recover` for the newest block, without committee signatures.
+pub(super) fn unsigned_recovery(fixture: &Fixture) -> RecoveredTransaction {
+    let head = fixture.parent();
     let recovery = Recovery {
-        genesis: scene.ledger.genesis_hash(),
-        group: scene.ledger.genesis().group_id,
+        genesis: fixture.ledger.genesis_hash(),
+        group: fixture.ledger.genesis().group_id,
         height: head.height,
         block: head.hash,
         replaces: None,
@@ -286,7 +286,7 @@ pub(super) fn unsigned_recovery(scene: &Scene) -> RecoveredTransaction {
         signatures: vec![],
     };
     let call = (GOVERNANCE, recover_call(&recovery).to_vec());
-    scene.transactions(&[call]).remove(0)
+    fixture.transactions(&[call]).remove(0)
 }
 
 #[test]
@@ -299,11 +299,11 @@ fn recovered_block_begins_with_the_signed_recovery() {
         }],
         threshold: 50,
     };
-    let scene = Scene::of(&Genesis { committee, ..genesis() });
-    let head = scene.parent();
+    let fixture = Fixture::of(&Genesis { committee, ..genesis() });
+    let head = fixture.parent();
     let mut recovery = Recovery {
-        genesis: scene.ledger.genesis_hash(),
-        group: scene.ledger.genesis().group_id,
+        genesis: fixture.ledger.genesis_hash(),
+        group: fixture.ledger.genesis().group_id,
         height: head.height,
         block: head.hash,
         replaces: None,
@@ -312,37 +312,37 @@ fn recovered_block_begins_with_the_signed_recovery() {
     };
     let signature = seat.sign(&recovery.digest(suite().hash_fn())).to_bytes();
     recovery.add_signatures([AccountSignatureBytes::try_from(&signature[..]).unwrap()]);
-    let account = OwnAccount::new(&*edition().node_key(), &*suite(), scene.ledger.genesis()).unwrap();
+    let account = OwnAccount::new(&*edition().node_key(), &*suite(), fixture.ledger.genesis()).unwrap();
     let first = recording(&recovery, &account, suite().hash_fn()).unwrap();
-    // It is void above this block: no pool could hold it for another one.
+    // It expires after this block, so no pool can keep it for another.
     let limit = first.transaction.fisco().unwrap().request.block_limit;
     assert_eq!(limit, recovery.recovered_height());
-    let built = scene
+    let built = fixture
         .assembler
-        .build(&scene.ledger, &head, Some(first), Offer::default(), &sealer(), 0);
+        .build(&fixture.ledger, &head, Some(first), Offer::default(), &sealer(), 0);
     let (sealed, ..) = built.unwrap();
     let carried = sealed.carried.as_ref().map(|carried| carried.digest);
     assert_eq!(carried, Some(recovery.digest(suite().hash_fn())));
     assert_eq!(sealed.senders, [account.address()]);
-    scene.verify(&sealed).unwrap();
+    fixture.verify(&sealed).unwrap();
 }
 
 #[test]
 fn block_is_refused_when_its_recovery_is_invalid() {
-    let scene = Scene::new();
-    let first = unsigned_recovery(&scene);
-    let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene
+    let fixture = Fixture::new();
+    let first = unsigned_recovery(&fixture);
+    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let built = fixture
         .assembler
         .build(ledger, &parent, Some(first), Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err().to_string();
     assert!(
-        why.contains("does not count") && why.contains("without a committee"),
+        why.contains("invalid recovery") && why.contains("without a committee"),
         "{why}"
     );
 }
 
-/// A transaction in FISCO's format; `data` tells it from another one with the same randomid.
+/// A transaction in FISCO's format; `data` distinguishes those with the same randomid.
 fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> RecoveredTransaction {
     let request = FiscoRequest {
         random_id: U256::from(random_id),
@@ -369,18 +369,18 @@ pub(super) fn call(random_id: u64, data: &[u8]) -> RecoveredTransaction {
 
 #[test]
 fn proposal_is_refused_when_it_repeats_earlier_randomid() {
-    let mut scene = Scene::new();
-    let sealed = scene.build(&scene.assembler, &[call(7, b""), call(8, b"")]);
-    scene.verify(&sealed).unwrap();
-    scene.write(sealed);
+    let mut fixture = Fixture::new();
+    let sealed = fixture.build(&fixture.assembler, &[call(7, b""), call(8, b"")]);
+    fixture.verify(&sealed).unwrap();
+    fixture.write(sealed);
     for offered in [call(7, b""), call(7, b"another")] {
-        let honest = scene.build(&scene.assembler, std::slice::from_ref(&offered));
+        let honest = fixture.build(&fixture.assembler, std::slice::from_ref(&offered));
         assert!(honest.block.transactions.is_empty(), "an honest leader leaves it out");
-        let liar = scene.liar(scene.assembler.active_config().config());
+        let liar = fixture.liar(fixture.assembler.active_config().config());
         liar.used().forget();
-        let proposal = scene.build(&liar, &[offered]);
+        let proposal = fixture.build(&liar, &[offered]);
         assert_eq!(proposal.block.transactions.len(), 1);
-        let refused = scene.verify(&proposal).unwrap_err();
+        let refused = fixture.verify(&proposal).unwrap_err();
         assert!(matches!(refused, AssembleError::Invalid(_)));
         assert!(refused.to_string().contains("randomid already used"), "{refused}");
     }
@@ -388,50 +388,54 @@ fn proposal_is_refused_when_it_repeats_earlier_randomid() {
 
 #[test]
 fn recent_randomids_are_reloaded_after_restart() {
-    let mut scene = Scene::new();
+    let mut fixture = Fixture::new();
     for id in 1..=40 {
-        let sealed = scene.build(&scene.assembler, &[call(id, b"")]);
-        scene.write(sealed);
+        let sealed = fixture.build(&fixture.assembler, &[call(id, b"")]);
+        fixture.write(sealed);
     }
     let proposal = {
-        let liar = scene.liar(scene.assembler.active_config().config());
+        let liar = fixture.liar(fixture.assembler.active_config().config());
         liar.used().forget();
-        scene.build(&liar, &[call(3, b"again")])
+        fixture.build(&liar, &[call(3, b"again")])
     };
-    let Scene {
+    let Fixture {
         folder,
         ledger,
         assembler,
         nonce,
-    } = scene;
+    } = fixture;
     drop((ledger, assembler));
     let ledger = open(&folder, &genesis());
     let assembler = Assembler::new(&ledger, suite()).unwrap();
-    let scene = Scene {
+    let fixture = Fixture {
         folder,
         ledger,
         assembler,
         nonce,
     };
-    let refused = scene.verify(&proposal).unwrap_err();
+    let refused = fixture.verify(&proposal).unwrap_err();
     assert!(refused.to_string().contains("randomid already used"), "{refused}");
     for id in 1..=40 {
-        let built = scene.build(&scene.assembler, &[call(id, b"again")]);
+        let built = fixture.build(&fixture.assembler, &[call(id, b"again")]);
         assert!(built.block.transactions.is_empty(), "{id}");
     }
     assert_eq!(
-        scene.build(&scene.assembler, &[call(41, b"")]).block.transactions.len(),
+        fixture
+            .build(&fixture.assembler, &[call(41, b"")])
+            .block
+            .transactions
+            .len(),
         1
     );
 }
 
 #[test]
 fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let mut offered = vec![fisco(1, 500, TxKind::Create, &[])];
-    offered.extend(scene.transfers(2));
-    let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene
+    offered.extend(fixture.transfers(2));
+    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let built = fixture
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
@@ -444,17 +448,17 @@ fn later_nonces_are_kept_when_deployment_takes_a_nonce() {
         exclusions.unusable.is_empty(),
         "nobody knows yet whether this block will be written"
     );
-    scene.verify(&sealed).unwrap();
+    fixture.verify(&sealed).unwrap();
 }
 
 #[test]
-fn what_can_never_be_in_a_block_leaves_the_pool() {
-    let mut scene = Scene::new();
-    let sealed = scene.build(&scene.assembler, &[call(7, b"")]);
-    scene.write(sealed);
+fn unusable_transactions_are_reported_to_the_pool() {
+    let mut fixture = Fixture::new();
+    let sealed = fixture.build(&fixture.assembler, &[call(7, b"")]);
+    fixture.write(sealed);
     let offered = [call(7, b""), fisco(8, 1, TxKind::Create, &[]), call(9, b"")];
-    let (ledger, parent) = (&scene.ledger, scene.parent());
-    let built = scene
+    let (ledger, parent) = (&fixture.ledger, fixture.parent());
+    let built = fixture
         .assembler
         .build(ledger, &parent, None, offered[..].into(), &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
@@ -467,21 +471,21 @@ fn what_can_never_be_in_a_block_leaves_the_pool() {
 
 #[test]
 fn randomids_of_another_height_make_no_block() {
-    let mut scene = Scene::new();
-    let sealed = scene.build(&scene.assembler, &[call(7, b"")]);
-    scene.write(sealed);
-    scene.assembler.used().follow(vec![]);
-    let built = scene
+    let mut fixture = Fixture::new();
+    let sealed = fixture.build(&fixture.assembler, &[call(7, b"")]);
+    fixture.write(sealed);
+    fixture.assembler.used().follow(vec![]);
+    let built = fixture
         .assembler
-        .build(&scene.ledger, &scene.parent(), None, Offer::default(), &sealer(), 0);
+        .build(&fixture.ledger, &fixture.parent(), None, Offer::default(), &sealer(), 0);
     let why = built.map(drop).unwrap_err();
     assert!(matches!(why, AssembleError::Fatal(_)), "{why}");
 }
 
 #[test]
 fn a_body_under_another_block_s_header_is_no_block() {
-    let scene = Scene::new();
-    let sealed = scene.build(&scene.assembler, &scene.transfers(3));
+    let fixture = Fixture::new();
+    let sealed = fixture.build(&fixture.assembler, &fixture.transfers(3));
     let blocks = BlockCache::new(suite());
     assert_eq!(
         blocks.describe(&sealed.block.encode().into()).unwrap().hash,
@@ -501,15 +505,20 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let mut genesis = genesis();
     // A machine that is far too slow for the group.
     genesis.consensus.timeout_ms = 100;
-    let scene = Scene::of(&genesis);
-    let chain_id = scene.ledger.genesis().evm_chain_id;
+    let fixture = Fixture::of(&genesis);
+    let chain_id = fixture.ledger.genesis().evm_chain_id;
     // Hashes 32 KiB again and again, for all the gas that one transaction may use.
     let hashes = alloy_primitives::hex!("5b6180006000205060005600");
     let slow = signed(chain_id, 0, TxKind::Create, 300_000_000, &hashes);
     let hash = slow.transaction.hash();
-    let built = scene
-        .assembler
-        .build(&scene.ledger, &scene.parent(), None, [slow][..].into(), &sealer(), 0);
+    let built = fixture.assembler.build(
+        &fixture.ledger,
+        &fixture.parent(),
+        None,
+        [slow][..].into(),
+        &sealer(),
+        0,
+    );
     let (sealed, exclusions, _) = built.unwrap();
     assert!(sealed.block.transactions.is_empty());
     let interrupted = exclusions.interrupted.unwrap();
@@ -518,16 +527,16 @@ fn a_transaction_that_takes_too_long_is_left_out() {
 
 #[test]
 fn block_leaves_out_a_client_when_its_allowance_is_used() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let (greedy, other) = (Origin::client(1), Origin::client(2));
     let clients = [greedy, greedy, other, greedy, other];
     let offered = (0..5).map(|id| call(id, b""));
     let waiting: Vec<_> = clients.into_iter().zip(offered).collect();
     let expected = [0, 2, 4].map(|index| waiting[index].1.transaction.hash());
     let offer = Offer::new(waiting, [(greedy, 1), (other, u64::MAX)].into());
-    let built = scene
+    let built = fixture
         .assembler
-        .build(&scene.ledger, &scene.parent(), None, offer, &sealer(), 0);
+        .build(&fixture.ledger, &fixture.parent(), None, offer, &sealer(), 0);
     let (sealed, exclusions, _) = built.unwrap();
     let included: Vec<_> = sealed.block.transactions.iter().map(|one| one.hash()).collect();
     assert_eq!(included, expected);

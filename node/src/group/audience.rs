@@ -1,6 +1,5 @@
-//! The peers that hear what goes on in a group and are heard in it: its sealers and observers, and no free node, though it
-//! may be connected (spec/ledger.md 4). A function of the state after the head, read when the group is opened; it follows every
-//! block that is written.
+//! The peers that may send and receive a group's messages: its sealers and observers, but no free nodes (spec/ledger.md 4). The set follows
+//! from the state after the head. It is read when the group is opened and updated after every block.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +14,7 @@ use arc_swap::ArcSwap;
 #[derive(Clone, Debug)]
 pub(crate) struct Audience {
     own: NodeId,
-    /// FISCO's `allow_free_node`: whoever is connected hears all of it.
+    /// FISCO's `allow_free_node`: every connected peer receives the group's messages.
     allow_free_node: bool,
     members: Arc<ArcSwap<BTreeSet<NodeId>>>,
 }
@@ -42,28 +41,28 @@ impl Audience {
         self.members.load_full()
     }
 
-    /// Whether a peer hears blocks, votes and transactions.
+    /// Whether a peer is sent blocks, votes and transactions.
     pub(crate) fn receives(&self, peer: &NodeId) -> bool {
         self.allow_free_node || self.members.load().contains(peer)
     }
 
-    /// Whether this node hears them, as far as its own blocks show.
+    /// Whether this node receives the group's messages, according to its own ledger.
     pub(crate) fn includes_own(&self) -> bool {
         self.receives(&self.own)
     }
 
-    /// Whether a peer's votes and transactions are taken: by the same rule as [`Self::receives_status`].
+    /// Whether a peer's votes and transactions are accepted, by the same rule as [`Self::receives_status`].
     pub(crate) fn may_send(&self, peer: &NodeId) -> bool {
         self.receives_status(peer)
     }
 
-    /// Whether a peer hears how many blocks this node has. A node that is no member as far as it knows, because it is new or
-    /// was away for long, cannot tell members from others, and talks to all.
+    /// Whether a peer is sent this node's height. A node that its own ledger does not list is new or far behind. Its member list may be
+    /// outdated, so it sends its status to all peers.
     pub(crate) fn receives_status(&self, peer: &NodeId) -> bool {
         self.receives(peer) || !self.members.load().contains(&self.own)
     }
 
-    /// A block was written that leaves these members behind.
+    /// Stores the members that result from a written block.
     pub(super) fn set(&self, members: BTreeSet<NodeId>) {
         self.members.store(Arc::new(members));
     }
@@ -92,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn where_free_nodes_are_allowed_everybody_hears_everything() {
+    fn free_node_receives_everything_when_allowed() {
         let audience = Audience::new(node(1), true, BTreeSet::from([node(1)]));
         assert!(audience.receives(&node(3)) && audience.receives_status(&node(3)));
     }

@@ -1,7 +1,7 @@
-//! Blocks that others sent. A block is its header and its body: bytes whose body is not what the header commits to are no block, so that
-//! whoever sends them is refused, and nobody who executes them takes its own ledger for broken.
+//! Decodes blocks from peers. A body that does not match its header is rejected here and blamed on the sender. If it were executed, the
+//! mismatch would appear to be a divergence of this node's ledger.
 //!
-//! Proposals are decoded once: the consensus thread decodes to describe them, the executor takes what was decoded.
+//! Proposals are decoded once, by the consensus thread, and cached for the executor.
 
 use std::num::NonZeroUsize;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 /// Decoded proposals kept: this height's and a few that arrived early.
 const KEPT: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 
-/// Reads a block that somebody else sent.
+/// Decodes an untrusted block and checks its transactions root.
 pub(super) fn read(bytes: &[u8], suite: &dyn Suite) -> Result<Block, DecodeError> {
     let block = Block::decode(bytes, suite.hash_fn())?;
     let raw: Vec<_> = block.transactions.iter().map(|it| it.raw().to_vec()).collect();
@@ -43,7 +43,7 @@ impl BlockCache {
         }
     }
 
-    /// The block with this hash, decoded from `bytes` unless it was before.
+    /// Returns the cached block with this hash, or decodes `bytes`.
     pub(super) fn get(&self, hash: &B256, bytes: &Bytes) -> Result<Arc<Block>, DecodeError> {
         if let Some(block) = self.decoded.lock().get(hash) {
             return Ok(Arc::clone(block));

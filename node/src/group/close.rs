@@ -5,24 +5,23 @@ use std::time::{Duration, Instant};
 
 use super::Group;
 
-/// How long a request to stop waits for those who still read the ledger.
-const CLOSED_WITHIN: Duration = Duration::from_secs(10);
+/// The maximum wait for readers of the ledger.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The pause between two looks.
-const PAUSE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Waits until all references to a stopped group are dropped; false on timeout. Repeats the stop notification for late subscribers.
 pub(crate) fn wait_closed(group: Arc<Group>) -> bool {
     let held = Arc::downgrade(&group);
     drop(group);
-    let deadline = Instant::now() + CLOSED_WITHIN;
+    let deadline = Instant::now() + CLOSE_TIMEOUT;
     while let Some(group) = held.upgrade() {
         group.notify_stopped();
         drop(group);
         if Instant::now() >= deadline {
             return false;
         }
-        std::thread::sleep(PAUSE);
+        std::thread::sleep(POLL_INTERVAL);
     }
     true
 }

@@ -9,7 +9,7 @@ use super::recovery::{AdoptedRecovery, RecoveryFile};
 pub(crate) enum DriverEvent {
     /// A message of a peer waits in the inbox.
     Inbox,
-    /// A peer of this group came or went.
+    /// A peer of this group connected or disconnected.
     Peer { id: NodeId, up: bool },
     /// The pool changed.
     Pool,
@@ -30,11 +30,11 @@ pub(crate) enum DriverEvent {
     },
     /// A block is durable in the ledger.
     Written { height: u64, transactions: usize },
-    /// Sync knows through which height to abstain.
+    /// Sync has determined the abstention height.
     AbstainThrough(u64),
-    /// The node's folder says something else about a recovery.
+    /// The recovery file has changed.
     Install(RecoveryFile),
-    /// The executor holds the next height to this recovery.
+    /// The executor now requires this recovery at the next height.
     Recovering(AdoptedRecovery),
     /// The group has halted.
     Halted,

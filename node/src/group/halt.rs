@@ -17,7 +17,6 @@ pub struct Halt {
 }
 
 impl Halt {
-    /// A group that runs.
     pub fn new(group: GroupId, metrics: Metrics) -> Self {
         metrics.halted(false);
         Self {

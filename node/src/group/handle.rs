@@ -1,4 +1,4 @@
-//! A running group: its threads started, what others may ask of it, its end.
+//! A running group: starts its threads, exposes its state and stops it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -37,7 +37,7 @@ use crate::metrics::Metrics;
 use crate::sync::{SyncContext, SyncEvent, SyncTask, SyncView};
 use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
 
-/// Consensus events that may wait. Beyond it the network's own bounded queues hold what comes.
+/// The capacity of the event queues. Peers' messages wait in the network's own bounded queues.
 const EVENTS_MAX: usize = 16_384;
 /// Group events a slow RPC reader may lag behind before it loses some.
 const GROUP_EVENTS: usize = 4_096;
@@ -218,7 +218,7 @@ impl Group {
         );
         let abstain_through = abstention_open.then_some(u64::MAX);
         let waker = driver_tx.clone();
-        // A full queue is told of already that there is something to do.
+        // If the queue is full, the thread wakes up anyway.
         let wake = move || drop(waker.try_send(DriverEvent::Inbox));
         let inbox = network.register(id, module::CONSENSUS, outlet.members_only(&metrics, wake));
         spawn(
@@ -291,18 +291,17 @@ impl Group {
         Ok(group)
     }
 
-    /// A peer of this group came or went.
+    /// Reports that a peer of this group connected or disconnected.
     pub fn peer(&self, id: NodeId, up: bool) {
         let _ = self.driver.send(DriverEvent::Peer { id, up });
         let _ = self.sync_events.send(SyncEvent::Peer { id, up });
     }
 
-    /// Tells the group what `group.N.recovery` says by now.
+    /// Passes the current contents of `group.N.recovery` to the consensus thread.
     pub(crate) fn install(&self, installed: RecoveryFile) {
         let _ = self.driver.send(DriverEvent::Install(installed));
     }
 
-    /// The group's number.
     pub const fn id(&self) -> GroupId {
         self.id
     }
@@ -338,17 +337,15 @@ impl Group {
         &self.assembler
     }
 
-    /// Where the consensus stands.
     pub fn consensus(&self) -> Arc<ConsensusStatus> {
         self.consensus.load_full()
     }
 
-    /// Where sync stands.
     pub fn sync(&self) -> Arc<SyncView> {
         self.sync.load_full()
     }
 
-    /// Where what happens is told; readers subscribe to it.
+    /// The channel on which subscribers receive the group's events.
     pub fn events_sender(&self) -> broadcast::Sender<GroupEvent> {
         self.events.clone()
     }
@@ -363,17 +360,16 @@ impl Group {
         self.settings_digest
     }
 
-    /// The clock its threads are told the time by.
     pub(crate) const fn clock(&self) -> Clock {
         self.clock
     }
 
-    /// The group's metrics.
     pub const fn metrics(&self) -> &Metrics {
         &self.metrics
     }
 
-    /// Whether clients are served: running, in sync, connected to a quorum (spec/ledger.md 8), and as a sealer told where voting is safe.
+    /// Whether clients are served: the group runs, is in sync and is connected to a quorum (spec/ledger.md 8). A sealer must also have
+    /// determined its abstention height.
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
@@ -382,13 +378,12 @@ impl Group {
         reason.map_or(Ok(()), |reason| Err(format!("group {} {reason}", self.id)))
     }
 
-    /// Tells whoever waits for blocks that none come any more, so that it lets go of the ledger.
+    /// Notifies subscribers that no more blocks follow, so that they release the ledger.
     pub(crate) fn notify_stopped(&self) {
         let _ = self.events.send(GroupEvent::Stopped);
     }
 
-    /// Stops the threads and waits for them; what is committed is durable already. It blocks for as long as the block
-    /// under way takes.
+    /// Stops and joins the threads, which blocks until the current block is done. Committed blocks are already durable.
     pub fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
         let _ = self.driver.send(DriverEvent::Stop);
@@ -459,7 +454,7 @@ fn on_entered(
                     .collect(),
             );
         }
-        // A full queue is busy enough: the next committed block looks at the pool again.
+        // Safe to drop if the queue is full: the pool is checked again after the next commit.
         let _ = driver.try_send(DriverEvent::Pool);
     })
 }

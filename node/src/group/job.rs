@@ -21,9 +21,9 @@ pub(crate) enum Job {
     },
     /// Execute a candidate; answered by [`super::DriverEvent::Executed`].
     Execute { parent: B256, candidate: Candidate },
-    /// Forget a candidate.
+    /// Drop a candidate's execution result.
     Discard(B256),
-    /// Make and take only blocks that carry this recovery, at its height; answered by [`super::DriverEvent::Recovering`].
+    /// Build and accept only blocks that carry this recovery, at its height; answered by [`super::DriverEvent::Recovering`].
     Recover(AdoptedRecovery),
     /// Write a decided block.
     Commit {
@@ -34,7 +34,7 @@ pub(crate) enum Job {
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
 }
 
-/// The execution under way, so that the consensus thread can call it off.
+/// Lets the consensus thread cancel the current execution.
 #[derive(Debug, Default)]
 pub(super) struct RunningExecution(Mutex<Option<(B256, Arc<AtomicBool>)>>);
 
@@ -49,7 +49,7 @@ impl RunningExecution {
         *self.0.lock() = None;
     }
 
-    /// Calls off the execution of this candidate, if it runs.
+    /// Has no effect unless this candidate is being executed.
     pub(super) fn cancel(&self, hash: &B256) {
         if let Some((_, cancel)) = self.0.lock().as_ref().filter(|(running, _)| running == hash) {
             cancel.store(true, Ordering::Relaxed);

@@ -1,10 +1,10 @@
-//! Proofs that this node lives, follows the group and may vote in it: sent while something on the chain waits for them (spec/ledger.md 4).
+//! Proofs of life, which state that this node runs, is in sync and may vote. They are sent while a change on the chain requires them
+//! (spec/ledger.md 4).
 //!
-//! A node that sits out blocks because its votes may have been lost (spec/ledger.md 3) proves nothing: a change that counts on it would
-//! leave the group without a quorum, and with it without the blocks that the node sits out. It knocks instead, with transactions
-//! that say nothing, since an idle group would never make those blocks.
+//! An abstaining node (spec/ledger.md 3) sends no proof: a change that relied on it could cost the group its quorum, and the abstention
+//! would then never end. It sends empty transactions instead, because an idle group would not reach the end of the abstention.
 //!
-//! Nor does a node prove anything whose clock is so far behind that it refuses the blocks of the others.
+//! A node also sends no proof if its clock is so far behind that it refuses the other sealers' blocks.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ use tracing::{debug, warn};
 use super::own_account::OwnAccount;
 use crate::txpool::{Origin, TxPool};
 
-/// How often a node proves that it lives, milliseconds.
+/// The normal interval between proofs.
 const PAUSE_MS: u64 = 10_000;
-/// How soon it does so again at first while the chain holds no proof of it, milliseconds; from then on each pause is twice the last.
+/// The initial interval while the chain has no valid proof of this node. It doubles after each attempt.
 const PAUSE_MS_MIN: u64 = 1_000;
 
 /// Sends this node's liveness proofs to one group.
@@ -32,7 +32,7 @@ pub(crate) struct Liveness {
     ledger: Ledger,
     pool: Arc<TxPool>,
     account: OwnAccount,
-    /// The height that was looked at last, and what waits there.
+    /// The last checked height and its result.
     checked_at: Option<(u64, PendingChange)>,
     sent_ms: Option<u64>,
     pause: Pause,
@@ -42,18 +42,18 @@ pub(crate) struct Liveness {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PendingChange {
     Nothing,
-    /// Proofs are wanted, and the newest one holds.
+    /// Proofs are required, and the newest one is valid.
     Proven,
-    /// Proofs are wanted, and there is none that holds.
+    /// Proofs are required, and none is valid.
     Unproven,
 }
 
 /// The kind of transaction to send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Submission {
-    /// That the node lives and may vote on the next block.
+    /// States that the node runs and may vote on the next block.
     Proof,
-    /// Nothing, in a transaction, so that there is a block.
+    /// Only causes a block to be built.
     EmptyTransaction,
 }
 
@@ -79,10 +79,10 @@ impl Liveness {
         }
     }
 
-    /// Sends what is due from a node whose clock is so far behind the median of all clocks, milliseconds.
+    /// Sends a transaction if one is due. `behind_ms` is the lag of this node's clock behind the sealers' median.
     pub(crate) fn tick(&mut self, consensus: &ConsensusStatus, behind_ms: i64, now_ms: u64) {
         let pending_change = self.pending_change();
-        let pause_ms = self.pause.before_the_next(pending_change);
+        let pause_ms = self.pause.next_ms(pending_change);
         if self.sent_ms.is_some_and(|at| now_ms.saturating_sub(at) < pause_ms) {
             return;
         }
@@ -124,7 +124,7 @@ impl Liveness {
     fn send(&self, submission: Submission) {
         let address = self.account.address();
         if self.pool.with(|pool| pool.has_of(&address)) {
-            debug!("what was sent last still waits for a block");
+            debug!("the previous liveness transaction is still pending");
             return;
         }
         let head = self.ledger.head();
@@ -132,11 +132,11 @@ impl Liveness {
             Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
             Submission::EmptyTransaction => (address, Bytes::new()),
         };
-        // A block above that limit would take no proof that was made now.
+        // The proof would be too old for any block above this limit.
         let raw = self.account.call(to, input, &head.hash, head.height + PROOF_BLOCKS);
         let answers = self.pool.submit(vec![raw], Origin::OWN, &self.ledger);
         for refused in answers.into_iter().filter_map(Result::err) {
-            debug!("the pool takes no proof of life: {refused}");
+            debug!("the pool refused a proof of life: {refused}");
         }
     }
 
@@ -150,7 +150,7 @@ impl Liveness {
 /// The interval between proofs. It starts short while a first valid proof, or one after a lease, is awaited, and backs off so that a proof
 /// that the chain rejects is not resent every second.
 struct Pause {
-    /// Before the next where none holds, milliseconds.
+    /// The interval while no proof is valid.
     unproven_ms: u64,
 }
 
@@ -163,8 +163,7 @@ impl Default for Pause {
 }
 
 impl Pause {
-    /// Before the next one, milliseconds.
-    fn before_the_next(&mut self, pending_change: PendingChange) -> u64 {
+    fn next_ms(&mut self, pending_change: PendingChange) -> u64 {
         match pending_change {
             PendingChange::Unproven => self.unproven_ms,
             PendingChange::Nothing | PendingChange::Proven => {
@@ -184,12 +183,12 @@ impl Pause {
 /// The transaction to send in this state, if any. A node sends nothing until its abstention height is determined. It sends no proof if its
 /// clock is so far behind that it would reject the others' blocks as being from the future.
 fn due(consensus: &ConsensusStatus, is_waited_for: bool, behind_ms: i64) -> Option<Submission> {
-    let takes_their_time = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
+    let accepts_timestamps = behind_ms <= i64::try_from(Settings::default().ahead_ms_max).unwrap_or(i64::MAX);
     match consensus
         .abstaining_through
         .filter(|through| *through >= consensus.height)
     {
-        None => (is_waited_for && takes_their_time).then_some(Submission::Proof),
+        None => (is_waited_for && accepts_timestamps).then_some(Submission::Proof),
         Some(u64::MAX) => None,
         Some(_) => (consensus.sealing || is_waited_for).then_some(Submission::EmptyTransaction),
     }
@@ -219,18 +218,18 @@ mod tests {
     }
 
     #[test]
-    fn who_is_not_proven_says_it_again_soon_and_less_and_less_often() {
+    fn proof_interval_doubles_while_no_proof_is_valid() {
         let mut pause = Pause::default();
         let pauses = std::array::from_fn(|_| {
-            let before = pause.before_the_next(PendingChange::Unproven);
+            let before = pause.next_ms(PendingChange::Unproven);
             pause.sent(PendingChange::Unproven);
             before
         });
         assert_eq!(pauses, [1_000, 2_000, 4_000, 8_000, 10_000, 10_000]);
-        // Once one holds, the next that is missing is said soon again.
-        assert_eq!(pause.before_the_next(PendingChange::Proven), PAUSE_MS);
+        // A valid proof resets the back-off.
+        assert_eq!(pause.next_ms(PendingChange::Proven), PAUSE_MS);
         pause.sent(PendingChange::Proven);
-        assert_eq!(pause.before_the_next(PendingChange::Unproven), PAUSE_MS_MIN);
+        assert_eq!(pause.next_ms(PendingChange::Unproven), PAUSE_MS_MIN);
     }
 
     #[test]
@@ -267,7 +266,7 @@ mod tests {
                 );
             }
         }
-        // It brings a group on in which it sits out blocks: whoever makes them.
+        // An abstaining node still sends empty transactions, for the other sealers to include.
         assert_eq!(
             due(&consensus(true, Some(11)), false, 300_000),
             Some(Submission::EmptyTransaction)

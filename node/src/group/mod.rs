@@ -30,7 +30,7 @@ mod submit_tests;
 mod testing;
 mod used_ids;
 
-// The same promises in both editions.
+// The same tests run in both editions.
 #[cfg(test)]
 #[path = "assemble_tests.rs"]
 mod sm;

@@ -42,17 +42,15 @@ pub struct GroupSpec {
 /// Why a group does not start. The node's other groups do.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenGroupError {
-    /// The ledger cannot be used.
     #[error(transparent)]
     Ledger(#[from] OpenError),
-    /// The vote log cannot be used.
     #[error(transparent)]
     VoteLog(#[from] VoteLogError),
-    /// A record of the vote log is not what consensus writes.
+    /// A record of the vote log cannot be decoded.
     #[error("the vote log {file}: record {index}: {why}; move the file away, the node then abstains until it is safe")]
     Record {
         file: PathBuf,
-        /// Which record, from 0.
+        /// Zero-based.
         index: usize,
         why: String,
     },
@@ -85,7 +83,7 @@ pub struct OpenGroup {
     pub(super) ledger: Ledger,
     pub(super) vote_log: VoteLog,
     pub(super) records: Vec<Record>,
-    /// Whether peers have yet to say through which height this node abstains.
+    /// Whether the abstention height has yet to be determined from the peers' statuses.
     pub(super) abstention_open: bool,
     pub(super) assembler: Arc<Assembler>,
     pub(super) suite: Arc<dyn Suite>,
@@ -116,7 +114,7 @@ impl OpenGroup {
         // Block 0 wins over an edited file.
         let protocol = protocol(ledger.genesis())?;
         let records = decode_records(&file, &votes.records, protocol)?;
-        // A new log and one that was lost look alike, and a crash may have come before peers told them apart.
+        // A new log is indistinguishable from a lost one, and the node may have crashed before the peers' statuses resolved that.
         let abstention_open = Record::abstention(&records).is_none_or(|through| through == u64::MAX);
         let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|what| OpenGroupError::Unsupported {
             group: spec.genesis.group_id,
@@ -136,7 +134,6 @@ impl OpenGroup {
         })
     }
 
-    /// The group.
     pub fn id(&self) -> GroupId {
         self.ledger.genesis().group_id
     }
@@ -146,7 +143,8 @@ impl OpenGroup {
     }
 }
 
-/// Says that `group.N.genesis` is not what block 0 holds (`left`), which wins; without differences, that it is.
+/// Raises an alarm for each difference between block 0 (`left`), which takes precedence, and `group.N.genesis`. Without differences, clears
+/// the metric.
 pub(crate) fn report_genesis_edits(group: GroupId, differences: &[GenesisDifference], metrics: &Metrics) {
     metrics.genesis_differs(!differences.is_empty());
     for difference in differences {

@@ -17,7 +17,7 @@ pub(crate) mod module {
     pub(crate) const TRANSACTIONS: u16 = 10;
 }
 
-/// The network as one group sees it.
+/// One group's handle to the network.
 #[derive(Clone, Debug)]
 pub(crate) struct Outlet {
     network: NetworkHandle,
@@ -61,22 +61,21 @@ impl Outlet {
         self.network.peers_of(self.group)
     }
 
-    /// Keeps places for the members as they are now.
+    /// Reserves connection slots for the current members.
     pub(crate) fn reserve_connections(&self) {
         self.network.set_members(self.group, &self.audience.members());
     }
 
-    /// Keeps none any more.
+    /// Releases the reserved slots.
     pub(crate) fn release_connections(&self) {
         self.network.set_members(self.group, &BTreeSet::new());
     }
 
-    /// Where this node is.
     pub(crate) fn status_to_all(&self, message: Bytes) {
-        let is_meant = |peer: &NodeId| self.audience.receives_status(peer);
+        let is_recipient = |peer: &NodeId| self.audience.receives_status(peer);
         let _ = self
             .network
-            .broadcast(self.group, Lane::Bulk, module::SYNC, &message.0, is_meant);
+            .broadcast(self.group, Lane::Bulk, module::SYNC, &message.0, is_recipient);
     }
 
     pub(crate) fn sync_to(&self, peer: &NodeId, message: Bytes) {
@@ -91,14 +90,16 @@ impl Outlet {
         self.to_member(peer, Lane::Bulk, module::TRANSACTIONS, message);
     }
 
-    /// Cuts a peer off that sent what no honest node sends.
+    /// Disconnects a peer for a message that no honest node sends.
     pub(crate) fn punish(&self, peer: &NodeId) {
         self.network.punish(peer);
     }
 
     fn to_members(&self, lane: Lane, module: u16, message: Bytes) {
-        let is_meant = |peer: &NodeId| self.audience.receives(peer);
-        let _ = self.network.broadcast(self.group, lane, module, &message.0, is_meant);
+        let is_recipient = |peer: &NodeId| self.audience.receives(peer);
+        let _ = self
+            .network
+            .broadcast(self.group, lane, module, &message.0, is_recipient);
     }
 
     /// The consensus sends its proposal again to every peer that connects, and any node of the consortium can connect.
@@ -113,7 +114,7 @@ impl Outlet {
     }
 }
 
-/// The thread of a module that hears members only.
+/// A listener that accepts messages from members only.
 pub(crate) struct MembersOnly<F> {
     pub(crate) audience: Audience,
     pub(crate) metrics: Metrics,

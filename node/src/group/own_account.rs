@@ -1,7 +1,7 @@
-//! The account in whose name a node brings proofs of life and recoveries. It has no right and holds nothing: anybody may bring either.
+//! The account from which a node submits proofs of life and recoveries. It has no permissions or funds: any account may submit either.
 //!
-//! Its transactions are in FISCO's format (ADR 0025), which accounts of both editions sign. The randomid follows from the newest block and
-//! the call, so that the same act upon the same block is the same transaction, however often and after whatever restart it is made.
+//! Its transactions use FISCO's format (ADR 0025), which both editions support. The randomid is derived from the newest block and the call,
+//! so repeating a call on the same block yields the same transaction, even after a restart.
 
 use std::sync::Arc;
 
@@ -13,7 +13,6 @@ use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, HashFn, U256};
 /// The account is derived from the node key's signature over this text, so it is private to the node and stable across restarts.
 const ACCOUNT: &[u8] = b"althing/alive-account/v1";
 
-/// The account, in one group.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnAccount {
     key: Arc<dyn AccountKey>,
@@ -26,7 +25,7 @@ impl OwnAccount {
     /// The account of the node with this key.
     ///
     /// # Errors
-    /// One key in 2^128 makes no account.
+    /// The derived secret is not a valid account key, which is very unlikely.
     pub(crate) fn new(key: &dyn NodeKey, suite: &dyn Suite, genesis: &Genesis) -> Result<Self, KeyError> {
         let hash = suite.hash_fn();
         let secret = hash(&key.sign(&hash(ACCOUNT)));
@@ -42,11 +41,11 @@ impl OwnAccount {
         self.key.address()
     }
 
-    /// The transaction that calls a contract, made upon the block of this hash and void above the height of `block_limit`.
+    /// Signs a contract call that expires above `block_limit`. `newest` is the hash of the head.
     pub(crate) fn call(&self, to: Address, input: Bytes, newest: &B256, block_limit: u64) -> Bytes {
-        let act = [newest.as_slice(), &input].concat();
+        let preimage = [newest.as_slice(), &input].concat();
         let request = FiscoRequest {
-            random_id: U256::from_be_bytes((self.hash)(&act).0),
+            random_id: U256::from_be_bytes((self.hash)(&preimage).0),
             block_limit,
             to: TxKind::Call(to),
             input,

@@ -1,12 +1,12 @@
-//! A group that goes on by its committee's word after it lost its quorum for ever (ADR 0016): what the node's folder holds, what the node
-//! has taken up, and the transaction that records it.
+//! Recovery of a group that has permanently lost its quorum (ADR 0016): the recovery file, its adoption, and the transaction that records
+//! it.
 //!
 //! ```text
-//! group.N.recovery ─▶ Installed ─judge, at block H─▶ Taken ─▶ executor: blocks of H+1 carry it
-//!                                                      └────▶ consensus of H+1: its sealers, its words; noted in the vote log first
+//! group.N.recovery ─▶ RecoveryFile ─evaluate at H─▶ adopted ─▶ executor: blocks of H+1 carry it
+//!                                                      └────▶ consensus of H+1: new sealers and domain, after the vote log
 //! ```
 //!
-//! Above H+1 nothing of it is left but the block that carries it.
+//! H is the last block that the recovery names. Heights above H+1 are decided as usual.
 
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ pub enum RecoveryFile {
     /// There is no such file.
     #[default]
     None,
-    /// There is one, and it cannot be used.
+    /// The file cannot be read or parsed.
     Unusable(String),
     Document(Arc<Recovery>),
 }
@@ -58,7 +58,7 @@ impl AdoptedRecovery {
         }
     }
 
-    /// Whether the block above this one is decided under it.
+    /// Whether it decides the height above `head`.
     pub(super) fn is_next(&self, head: u64) -> bool {
         self.recovery.height == head
     }
@@ -67,18 +67,18 @@ impl AdoptedRecovery {
 /// The status of the installed recovery.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum RecoveryStatus {
-    /// The folder holds nothing.
+    /// There is no recovery file.
     #[default]
     Absent,
-    /// The node is not at its block yet.
+    /// The node has not reached the recovery's block.
     Pending,
     /// The next height is decided under it.
     Adopted,
-    /// To be taken up now.
+    /// Ready to be adopted.
     Due(AdoptedRecovery),
-    /// The chain holds it.
+    /// Recorded on the chain.
     Done,
-    /// It changes nothing: why, in a sentence.
+    /// It has no effect; holds the reason for the log.
     Refused(String),
 }
 
@@ -129,7 +129,7 @@ pub(super) fn evaluate(
     }
 }
 
-/// Whether the group went on by this recovery or without it.
+/// Checks whether the chain continued with this recovery or without it.
 fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoveryStatus, HaltReason> {
     let height = found.recovery.recovered_height();
     match recovery_at(ledger, height)? {
@@ -138,7 +138,7 @@ fn evaluate_past(found: &AdoptedRecovery, ledger: &Ledger) -> Result<RecoverySta
             "block {height} of this node carries another recovery, {carried}"
         ))),
         None => Ok(RecoveryStatus::Refused(format!(
-            "the group went on without it: block {height} of this node was made by the sealers of before. If the others went on by the \
+            "the group went on without it: block {height} of this node was made by the old sealers. If the other nodes adopted the \
              recovery, move this group's data away: the node fetches the ledger again"
         ))),
     }
@@ -160,16 +160,15 @@ pub(super) fn recovery_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, 
 /// A block's recovery, validated against the parent state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct BlockRecovery {
-    /// The digest of the recovery.
     pub(super) digest: B256,
     /// The sealers of the block, and of the next one.
     pub(super) sealers: SealerSet,
 }
 
-/// The first transaction of the block that carries a recovery, made by its leader. It has no right: the document has.
+/// Builds the first transaction of a recovered block. Its authority comes from the document's signatures, not from its sender.
 ///
 /// # Errors
-/// A transaction that nobody could read, which would be a fault of this program.
+/// The transaction cannot be decoded, which indicates a bug.
 pub(super) fn recording(
     recovery: &Recovery,
     account: &OwnAccount,

@@ -1,4 +1,4 @@
-//! How a group fares, for whoever is about to disturb the node (`althing_status`) and for metrics.
+//! A group's health, for disruption checks (`althing_status`), readiness and metrics.
 
 use althing_consensus::ConsensusStatus;
 use althing_network::PeerAddress;
@@ -17,7 +17,7 @@ impl Group {
         abstention(&self.consensus()).is_some()
     }
 
-    /// Whether the node serves the group's clients and, as a sealer, votes, and a quorum does; else why not.
+    /// Requires that the node serves the group's clients, does not abstain as a sealer, and that a quorum votes. The error is the reason.
     pub fn readiness(&self) -> Result<(), String> {
         self.serves()?;
         let consensus = self.consensus();
@@ -26,7 +26,6 @@ impl Group {
         why.map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
     }
 
-    /// How the group fares on this node.
     pub fn status(&self) -> GroupStatus {
         let (consensus, sync, head) = (self.consensus(), self.sync(), self.ledger().head());
         let halted = self.halted().map(ToString::to_string);
@@ -70,8 +69,8 @@ impl Group {
     }
 }
 
-/// Why a group that runs is not ready, as the rest of a sentence about it. A sealer that has not heard yet where voting is safe
-/// is not: a transaction that came now could make the others begin without it, and it would have to sit out the first blocks.
+/// The reason why a running group is not ready, as the predicate of a sentence. A sealer with an undetermined abstention height is not
+/// ready: a transaction could make the others begin without it, and it would have to abstain for the first blocks.
 pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = highest.filter(|highest| highest.height > height + 1) {
         return Some(format!("is at block {height}, a peer is at {}", highest.height));
@@ -84,7 +83,7 @@ pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &Cons
         ));
     }
     let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
-    waits.then(|| "waits for a quorum to say where voting is safe".to_owned())
+    waits.then(|| "waits for a quorum to report its height before voting".to_owned())
 }
 
 /// The failed dials that may be the cause of a missing quorum, as clauses to append.
@@ -105,7 +104,7 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     match consensus.abstaining_through {
         Some(u64::MAX) if consensus.sealing => {
-            Some("its votes may have been lost: it abstains until a quorum has said where voting is safe".to_owned())
+            Some("its votes may have been lost: it abstains until a quorum has reported its height".to_owned())
         }
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
             "its votes were lost, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
@@ -140,7 +139,7 @@ mod tests {
     use super::*;
     use crate::group::testing::{consensus, node};
 
-    /// Peers with their heights, heard at these times.
+    /// A view of peers, each given as (number, height, time of receipt).
     fn recent_status(peers: &[(u8, u64, u64)]) -> SyncView {
         let status = |height| Status {
             height,
@@ -160,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn live_are_the_sealers_connected_heard_of_lately_and_in_sync() {
+    fn sealer_is_live_when_connected_recent_and_in_sync() {
         let check = |in_sync, peers: &[(u8, u64, u64)], expected: &[u8]| {
             let found = live(node(1), in_sync, 10, &consensus(), &recent_status(peers), 20_000);
             assert_eq!(

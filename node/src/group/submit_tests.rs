@@ -4,19 +4,19 @@ use althing_execution::InvalidReason;
 use althing_types::{RecoveredTransaction, U256};
 use prometheus_client::registry::Registry;
 
-use super::standard::{Scene, call, unsigned_recovery};
+use super::standard::{Fixture, call, unsigned_recovery};
 use super::testing::Edition;
 use crate::clock::Clock;
 use crate::metrics::NodeMetrics;
 use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
 
-fn admission(scene: &Scene) -> Admission {
+fn admission(fixture: &Fixture) -> Admission {
     Admission {
         suite: Edition::Standard.suite(),
-        rules: scene.assembler.rules().clone(),
-        active_config: scene.assembler.active_config().clone(),
-        used: scene.assembler.used().clone(),
-        ids: *scene.assembler.ids(),
+        rules: fixture.assembler.rules().clone(),
+        active_config: fixture.assembler.active_config().clone(),
+        used: fixture.assembler.used().clone(),
+        ids: *fixture.assembler.ids(),
         senders: Senders::default(),
         allow_unprotected: false,
     }
@@ -24,26 +24,26 @@ fn admission(scene: &Scene) -> Admission {
 
 /// The errors of inserting `admitted` after a block with `committed`, and how many transactions are executable then.
 fn insert_after(
-    mut scene: Scene,
+    mut fixture: Fixture,
     committed: &[RecoveredTransaction],
     admitted: &[RecoveredTransaction],
 ) -> (Vec<PoolError>, usize) {
-    let metrics = NodeMetrics::register(&mut Registry::default()).group(scene.ledger.genesis().group_id);
+    let metrics = NodeMetrics::register(&mut Registry::default()).group(fixture.ledger.genesis().group_id);
     let pool = TxPool::new(
-        admission(&scene),
+        admission(&fixture),
         PoolLimits::default(),
         Clock::start(),
         metrics,
         Box::new(|_, _| {}),
     );
-    let ledger = scene.ledger.clone();
+    let ledger = fixture.ledger.clone();
     let answers = std::thread::scope(|scope| {
         // The insertion gets the lock after the block. It usually begins before it, since writing a block takes longer than starting a thread.
         let inserting = pool.with(|_| {
             let inserting =
                 scope.spawn(|| pool.insert(admitted.iter().cloned().map(Ok).collect(), Origin::OWN, &ledger));
-            let block = scene.build(&scene.assembler, committed);
-            scene.write(block);
+            let block = fixture.build(&fixture.assembler, committed);
+            fixture.write(block);
             inserting
         });
         inserting.join().unwrap()
@@ -56,28 +56,34 @@ fn insert_after(
 
 #[test]
 fn pool_takes_the_next_nonce_when_a_block_just_used_one() {
-    let scene = Scene::new();
-    let transfers = scene.transfers(2);
+    let fixture = Fixture::new();
+    let transfers = fixture.transfers(2);
     let used = InvalidReason::NonceTooLow {
         transaction: 0,
         account: 1,
     };
-    assert_eq!(insert_after(scene, &transfers[..1], &transfers), (vec![used.into()], 1));
+    assert_eq!(
+        insert_after(fixture, &transfers[..1], &transfers),
+        (vec![used.into()], 1)
+    );
 }
 
 #[test]
 fn pool_refuses_a_randomid_when_a_block_just_used_it() {
     let calls = [call(1, b"one"), call(2, b"two")];
     let used = InvalidReason::RandomIdUsed(U256::from(1));
-    assert_eq!(insert_after(Scene::new(), &calls[..1], &calls), (vec![used.into()], 1));
+    assert_eq!(
+        insert_after(Fixture::new(), &calls[..1], &calls),
+        (vec![used.into()], 1)
+    );
 }
 
 #[test]
 fn admission_refuses_a_call_of_recover() {
-    let scene = Scene::new();
-    let raw = unsigned_recovery(&scene).transaction.raw().clone();
+    let fixture = Fixture::new();
+    let raw = unsigned_recovery(&fixture).transaction.raw().clone();
     assert_eq!(
-        admission(&scene).admit(raw, Origin::OWN).map(drop),
+        admission(&fixture).admit(raw, Origin::OWN).map(drop),
         Err(PoolError::Recovery)
     );
 }

@@ -7,7 +7,6 @@ use althing_crypto::{NodeKey, SmSuite, StandardSuite, Suite};
 use althing_types::genesis::parse_genesis;
 use althing_types::{B256, FaultModel, Genesis, NodeId, SealerSet};
 
-/// An edition, as tests see it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Edition {
     Standard,
@@ -33,7 +32,6 @@ impl Edition {
         }
     }
 
-    /// A node's key.
     pub(super) fn node_key(self) -> Arc<dyn NodeKey> {
         self.suite().node_key_of(&[7; 32]).unwrap()
     }

@@ -1,5 +1,5 @@
-//! The randomids that the last blocks used (ADR 0025): read from their bodies when the group is opened, and followed with every block that
-//! is written, wherever it came from. Leader, voters, sync and pool ask the same value.
+//! The randomids of recent blocks (ADR 0025). They are loaded when the group is opened and updated after every block, decided or imported.
+//! Block building, verification, sync and the pool share one set.
 
 use crate::halt_reason::HaltReason;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub struct UsedIds {
 }
 
 impl UsedIds {
-    /// Those of the newest blocks of a ledger.
+    /// Loads the randomids of the ledger's newest blocks.
     pub(super) fn of(ledger: &Ledger) -> Result<Self, LedgerError> {
         let (heights, hash) = (RandomIds::remembered(ledger.head().height), ledger.suite().hash_fn());
         let mut ids = RandomIds::after(heights.start() - 1);
@@ -31,7 +31,7 @@ impl UsedIds {
         })
     }
 
-    /// Those that count for the block after this one. They are followed by the thread that asks, so that they are of this height.
+    /// The set for the block after `parent`. The calling thread also updates the set, so a different height is an internal error.
     pub(super) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, HaltReason> {
         let ids = self.ids.read();
         match ids.head() {
@@ -53,19 +53,19 @@ impl UsedIds {
         .collect()
     }
 
-    /// The next block was written, and used these.
+    /// Adds the randomids of a newly written block.
     pub(super) fn follow(&self, block: Vec<RandomId>) {
         self.ids.write().follow(block);
     }
 
-    /// As a node would be that remembered nothing.
+    /// Empties the set, to simulate a faulty leader.
     #[cfg(test)]
     pub(super) fn forget(&self) {
         let mut ids = self.ids.write();
         *ids = RandomIds::after(ids.head());
     }
 
-    /// Whether a block can still take a transaction that so many blocks go before, at least.
+    /// Checks the block limit of a transaction that has to wait for at least `before` blocks.
     pub fn check_limit(&self, transaction: &FiscoTransaction, before: u64) -> Result<(), InvalidReason> {
         let next = self.ids.read().head().saturating_add(1);
         check_block_limit(transaction, next)?;
@@ -80,7 +80,7 @@ impl UsedIds {
         }
     }
 
-    /// Whether its sender has not used its randomid.
+    /// Fails if the sender has already used the randomid.
     pub fn check_id(&self, recovered: &RecoveredTransaction) -> Result<(), InvalidReason> {
         let Some(fisco) = recovered.transaction.fisco() else {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Groups made, started, stopped, removed and recovered by a person while the node runs (FISCO BCOS 2.x). Files are the record:
+//! Creating, starting, stopping, removing and recovering groups at run time (FISCO BCOS 2.x). The state is stored in files:
 //!
 //! | state | `group.N.genesis` | `data/groupN/.group_status` |
 //! | --- | --- | --- |
@@ -7,8 +7,8 @@
 //! | stopped | there | `STOPPED` |
 //! | deleted | there | `DELETED` |
 //!
-//! A decision is on the disk before a group ends and after it runs, so that a node that is killed in between starts as it was asked
-//! last to be, or as it was.
+//! The state is written before a group stops and after it starts, so a node that is killed in between restarts in either the requested
+//! or the previous state.
 
 mod record;
 mod request;
@@ -32,15 +32,14 @@ use crate::group::{Group, wait_closed};
 use crate::one_line::one_line;
 use crate::starter::Starter;
 
-/// The groups of a node, as a person changes them.
+/// Implements the administrative RPC methods for groups.
 #[derive(Debug)]
 pub(crate) struct GroupLifecycles {
     starter: Arc<Starter>,
-    /// Groups that stop, until nobody holds their ledger any more.
+    /// Stopped groups whose ledger is still in use.
     closing: Mutex<BTreeMap<GroupId, Weak<Group>>>,
 }
 
-/// A refusal, or a success.
 type Step<T> = Result<T, LifecycleAnswer>;
 
 impl GroupLifecycles {
@@ -90,8 +89,8 @@ impl GroupLifecycles {
         closing.contains_key(&id)
     }
 
-    /// The group is stopped, or should run and does not; else the refusal that its state is.
-    fn at_rest(&self, id: GroupId) -> Step<Lifecycle> {
+    /// Succeeds if the group is stopped or has failed to start; otherwise returns the refusal for its state.
+    fn require_idle(&self, id: GroupId) -> Step<Lifecycle> {
         let (state, why) = self.state_of(id);
         let refuse = |code, what: &str| {
             let because = why.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
@@ -106,8 +105,8 @@ impl GroupLifecycles {
         }
     }
 
-    fn decide(&self, id: GroupId, decided: RequestedState) -> Step<()> {
-        let written = self.starter.record(id).write(decided);
+    fn write_state(&self, id: GroupId, requested: RequestedState) -> Step<()> {
+        let written = self.starter.record(id).write(requested);
         written.map_err(|error| internal(format!("group {id}: {error}")))
     }
 
@@ -126,8 +125,8 @@ impl GroupLifecycles {
             let message = format!("{} is there already; move it away", settings_file.display());
             return Err(LifecycleAnswer::new(LifecycleCode::SettingsExist, message));
         }
-        // First of all, so that the file that comes then starts nothing.
-        self.decide(id, RequestedState::Stopped)?;
+        // Written first, so that the file watcher does not start the group when its genesis appears.
+        self.write_state(id, RequestedState::Stopped)?;
         let files = [
             (genesis_file, render_genesis(&genesis), LifecycleCode::GenesisExists),
             (
@@ -166,7 +165,7 @@ impl GroupLifecycles {
         LifecycleAnswer::new(LifecycleCode::Exists, format!("group {id} is there already, {what}"))
     }
 
-    /// Every sealer is this node or a connected one, as FISCO asks: a group of nodes that never met would not begin.
+    /// Requires all other sealers to be connected, as FISCO does: a group of unconnected nodes could not begin.
     fn all_connected(&self, genesis: &Genesis) -> Step<()> {
         let peers = self.starter.network.peers();
         let is_here = |node: &&NodeId| **node == self.starter.own || peers.iter().any(|peer| peer.node_id == **node);
@@ -181,13 +180,13 @@ impl GroupLifecycles {
 
     fn try_start(&self, id: GroupId) -> Step<String> {
         let _guard = self.starter.change_lock();
-        self.at_rest(id)?;
+        self.require_idle(id)?;
         if !self.starter.genesis_file(id).exists() {
             let message = format!("{} is not there; put it back", self.starter.genesis_file(id).display());
             return Err(LifecycleAnswer::new(LifecycleCode::GenesisMissing, message));
         }
         self.starter.start_one(id).map_err(internal)?;
-        self.decide(id, RequestedState::Running)?;
+        self.write_state(id, RequestedState::Running)?;
         Ok(format!("group {id} runs"))
     }
 
@@ -199,9 +198,9 @@ impl GroupLifecycles {
                 let message = format!("group {id} is stopped already");
                 return Err(LifecycleAnswer::new(LifecycleCode::Stopped, message));
             }
-            _ => drop(self.at_rest(id)?),
+            _ => drop(self.require_idle(id)?),
         }
-        self.decide(id, RequestedState::Stopped)?;
+        self.write_state(id, RequestedState::Stopped)?;
         let running = self.starter.groups.get(id);
         if let Some(group) = &running {
             self.closing.lock().insert(id, Arc::downgrade(group));
@@ -213,18 +212,20 @@ impl GroupLifecycles {
         });
         Ok(match is_closed {
             true => format!("group {id} is stopped"),
-            false => format!("group {id} seals no more; its ledger closes once the requests under way have ended"),
+            false => {
+                format!("group {id} has stopped sealing; its ledger closes once the requests under way have ended")
+            }
         })
     }
 
     fn try_remove(&self, id: GroupId) -> Step<String> {
         let _guard = self.starter.change_lock();
-        if self.at_rest(id)? == Lifecycle::Unknown {
+        if self.require_idle(id)? == Lifecycle::Unknown {
             let why = self.state_of(id).1.unwrap_or_default();
             let message = format!("group {id} is not stopped ({why}); stopGroup it first");
             return Err(LifecycleAnswer::new(LifecycleCode::Running, message));
         }
-        self.decide(id, RequestedState::Deleted)?;
+        self.write_state(id, RequestedState::Deleted)?;
         self.starter.groups.deactivate(id, RequestedState::Deleted);
         info!(group = %id, "the group was removed; its files and its data are kept");
         Ok(format!(
@@ -242,7 +243,7 @@ impl GroupLifecycles {
                 return Err(LifecycleAnswer::new(LifecycleCode::NotDeleted, message));
             }
         }
-        self.decide(id, RequestedState::Stopped)?;
+        self.write_state(id, RequestedState::Stopped)?;
         self.starter.groups.deactivate(id, RequestedState::Stopped);
         Ok(format!("group {id} is back and stopped; startGroup starts it"))
     }
@@ -278,7 +279,7 @@ fn write_new(path: &Path, text: &str, exists: LifecycleCode) -> Step<()> {
         let mut file = fs::File::create(&new)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
-        // Unlike a rename, a link takes no file's place.
+        // Unlike a rename, a hard link never replaces an existing file.
         fs::hard_link(&new, path)?;
         fs::remove_file(&new)?;
         fs::File::open(folder)?.sync_all()

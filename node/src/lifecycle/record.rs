@@ -1,5 +1,4 @@
-//! The administrator's choice of a group's state: one word in `data/groupN/.group_status`, as in FISCO. Without the file, a group that has
-//! a genesis runs.
+//! The requested state of a group, stored in `data/groupN/.group_status` as in FISCO. Without the file, a group that has a genesis runs.
 
 use std::fs;
 use std::io::{ErrorKind, Write};
@@ -8,7 +7,6 @@ use std::path::{Path, PathBuf};
 /// The state that an administrator requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum RequestedState {
-    /// It runs.
     #[default]
     Running,
     /// It does not run until it is started.
@@ -20,7 +18,7 @@ pub(crate) enum RequestedState {
 impl RequestedState {
     const ALL: [Self; 3] = [Self::Running, Self::Stopped, Self::Deleted];
 
-    /// As it is written.
+    /// The spelling in the file.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Running => "RUNNING",
@@ -30,13 +28,11 @@ impl RequestedState {
     }
 }
 
-/// Why a record cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StateFileError {
-    /// The system said why.
     #[error("{file}: {source}")]
     Io { file: PathBuf, source: std::io::Error },
-    /// Nothing here writes that.
+    /// The file contains an unknown state.
     #[error("{file} says {found:?}; accepted is RUNNING, STOPPED or DELETED")]
     Content {
         file: PathBuf,
@@ -45,14 +41,13 @@ pub(crate) enum StateFileError {
     },
 }
 
-/// The record of one group.
 #[derive(Clone, Debug)]
 pub(crate) struct StateFile {
     file: PathBuf,
 }
 
 impl StateFile {
-    /// Of the group whose data is in this folder.
+    /// `data` is the group's data folder.
     pub(crate) fn of(data: &Path) -> Self {
         Self {
             file: data.join(".group_status"),
@@ -68,21 +63,21 @@ impl StateFile {
         };
         let found = RequestedState::ALL
             .into_iter()
-            .find(|decided| decided.as_str() == text.trim());
+            .find(|state| state.as_str() == text.trim());
         found.map(Some).ok_or_else(|| StateFileError::Content {
             file: self.file.clone(),
             found: text.trim().chars().take(32).collect(),
         })
     }
 
-    /// Notes a decision, which is on the disk afterwards.
-    pub(crate) fn write(&self, decided: RequestedState) -> Result<(), StateFileError> {
+    /// Replaces the file atomically and durably.
+    pub(crate) fn write(&self, state: RequestedState) -> Result<(), StateFileError> {
         let write = || {
             let folder = self.file.parent().unwrap_or_else(|| Path::new("."));
             fs::create_dir_all(folder)?;
             let new = self.file.with_extension("new");
             let mut file = fs::File::create(&new)?;
-            writeln!(file, "{}", decided.as_str())?;
+            writeln!(file, "{}", state.as_str())?;
             file.sync_all()?;
             fs::rename(&new, &self.file)?;
             fs::File::open(folder)?.sync_all()
@@ -90,10 +85,10 @@ impl StateFile {
         write().map_err(|source| self.io(source))
     }
 
-    /// Forgets a decision about a group that never came to be, which would hold for one of the same number that comes later.
+    /// Removes the file after a failed creation, so that it does not apply to a later group with the same id.
     pub(crate) fn forget(&self) {
         let _ = fs::remove_file(&self.file);
-        // Only while nothing else is in it.
+        // Succeeds only if the folder is empty.
         let _ = self.file.parent().map(fs::remove_dir);
     }
 
@@ -115,9 +110,9 @@ mod tests {
         let data = folder.path().join("group7");
         let record = StateFile::of(&data);
         assert_eq!(record.read().unwrap(), None);
-        for decided in RequestedState::ALL {
-            record.write(decided).unwrap();
-            assert_eq!(record.read().unwrap(), Some(decided));
+        for state in RequestedState::ALL {
+            record.write(state).unwrap();
+            assert_eq!(record.read().unwrap(), Some(state));
         }
         fs::write(data.join(".group_status"), "PAUSED\n").unwrap();
         let error = record.read().unwrap_err().to_string();

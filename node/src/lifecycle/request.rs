@@ -49,7 +49,7 @@ pub(super) fn genesis(
     parse_genesis("the request", &text).map_err(|error| error.to_string())
 }
 
-/// Refuses a genesis whose time is to come: contracts would see that time until the clocks reach it.
+/// Refuses a genesis with a future timestamp: contracts would see that time until the clocks reach it.
 pub(super) fn not_ahead(genesis: Genesis, now_seconds: u64) -> Result<Genesis, String> {
     match (genesis.timestamp_ms / 1000).saturating_sub(now_seconds) {
         ahead if ahead > AHEAD_SECONDS_MAX => Err(format!(
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_accepted_is_named_with_what_is() {
+    fn error_names_the_fault_when_the_request_is_invalid() {
         let node = "ab".repeat(64);
         for (request, words) in [
             (json!([]), "not an object"),

@@ -1,13 +1,13 @@
 //! Groups whose files appear, change or go while the node runs.
 //!
-//! | files | group | what happens |
+//! | files | group | effect |
 //! | --- | --- | --- |
-//! | appear | unknown | it is opened and started, unless a person stopped or removed it |
+//! | appear | unknown | it is opened and started, unless an administrator stopped or removed it |
 //! | change | failed to open | it is tried again |
-//! | stay | another process holds its ledger | it is tried again at each look |
-//! | change | running | a changed genesis is an alarm, changed settings are told about: they count at the next restart; a `group.N.recovery` counts at once |
-//! | disappear | running | nothing; silence is no opinion (spec/safety.md 11). It is said once |
-//! | disappear | failed to open | it is forgotten |
+//! | stay | another process holds its ledger | it is tried again at each poll |
+//! | change | running | a changed genesis is an alarm, changed settings are logged and apply at the next restart; a `group.N.recovery` applies at once |
+//! | disappear | running | one warning; a missing file is not a request to stop (spec/safety.md 11) |
+//! | disappear | failed to open | its failure is cleared |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,9 +25,9 @@ use crate::starter::Starter;
 #[derive(Debug, Default)]
 pub(super) struct GroupWatcher {
     seen: BTreeMap<GroupId, Stamps>,
-    /// Groups whose genesis is gone, each said once.
+    /// Groups whose missing genesis has been logged.
     gone: BTreeSet<GroupId>,
-    /// Why the folder cannot be read, said once.
+    /// The last logged error of reading the folder.
     unreadable: Option<String>,
 }
 
@@ -39,7 +39,7 @@ impl GroupWatcher {
         watcher
     }
 
-    /// Looks at the folder, and acts on what changed since.
+    /// Handles the changes in the folder since the last poll.
     pub(super) fn poll(&mut self, starter: &Starter) {
         let (files, config) = (&starter.files, &starter.config);
         let found = match files.group_ids(config) {
@@ -77,11 +77,11 @@ impl GroupWatcher {
 
     fn handle_gone(&mut self, found: &BTreeSet<GroupId>, starter: &Starter) {
         self.gone.retain(|id| !found.contains(id));
-        // A group that never came up and is wanted no more is nobody's trouble.
+        // A group that never started stops counting as failed once its files are removed.
         self.seen.retain(|id, _| found.contains(id) || !starter.forget(*id));
         for id in self.seen.keys().filter(|id| !found.contains(id)) {
             if self.gone.insert(*id) && starter.groups.get(*id).is_some() {
-                warn!(group = %id, "group.{id}.genesis is gone: the group goes on; a restart would be without it");
+                warn!(group = %id, "group.{id}.genesis is gone: the group keeps running, but would not start after a restart");
             }
         }
     }
@@ -103,12 +103,12 @@ fn reload_running(starter: &Starter, group: &Group) {
                 group.metrics(),
             );
             if read.settings_digest != group.settings_digest() {
-                info!(group = %id, "group.{id}.ini is not what the group runs with: it counts at the next restart");
+                info!(group = %id, "group.{id}.ini differs from the running settings: it applies at the next restart");
             }
         }
         Err(error) => error!(
             alarm = "reload_failed", group = %id,
-            "the changed files of group {id} could not be read: {error}; the group goes on with what it has, a restart would not start it"
+            "the changed files of group {id} could not be read: {error}; the group keeps its current settings, but would not start after a restart"
         ),
     }
 }

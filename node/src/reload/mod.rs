@@ -1,12 +1,11 @@
-//! Certificates, lists, peers and groups taken over without a restart: the files are looked at every second, a change is
-//! read, checked and given to those it is for; what cannot be used changes nothing and is said once.
+//! Reloads certificates, lists, peers and groups without a restart. The files are polled every second, and changes are validated and
+//! applied. An invalid change has no effect and is logged once.
 //!
-//! The files may be symbolic links that are swapped together, as Kubernetes mounts them: links are followed, and each look
-//! sees what they point to by then.
+//! The files may be symbolic links that are swapped together, as in Kubernetes mounts. Each poll follows the links again.
 //!
 //! ```text
 //! every second: stamps ─changed?─▶ node files ─▶ network, RPC listener
-//!                                  group files ─▶ new groups start, failed ones are tried again, others are told about
+//!                                  group files ─▶ new groups start, failed ones are tried again, other changes are logged
 //!               free space ─▶ groups that lacked space or descriptors are opened again
 //! ```
 
@@ -31,8 +30,7 @@ use crate::one_line::one_line;
 use crate::rpc_tls::RpcListenerTls;
 use crate::starter::Starter;
 
-/// How often the files are looked at.
-const EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The components that receive reloaded settings.
 #[derive(Debug)]
@@ -51,18 +49,18 @@ pub(crate) struct Watcher {
     groups: GroupWatcher,
     space: SpaceWatcher,
     /// The active `config.ini`, without the reloadable settings.
-    inactive: NodeConfig,
+    static_config: NodeConfig,
 }
 
 impl Watcher {
-    /// Looks at the files; what changes from now on is a change.
+    /// Records the current state of the files as the baseline.
     pub(crate) fn new(files: &NodeFiles, config: &NodeConfig) -> Self {
         Self {
             files: files.clone(),
             seen: stamps(files.watched(config)),
             groups: GroupWatcher::new(files, config),
             space: SpaceWatcher::default(),
-            inactive: inactive(config),
+            static_config: static_config(config),
         }
     }
 
@@ -70,7 +68,7 @@ impl Watcher {
     pub(crate) fn watch(mut self, reloaded: ReloadContext, stop: CancellationToken) {
         let reloaded = Arc::new(reloaded);
         tokio::spawn(async move {
-            let mut ticks = tokio::time::interval(EVERY);
+            let mut ticks = tokio::time::interval(POLL_INTERVAL);
             ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
             loop {
                 tokio::select! {
@@ -79,16 +77,16 @@ impl Watcher {
                 }
                 let reloaded = Arc::clone(&reloaded);
                 // Opening a group waits for the disk.
-                let looked = tokio::task::spawn_blocking(move || {
+                let polled = tokio::task::spawn_blocking(move || {
                     self.poll(&reloaded);
                     self
                 });
-                match looked.await {
+                match polled.await {
                     Ok(watcher) => self = watcher,
                     Err(failed) => {
                         return error!(
                             alarm = "reload_failed",
-                            "changed files are no longer taken over: {failed}; restart"
+                            "changed files are no longer reloaded: {failed}; restart"
                         );
                     }
                 }
@@ -102,7 +100,7 @@ impl Watcher {
             self.seen = now;
             if let Err(why) = self.reload(reloaded) {
                 let why = one_line(&why);
-                error!(alarm = "reload_failed", "the changed files are not taken over: {why}");
+                error!(alarm = "reload_failed", "the changed files are not applied: {why}");
             }
         }
         self.groups.poll(&reloaded.starter);
@@ -112,12 +110,12 @@ impl Watcher {
     fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {
         let config = self.files.config()?;
         let settings = self.files.network_settings(&config)?;
-        let inactive = inactive(&config);
-        if inactive != self.inactive {
-            warn!("config.ini changed in what is read at the start only: that counts at the next restart");
-            self.inactive = inactive;
+        let static_config = static_config(&config);
+        if static_config != self.static_config {
+            warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
+            self.static_config = static_config;
         }
-        // The listener keeps the files it was started with: only what is in them, and the lists, are taken over.
+        // The listener keeps the paths that it started with; only their contents and the lists are reloaded.
         if let (Some(tls), Some(names)) = (&to.rpc_tls, &to.starter.config.rpc.tls) {
             tls.reload(&self.files, &config, names)?;
         }
@@ -134,10 +132,10 @@ impl Watcher {
     }
 }
 
-fn inactive(config: &NodeConfig) -> NodeConfig {
-    let mut inactive = config.clone();
-    inactive.blacklist = Default::default();
-    inactive.whitelist.clear();
-    inactive.p2p.nodes.clear();
-    inactive
+fn static_config(config: &NodeConfig) -> NodeConfig {
+    let mut static_config = config.clone();
+    static_config.blacklist = Default::default();
+    static_config.whitelist.clear();
+    static_config.p2p.nodes.clear();
+    static_config
 }

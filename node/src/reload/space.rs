@@ -8,11 +8,11 @@ use tracing::info;
 use crate::starter::Starter;
 
 /// With fewer free bytes nothing is tried: a halted group still answers readers, and one that fails to open does not.
-const ROOM_BYTES: u64 = 1 << 20;
-/// Looks between two tries. Opening may need more room than there is, and a quota may refuse what the file system counts as free.
+const FREE_BYTES_MIN: u64 = 1 << 20;
+/// Polls between two attempts. Opening may need more space than is free, and a quota may apply before the file system is full.
 const PAUSE_POLLS: u32 = 30;
 
-/// Counts the looks until the next try.
+/// Counts the polls until the next attempt.
 #[derive(Debug, Default)]
 pub(super) struct SpaceWatcher {
     pause: u32,
@@ -25,7 +25,7 @@ impl SpaceWatcher {
         let running = starter.groups.running().into_iter();
         halted.extend(running.filter_map(|group| Some((group.id(), group.halted()?.to_owned()))));
         halted.retain(|_, why| matches!(why.cause, HaltCause::DiskFull | HaltCause::TooManyOpenFiles));
-        if halted.is_empty() || self.pause > 0 || !has_room(&starter.files.data_folder(&starter.config)) {
+        if halted.is_empty() || self.pause > 0 || !has_free_space(&starter.files.data_folder(&starter.config)) {
             return;
         }
         self.pause = PAUSE_POLLS;
@@ -37,8 +37,8 @@ impl SpaceWatcher {
 }
 
 /// The folder itself may be missing for lack of space.
-fn has_room(folder: &Path) -> bool {
+fn has_free_space(folder: &Path) -> bool {
     let mut folders = folder.ancestors();
     let disk = folders.find_map(|folder| rustix::fs::statvfs(folder.join(".")).ok());
-    disk.is_some_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= ROOM_BYTES)
+    disk.is_some_and(|disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= FREE_BYTES_MIN)
 }

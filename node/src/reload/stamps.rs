@@ -1,4 +1,4 @@
-//! Whether files changed, without reading them.
+//! Detects file changes from metadata.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;
@@ -11,7 +11,6 @@ type Stamp = (u64, Option<SystemTime>, u64);
 /// The stamps of some files, none for those that are not there. Links are followed: swapped ones lead to another inode.
 pub(super) type Stamps = BTreeMap<PathBuf, Option<Stamp>>;
 
-/// Looks at files.
 pub(super) fn stamps(files: impl IntoIterator<Item = PathBuf>) -> Stamps {
     let stamp = |file: &PathBuf| {
         let metadata = std::fs::metadata(file).ok()?;

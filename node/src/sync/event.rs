@@ -6,17 +6,17 @@ use althing_types::NodeId;
 pub(crate) enum SyncEvent {
     /// A message of a peer waits in the inbox.
     Inbox,
-    /// A peer of this group came or went.
+    /// A peer of this group connected or disconnected.
     Peer { id: NodeId, up: bool },
     /// A block is durable here.
     Committed,
-    /// Consensus thinks that others have this height.
+    /// The consensus has indications that peers have this height.
     Fetch { height: u64, from: Vec<NodeId> },
     /// A peer's blocks were refused.
     Refused { peer: NodeId },
-    /// A peer's blocks are of the other side of a recovery.
+    /// A peer's blocks do not follow this node's recovery.
     OtherRecovery { peer: NodeId },
-    /// The executor is through with what it was given.
+    /// The executor has finished an import job.
     ImportDone,
     /// Peers have proved that votes of this node are missing from its vote log.
     VotesLost,

@@ -11,17 +11,17 @@ pub(super) const ANSWER_BYTES: usize = 4 << 20;
 /// Bytes a message may have: one block of the largest size beside its certificate.
 const MESSAGE_BYTES_MAX: usize = 40 << 20;
 
-/// Where a node is.
+/// A node's announcement of its head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Status {
     /// Height of its last block.
     pub height: u64,
     pub hash: B256,
-    /// Whether it ever voted or holds a block beyond block 0: a group in which nobody did has nothing to lose.
+    /// Whether it has ever voted or has a block above 0. If no node has begun, no votes can have been lost.
     pub begun: bool,
     /// Its wall clock, milliseconds since 1970.
     pub unix_ms: u64,
-    /// The last height at which it does not vote; 0 when there is none, or it does not know yet.
+    /// The last height at which it does not vote; 0 if there is none or it is undetermined.
     pub abstains_through: u64,
 }
 
@@ -42,12 +42,9 @@ pub struct SyncedBlock {
     pub certificate: CommitCertificate,
 }
 
-/// A message of the sync module.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SyncMessage {
-    /// Where the sender is.
     Status(Status),
-    /// A request for blocks.
     Request(Request),
     /// The requested blocks, ascending and without gaps.
     Blocks(Vec<SyncedBlock>),
@@ -74,12 +71,12 @@ impl SyncMessage {
         out.into()
     }
 
-    /// Whether it holds blocks, by its first byte: they are large, and nobody may send them unasked.
+    /// Checks the kind byte only, so that large unrequested blocks can be dropped without decoding.
     pub fn is_blocks(bytes: &[u8]) -> bool {
         bytes.first() == Some(&2)
     }
 
-    /// Reads a message from outside: bounded, nothing after it.
+    /// Rejects oversized input and trailing bytes.
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         const WHAT: &str = "a sync message";
         bounded(WHAT, bytes, MESSAGE_BYTES_MAX)?;

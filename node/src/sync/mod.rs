@@ -1,5 +1,5 @@
-//! Block sync of one group: nodes announce where they are; who is behind asks for blocks with their certificates, and the
-//! executor verifies each before it is written.
+//! Block sync of one group. Nodes announce their heads, a lagging node requests blocks with their certificates, and the executor verifies
+//! each before writing it.
 
 mod event;
 mod message;

@@ -18,7 +18,7 @@ struct Pending {
     deadline_ms: u64,
 }
 
-/// The peers of a group as sync knows them.
+/// The sync state of a group's peers.
 #[derive(Debug, Default)]
 pub struct SyncPeers {
     fault_model: FaultModel,
@@ -30,7 +30,7 @@ pub struct SyncPeers {
     pending: Option<Pending>,
     /// Requests made so far.
     requests: usize,
-    /// Peers that did not answer or answered wrongly, until when they are not asked.
+    /// The end of the back-off for each peer that timed out or sent a wrong response.
     backoff: BTreeMap<NodeId, u64>,
 }
 
@@ -42,7 +42,7 @@ impl SyncPeers {
         }
     }
 
-    /// A peer said where it is, while this node's wall clock said `unix_ms`.
+    /// Records a peer's status, received at local wall time `unix_ms`.
     pub fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         self.offsets
@@ -53,8 +53,8 @@ impl SyncPeers {
         self.statuses.insert(peer, status);
     }
 
-    /// How far the median of the sealers' clocks, this node's included, is ahead of this node's, milliseconds. One liar or one
-    /// message that took long does not move it.
+    /// The offset of the sealers' median clock, this node's included, from this node's clock. One false or delayed status does not distort
+    /// it.
     pub fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
         let offsets = self.offsets.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut offsets: Vec<i64> = offsets.map(|(_, offset)| *offset).chain([0]).collect();
@@ -62,14 +62,14 @@ impl SyncPeers {
         offsets.get((offsets.len() - 1) / 2).copied().unwrap_or(0)
     }
 
-    /// A peer is gone.
+    /// Handles a disconnection.
     pub fn lost(&mut self, peer: &NodeId) {
         self.statuses.remove(peer);
         self.offsets.remove(peer);
         self.pending.take_if(|pending| pending.peer == *peer);
     }
 
-    /// Forgets the announcements of all other peers.
+    /// Drops the announcements of the peers that `stays` rejects.
     pub fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
         self.statuses.retain(|peer, _| stays(peer));
         self.offsets.retain(|peer, _| stays(peer));
@@ -81,7 +81,7 @@ impl SyncPeers {
         &self.statuses
     }
 
-    /// The highest block that one honest sealer at least has announced. Anybody can claim any height, and so many sealers may lie.
+    /// The (f + 1)-th highest status among the sealers. Up to f may claim a false height, so an honest sealer has reached this one.
     pub fn highest(&self, sealers: &SealerSet) -> Option<Status> {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
@@ -89,16 +89,20 @@ impl SyncPeers {
         announced.get(self.fault_model.faults_tolerated(sealers.len())).copied()
     }
 
-    /// The peers that claim more blocks than this node has and did not fail to show them: sealers, and others only where no
-    /// sealer does, because the sealers may have changed since. While an honest sealer claims no more either, all others rest when one of
-    /// them has failed: an agency makes new identities for nothing.
+    /// The peers that claim more blocks than this node has and are not in back-off. Non-sealers are returned only if no sealer qualifies,
+    /// because the sealers may have changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them,
+    /// because an agency can create identities at no cost.
     pub fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
-        let rests = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
+        let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
-        let ahead = ahead.filter(|(peer, status)| status.height > own_height && !rests(peer));
+        let ahead = ahead.filter(|(peer, status)| status.height > own_height && !in_backoff(peer));
         let (known, others): (Vec<_>, Vec<_>) = ahead.partition(|(peer, _)| sealers.contains(peer));
         let is_confirmed = self.highest(sealers).is_some_and(|it| it.height <= own_height);
-        let has_other_failed = || self.backoff.keys().any(|peer| rests(peer) && !sealers.contains(peer));
+        let has_other_failed = || {
+            self.backoff
+                .keys()
+                .any(|peer| in_backoff(peer) && !sealers.contains(peer))
+        };
         if !known.is_empty() || (is_confirmed && has_other_failed()) {
             known
         } else {
@@ -116,7 +120,7 @@ impl SyncPeers {
         }
         self.backoff.retain(|_, until| *until > now_ms);
         let candidates = self.ahead(own_height, sealers, now_ms);
-        // In turn, so that a peer which answers little or late is not asked for the rest as well.
+        // Round-robin, so that a peer with short or slow responses does not get all requests.
         let (peer, status) = candidates.get(self.requests % candidates.len().max(1))?;
         self.requests = self.requests.wrapping_add(1);
         let count = (status.height - own_height).min(BLOCKS_PER_REQUEST);
@@ -138,7 +142,7 @@ impl SyncPeers {
         self.pending.is_some_and(|pending| pending.peer == *peer)
     }
 
-    /// Ends the request to this peer; whether blocks of these heights answer it. A peer that sends others, or none, rests.
+    /// Completes the request to this peer and returns whether `heights` match it. A wrong or empty response starts a back-off.
     pub fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
         let Some(Pending { request, .. }) = self.pending.take_if(|pending| pending.peer == *peer) else {
             return false;
@@ -151,7 +155,7 @@ impl SyncPeers {
         fits
     }
 
-    /// A peer answered with what it should not have, or not at all: it rests.
+    /// Starts a back-off after a wrong response or a timeout.
     pub fn failed(&mut self, peer: &NodeId, now_ms: u64) {
         self.pending.take_if(|pending| pending.peer == *peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
@@ -193,7 +197,7 @@ impl SyncPeers {
         (highest <= own_status.height + 1).then_some(highest + 2)
     }
 
-    /// Votes of this node were lost while it ran: what peers said before does not tell where it is safe.
+    /// Called when a running node detects lost votes: earlier reports that peers had not begun no longer prove that voting is safe.
     pub fn clear_fresh(&mut self) {
         self.seen_fresh.clear();
     }
@@ -276,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_of_one_that_has_not_begun_needs_nobody() {
+    fn sole_sealer_does_not_abstain_when_the_group_is_new() {
         let one = SealerSet::new(vec![node(1)]);
         assert_eq!(
             SyncPeers::default().abstain_through(&node(1), status(0, false), &one),

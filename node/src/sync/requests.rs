@@ -1,4 +1,5 @@
-//! Requests for blocks that wait for their answers. A request of 20 bytes draws megabytes, so each peer has one at a time and a pause after it.
+//! Rate limiting of peers' block requests. A request of 20 bytes can cause a response of megabytes, so each peer has one request at a time
+//! and a pause after it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,5 +1,4 @@
-//! The sync thread of a group: announces, asks, answers. Reading blocks for others happens here, so that it never stands
-//! before a vote.
+//! The sync thread of a group: announces the head, and requests and serves blocks. Serving them here keeps disk reads from delaying votes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -26,18 +25,18 @@ use crate::metrics::Metrics;
 use crate::throttle::{Throttle, ThrottledQueue};
 use crate::txpool::TxPool;
 
-/// How often this node says where it is, and looks whether it is behind.
+/// The interval of status announcements and periodic checks.
 const TICK: Duration = Duration::from_millis(500);
-/// Every how many of them what waits too long in the pool is dropped.
+/// Ticks between two expiry passes over the pool.
 const EXPIRE_TICKS: u64 = 20;
 /// How far this node's clock may be from the sealers' median, milliseconds (spec/ledger.md 2).
 const CLOCK_OFF_MS: u64 = 5_000;
-/// The shortest pause between two messages of one kind from a peer that is no member, milliseconds. An honest node says
-/// where it is every 500, and asks for the next blocks when it has written the last.
+/// The minimum interval between two messages of one kind from a non-member. An honest node sends its status every 500 ms, and requests
+/// blocks only after writing the previous ones.
 const NON_MEMBER_PAUSE_MS: u64 = 50;
-/// The least time between two copies of the pool for one member, milliseconds. It asks for one by announcing the group again.
+/// The minimum interval between two copies of the pool for one member, which can trigger a copy by announcing the group again.
 const POOL_COPY_PAUSE_MS: u64 = 5_000;
-/// How long consensus may take to bring a block by itself before it is asked for, milliseconds.
+/// The time that the consensus gets to commit the next block before sync fetches it.
 const FETCH_DELAY_MS: u64 = 300;
 
 /// Dependencies of the sync thread.
@@ -57,7 +56,6 @@ pub(crate) struct SyncContext {
     pub(crate) voted: Arc<AtomicBool>,
 }
 
-/// The sync thread of one group.
 pub(crate) struct SyncTask {
     context: SyncContext,
     peers: SyncPeers,
@@ -93,7 +91,7 @@ impl SyncTask {
         }
     }
 
-    /// Works until it is told to stop.
+    /// Runs until [`SyncEvent::Stop`].
     pub(crate) fn run(mut self, events: &Receiver<SyncEvent>, inbox: &Inbox) {
         self.work(events, inbox);
         self.context.outlet.release_connections();
@@ -121,7 +119,7 @@ impl SyncTask {
                 self.announce();
                 self.settle_abstention();
                 self.check_clocks();
-                // A client whose transactions had to wait may have rested by now.
+                // A client's throttling may have ended, which causes no event of its own.
                 let _ = self.context.driver.try_send(DriverEvent::Pool);
                 let now_ms = self.context.clock.monotonic_ms();
                 let behind_ms = self.peers.clock_offset_ms(&self.sealers());
@@ -138,7 +136,7 @@ impl SyncTask {
         }
     }
 
-    /// A peer can send a status without announcing the group, and then no event tells that it has left.
+    /// A peer can send a status without announcing the group, and then no event reports its disconnection.
     fn forget_absent(&mut self) {
         let (connected, sealers) = (self.context.outlet.peers(), self.sealers());
         let stays = |peer: &NodeId| connected.contains(peer) || sealers.contains(peer);
@@ -146,7 +144,7 @@ impl SyncTask {
         self.peers.retain(stays);
     }
 
-    /// Lets the pool drop old transactions, and tells it whether a quorum could have included them.
+    /// Expires old transactions, taking into account whether a quorum could have included them.
     fn expire(&self, now_ms: u64) {
         let (height, consensus) = (self.context.ledger.head().height, self.context.consensus.load());
         let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
@@ -161,7 +159,7 @@ impl SyncTask {
         self.context.pool.expire(height, live.len() >= consensus.quorum());
     }
 
-    /// Those of the next block, as far as this node knows.
+    /// The sealers of the next block, according to this node's ledger.
     fn sealers(&self) -> SealerSet {
         self.context.ledger.head().next_sealers.clone()
     }
@@ -232,7 +230,7 @@ impl SyncTask {
         }
     }
 
-    /// A new peer learns where this node is and which transactions wait, if it is a member.
+    /// Sends this node's status and pending transactions to a new peer, as far as it may receive them.
     fn on_connect(&mut self, peer: &NodeId) {
         let audience = self.context.outlet.audience();
         if audience.receives_status(peer) {
@@ -279,8 +277,8 @@ impl SyncTask {
         self.context.outlet.sync_to(peer, SyncMessage::Status(status).encode());
     }
 
-    /// Whether a message is worth its decoding: blocks only from whoever was asked for them, and whatever a peer says that is no member only
-    /// now and then, because each answer reads the ledger.
+    /// Whether to decode a message. Blocks must have been requested from this peer. Non-members are rate-limited, because each response
+    /// reads the ledger.
     fn is_due(&mut self, peer: &NodeId, payload: &[u8]) -> bool {
         if SyncMessage::is_blocks(payload) {
             return self.peers.is_asked(peer);
@@ -289,7 +287,7 @@ impl SyncTask {
             return true;
         }
         let now_ms = self.context.clock.monotonic_ms();
-        // It says where it is and asks for blocks in one breath.
+        // Limited per kind, because an honest peer sends a status and a request back to back.
         let of_this_kind = (*peer, payload.first().copied());
         self.non_members.admits(of_this_kind, now_ms)
     }
@@ -351,7 +349,7 @@ impl SyncTask {
             .take(usize::try_from(request.count).unwrap_or(0))
             .peekable();
         if readable.peek().is_none() && !self.context.outlet.audience().receives(peer) {
-            debug!(peer = %peer.short(), "a free node asks for blocks of this group: it gets nothing of it");
+            debug!(peer = %peer.short(), "ignoring a block request from a free node");
             return 0;
         }
         let mut blocks = Vec::new();
@@ -376,15 +374,14 @@ impl SyncTask {
         bytes
     }
 
-    /// The next heights that a peer may read, as many as one answer holds. Members read everything, and who was one the blocks of
-    /// that time: a removed sealer is served the block that removed it (spec/ledger.md 4), and so is an observer, which a sealer becomes
-    /// on its way out.
+    /// The heights from `from` that a peer may read, up to one response. Members may read all blocks, and former members those of their
+    /// membership. That includes the block that removed a sealer (spec/ledger.md 4) or an observer, which a leaving sealer becomes first.
     fn readable<'t>(&'t self, peer: &'t NodeId, from: u64) -> impl Iterator<Item = u64> + use<'t> {
-        let hears = self.context.outlet.audience().receives(peer);
+        let is_member = self.context.outlet.audience().receives(peer);
         let through = from
             .saturating_add(BLOCKS_PER_REQUEST - 1)
             .min(self.context.ledger.head().height);
-        (from..=through).take_while(move |height| hears || self.was_member(peer, *height))
+        (from..=through).take_while(move |height| is_member || self.was_member(peer, *height))
     }
 
     fn was_member(&self, peer: &NodeId, height: u64) -> bool {
@@ -412,7 +409,7 @@ impl SyncTask {
         }))
     }
 
-    /// Asks for blocks once this node has been behind for longer than consensus needs to bring them by itself.
+    /// Requests blocks once this node has been behind for longer than the consensus needs to commit them.
     fn catch_up(&mut self) {
         let height = self.context.ledger.head().height;
         let now_ms = self.context.clock.monotonic_ms();
@@ -424,8 +421,8 @@ impl SyncTask {
             return;
         }
         let since = *self.behind_since_ms.get_or_insert(now_ms);
-        let patient = highest == height + 1 && now_ms.saturating_sub(since) < FETCH_DELAY_MS;
-        if patient || self.importing {
+        let awaits_consensus = highest == height + 1 && now_ms.saturating_sub(since) < FETCH_DELAY_MS;
+        if awaits_consensus || self.importing {
             return;
         }
         if let Some((peer, request)) = self.peers.next_request(height, &sealers, now_ms) {
@@ -441,10 +438,10 @@ impl SyncTask {
 
     fn publish(&mut self) {
         let height = self.context.ledger.head().height;
-        let believed = self.peers.highest(&self.sealers());
-        let highest = believed.map_or(0, |status| status.height);
-        // Any peer can make this node look at blocks: that counts only while the sealers do not contradict it.
-        let syncing = highest > height + 1 || (self.importing && believed.is_none_or(|status| status.height > height));
+        let confirmed = self.peers.highest(&self.sealers());
+        let highest = confirmed.map_or(0, |status| status.height);
+        // Any peer can trigger an import, so an import counts as syncing only if the sealers' heights do not contradict it.
+        let syncing = highest > height + 1 || (self.importing && confirmed.is_none_or(|status| status.height > height));
         if !syncing {
             self.starting_height = 0;
         }
@@ -452,7 +449,7 @@ impl SyncTask {
         let view = SyncView {
             syncing,
             starting_height: self.starting_height,
-            highest: believed,
+            highest: confirmed,
             peers: self
                 .peers
                 .statuses()

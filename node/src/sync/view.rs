@@ -7,14 +7,13 @@ use althing_types::NodeId;
 
 use super::Status;
 
-/// How long ago a peer may have said where it is and still count, milliseconds: ten times the pause between two
-/// announcements, so that a loaded machine is not called dead.
+/// Ten times the announcement interval, so that a loaded machine does not count as down.
 pub(crate) const STATUS_AGE_MS_MAX: u64 = 5_000;
 
-/// How many blocks an announcement may be behind: the newest is on its way.
+/// The tolerated lag of an announcement: the newest block may be in transit.
 pub(crate) const LAG_BLOCKS_MAX: u64 = 1;
 
-/// Where sync stands, for RPC and readiness.
+/// A snapshot of the sync state, for RPC and readiness.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SyncView {
     /// Whether blocks are being fetched.
@@ -25,7 +24,7 @@ pub struct SyncView {
     pub highest: Option<Status>,
     /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
-    /// When each of them did, on this node's monotonic clock, milliseconds.
+    /// The arrival time of each announcement, on this node's monotonic clock.
     pub received_ms: BTreeMap<NodeId, u64>,
 }
 
@@ -38,8 +37,7 @@ impl SyncView {
     }
 }
 
-/// The sealers that are connected, do not abstain, were heard of lately and have the newest block this node knows to be one, or the one
-/// before; ascending.
+/// The sealers that are connected, do not abstain, have a recent status and are at most one block behind this node; ascending.
 pub(crate) fn live(
     own: NodeId,
     own_in_sync: bool,

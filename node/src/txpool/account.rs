@@ -18,7 +18,6 @@ pub enum Slot {
 }
 
 impl Slot {
-    /// A transaction's.
     pub fn of(transaction: &Transaction) -> Self {
         match transaction.envelope() {
             Envelope::Ethereum(envelope) => Self::Nonce(envelope.nonce()),
@@ -27,30 +26,29 @@ impl Slot {
     }
 }
 
-/// A waiting transaction.
 #[derive(Clone, Debug)]
 pub(super) struct PooledTransaction {
     pub(super) recovered: RecoveredTransaction,
-    /// When it arrived, monotonic milliseconds.
+    /// The arrival time on the monotonic clock.
     pub(super) since_ms: u64,
-    /// Its place among the executable ones; none while an earlier nonce is missing.
+    /// Its position among the executable transactions; `None` while an earlier nonce is missing.
     pub(super) sequence: Option<u64>,
-    /// Its place among all, by arrival.
+    /// Its position among all transactions.
     pub(super) arrival: u64,
-    /// The client that delivered it; its turn is that of its account's first transaction.
+    /// The client that delivered it. It is scheduled under the origin of its account's first transaction.
     pub(super) carrier: Origin,
 }
 
-/// One sender: the nonce its account is at, what waits by nonce, and what waits for nothing but its turn.
+/// One sender's account nonce and pending transactions.
 #[derive(Debug)]
 pub(super) struct SenderQueue {
-    /// Where the first of them came from.
+    /// The origin of the sender's first transaction.
     pub(super) origin: Origin,
-    /// When that one came, among all.
+    /// The arrival number of that transaction.
     pub(super) arrival: u64,
     /// The account's next nonce on chain.
     pub(super) next: u64,
-    /// The first nonce at or above `next` that is not there. Kept, because a search would hold the pool's lock for each transaction.
+    /// The first missing nonce at or above `next`. Cached to avoid a search under the pool's lock for each transaction.
     pub(super) first_missing: u64,
     /// Waiting transactions by nonce; none is below `next`.
     pub(super) waiting: BTreeMap<u64, PooledTransaction>,

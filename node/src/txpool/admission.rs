@@ -14,26 +14,24 @@ use super::scheduler::Origin;
 use super::senders::Senders;
 use crate::group::{ActiveConfig, UsedIds};
 
-/// Why the pool does not take a transaction. The texts begin with the words tools match.
+/// The reason why the pool refuses a transaction. Ethereum tools match the beginnings of these texts.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PoolError {
-    /// It waits here already.
     #[error("already known")]
     AlreadyKnown,
-    /// Further ahead than the pool keeps.
+    /// The nonce is too far ahead of the account's.
     #[error("nonce too high: next nonce {next}, tx nonce {found}; at most {ahead} ahead are kept")]
     NonceTooFar {
         /// The account's next nonce.
         next: u64,
-        /// The transaction's.
         found: u64,
-        /// How far ahead one may be.
+        /// The maximum distance.
         ahead: u64,
     },
-    /// Another one with this nonce offers as much.
+    /// A pending transaction with this nonce offers at least the same tip.
     #[error("replacement transaction underpriced")]
     ReplacementUnderpriced,
-    /// Another one of its sender with this randomid waits here already.
+    /// The sender has another pending transaction with this randomid.
     #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
     RandomIdWaits(U256),
     /// Signed for any chain (before EIP-155), so that it could be replayed in another group.
@@ -47,22 +45,20 @@ pub enum PoolError {
     /// A tip above the fee cap: no client may sign that (EIP-1559).
     #[error("max priority fee per gas higher than max fee per gas")]
     TipAboveCap,
-    /// It was tried, and stopped.
+    /// Its execution repeatedly exceeded a block's time budget.
     #[error("transaction takes longer than a block may; divide its work")]
     TooLong,
-    /// A leader makes that call itself, from the document in its folder.
+    /// Only a leader makes this call, from its recovery file.
     #[error("recover() is not called by a transaction; install the recovery on the nodes (althing recover)")]
     Recovery,
-    /// No room.
     #[error("txpool is full")]
     Full,
     /// The group takes no transactions now.
     #[error("{0}")]
     NotReady(String),
-    /// It could never be in a block now.
+    /// No block could include it now.
     #[error(transparent)]
     Invalid(#[from] InvalidReason),
-    /// Not a transaction.
     #[error(transparent)]
     Decode(#[from] DecodeError),
     /// No sender can be recovered from the signature.
@@ -74,7 +70,7 @@ pub enum PoolError {
 }
 
 impl PoolError {
-    /// The closed label for metrics.
+    /// A stable identifier for metric labels.
     pub const fn reason(&self) -> &'static str {
         match self {
             Self::AlreadyKnown => "already_known",
@@ -102,7 +98,6 @@ impl PoolError {
 pub struct Admission {
     /// The edition.
     pub suite: Arc<dyn Suite>,
-    /// The rules in force.
     pub rules: Rules,
     /// The limits of the next block.
     pub active_config: ActiveConfig,
@@ -110,9 +105,9 @@ pub struct Admission {
     pub used: UsedIds,
     /// The chain and group identifiers that transactions must carry.
     pub ids: ChainIds,
-    /// The senders that were found.
+    /// A cache of recovered senders.
     pub senders: Senders,
-    /// Whether this node's clients may send transactions without a chain id. Those of peers are taken: their nodes have decided.
+    /// Whether this node's clients may send transactions without a chain id. Gossiped ones are accepted: the first node's setting applies.
     pub allow_unprotected: bool,
 }
 
@@ -142,14 +137,14 @@ impl Admission {
     /// The sender of a transaction, whose signature is verified once.
     ///
     /// # Errors
-    /// One that nobody signed, and one that was signed for another chain.
+    /// The signature is invalid or is for another chain.
     pub fn sender(&self, transaction: Arc<Transaction>) -> Result<RecoveredTransaction, SenderError> {
         let recover = |transaction| recover(self.suite.as_ref(), self.ids.evm, transaction);
         self.senders.find(transaction, recover)
     }
 
-    /// Whether blocks until its limit can hold a transaction that so many go before. A client that is refused now can sign another one; one
-    /// whose transaction is dropped later waits for it.
+    /// Checks that the block limit can be met with `before` transactions ahead. A client that is refused now can sign again, whereas it
+    /// would keep waiting for a transaction that is dropped later.
     pub fn check_room(&self, transaction: &Transaction, before: impl FnOnce() -> usize) -> Result<(), PoolError> {
         let Some(fisco) = transaction.fisco() else {
             return Ok(());

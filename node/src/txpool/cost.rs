@@ -3,21 +3,20 @@
 use althing_execution::{BlockLimits, ExecutedBlock};
 use althing_types::{Address, Block};
 
-/// The room of a whole block.
+/// The capacity of a whole block, in the unit of `Cost::room`.
 pub(super) const BLOCK: u64 = 1_000_000;
 
-/// Two measures, since a transaction can take much room in no time.
+/// Two measures, because a transaction can use much of a block's capacity in very little time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Cost {
-    /// Processor time, microseconds. Others wait that long, so it decides when a client rests.
+    /// CPU time in microseconds, which determines when a client is throttled.
     pub(super) time: u64,
-    /// Millionths of a block. Others lack that room, so it decides the order of turns.
+    /// Millionths of a block's capacity, which determine the scheduling order.
     pub(super) room: u64,
 }
 
 impl Cost {
-    /// Of a transaction that took so many microseconds, gas and bytes. Any limit ends a block, so the largest part counts: `INVALID` uses
-    /// all its gas in no time.
+    /// `time` is in microseconds. Any limit ends a block, so the largest fraction counts: `INVALID` uses all its gas almost instantly.
     pub fn new(time: u64, gas: u64, bytes: usize, limits: &BlockLimits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),

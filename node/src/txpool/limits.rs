@@ -2,11 +2,11 @@
 
 use super::scheduler::CLIENTS_OF_PEER;
 
-/// Memory that an account with waiting transactions takes beside them, bytes.
+/// The memory overhead of an account with pending transactions.
 pub(crate) const SENDER_BYTES: usize = 2048;
-/// Room for the transactions of one account that come in any order, whatever the pool's size.
+/// The minimum capacity for transactions that arrive out of nonce order.
 pub(super) const QUEUED_MIN: usize = 64;
-/// The least share of a peer's client, whatever the pool's size.
+/// The minimum share of a peer's client, regardless of the pool's size.
 const SHARE_MIN: usize = 1024;
 
 /// How much a pool holds (`group.N.ini` `[tx_pool]`).
@@ -17,9 +17,9 @@ pub struct PoolLimits {
     pub bytes: usize,
     /// Accounts with waiting transactions; each takes memory of its own.
     pub senders: usize,
-    /// How long one may wait, milliseconds.
+    /// The maximum time that a transaction stays in the pool.
     pub expiration_ms: u64,
-    /// How far ahead of its account's nonce one may be.
+    /// The maximum distance from the account's next nonce.
     pub nonces_ahead: u64,
 }
 
@@ -36,15 +36,15 @@ impl Default for PoolLimits {
 }
 
 impl PoolLimits {
-    /// How many may wait for an earlier nonce.
+    /// The capacity for transactions that wait for an earlier nonce.
     pub(super) fn queued(&self) -> usize {
         (self.transactions / 8).max(QUEUED_MIN)
     }
 }
 
-/// How many more transactions, or accounts, a peer's client may bring where the pool holds `limit`, when it has so many and its node so many. A
-/// client's share is an eighth, and a node has two. Beyond them each of its clients still has an equal part of two more, so that a flood shuts out
-/// neither its neighbours nor proofs of liveness.
+/// The number of further transactions or accounts that a peer's client may add, given the pool's `limit` and the current counts. A client's
+/// share is an eighth, and a node has two shares. Beyond those, each client keeps an equal part of two more, so that a flood blocks neither
+/// the node's other clients nor proofs of life.
 pub(super) fn left_for_gossip(limit: usize, (of_client, of_node): (usize, usize)) -> usize {
     let share = (limit / 8).max(SHARE_MIN);
     let left = share.saturating_sub(of_client).min((2 * share).saturating_sub(of_node));

@@ -1,7 +1,7 @@
-//! The transactions that a leader tries for one block, and the time that each client may take of it.
+//! The transactions that a leader tries for one block, and each client's time allowance.
 //!
-//! The order of turns rests on what a client's transactions took before, which the client controls. The limit within a block therefore rests on
-//! what they take now.
+//! The scheduling order depends on a client's past costs, which the client controls. The limit within a block therefore uses the measured
+//! time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::scheduler::{BURST, Origin, SLOW};
 /// Microseconds that the clients of one node may take after the shared allowance. A peer can invent a client for each transaction.
 const EXCESS_MAX: u64 = BURST / 4;
 
-/// Transactions in the order of their turns.
+/// Transactions in scheduling order.
 #[derive(Debug, Default)]
 pub struct Offer {
     waiting: std::vec::IntoIter<(Origin, RecoveredTransaction)>,
@@ -44,12 +44,12 @@ impl Offer {
         Self { taken, ..self }
     }
 
-    /// Whether no transaction is left.
     pub fn is_empty(&self) -> bool {
         self.waiting.as_slice().is_empty()
     }
 
-    /// The next transaction of a client that has time left. It may take longer than that: beside other clients, the excess makes the client rest afterwards.
+    /// The next transaction of a client that has time left. It may overrun; if other clients are active, the excess throttles the client
+    /// afterwards.
     pub(crate) fn take(&mut self) -> Option<(Origin, RecoveredTransaction)> {
         self.waiting.find(|(origin, _)| {
             let is_modest = self.taken.get(origin) < Some(&SLOW) && self.excess.get(&origin.peer()) < Some(&EXCESS_MAX);

@@ -17,12 +17,11 @@ use super::quotas::ClientQuotas;
 use super::scheduler::{Origin, Scheduler};
 use super::standstill::Standstill;
 
-/// How often a transaction may take too long.
+/// Execution timeouts after which a transaction is banned.
 const TRIES: u8 = 3;
-/// Transactions that are remembered for each reason of dropping them.
+/// The capacity of each cache of dropped transactions.
 const DROPPED_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
 
-/// How much is in the pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PoolSize {
     /// Transactions that could be included now.
@@ -39,20 +38,20 @@ pub struct Pool {
     limits: PoolLimits,
     senders: HashMap<Address, SenderQueue>,
     by_hash: HashMap<B256, (Address, Slot)>,
-    /// Those that could be included now.
+    /// The executable transactions.
     scheduler: Scheduler,
-    /// Those that wait for an earlier nonce: they have a share, and go first.
+    /// Transactions that wait for an earlier nonce. They have a limited share and are evicted first.
     queued: ClientQuotas<(Address, u64)>,
     /// The keys of `senders`, by the client that brought each.
     accounts: ClientQuotas<Address>,
     /// Executable transactions, by the client that delivered each. Queued ones are left out: they would use up the share of gossip that
     /// their missing nonce needs.
     carried: ClientQuotas<()>,
-    /// Block limits of those that have one.
-    limits_of_blocks: BTreeSet<(u64, Address, U256)>,
-    /// How often a transaction had a block to itself and did not end. Kept when it is dropped, because peers tell of it again.
+    /// The block limits of FISCO-format transactions.
+    block_limits: BTreeSet<(u64, Address, U256)>,
+    /// The number of times that a transaction timed out alone in a block. Kept after it is dropped, because peers gossip it again.
     too_long: LruCache<B256, u8>,
-    /// The last ones that expired, for clients that ask for their receipts.
+    /// Recently expired transactions, for clients that request their receipts.
     expired: LruCache<B256, ()>,
     standstill: Standstill,
     next_sequence: u64,
@@ -61,7 +60,6 @@ pub struct Pool {
 }
 
 impl Pool {
-    /// An empty pool.
     pub fn new(limits: PoolLimits) -> Self {
         Self {
             limits,
@@ -71,7 +69,7 @@ impl Pool {
             queued: ClientQuotas::new(),
             accounts: ClientQuotas::new(),
             carried: ClientQuotas::new(),
-            limits_of_blocks: BTreeSet::new(),
+            block_limits: BTreeSet::new(),
             too_long: LruCache::new(DROPPED_KEPT),
             expired: LruCache::new(DROPPED_KEPT),
             standstill: Standstill::default(),
@@ -81,17 +79,15 @@ impl Pool {
         }
     }
 
-    /// Tells it the time, in monotonic milliseconds.
+    /// `now_ms` is monotonic.
     pub const fn set_now(&mut self, now_ms: u64) {
         self.scheduler.now_ms = now_ms;
     }
 
-    /// Whether a transaction waits here.
     pub fn contains(&self, hash: &B256) -> bool {
         self.by_hash.contains_key(hash)
     }
 
-    /// A waiting transaction.
     pub fn get(&self, hash: &B256) -> Option<&RecoveredTransaction> {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
     }
@@ -100,12 +96,12 @@ impl Pool {
         self.senders.get(sender)?.get(slot)
     }
 
-    /// Whether anything of this sender waits here.
+    /// Whether this sender has any transaction in the pool.
     pub fn has_of(&self, sender: &Address) -> bool {
         self.senders.contains_key(sender)
     }
 
-    /// The nonce the pool believes an account to be at; none for a sender without waiting transactions.
+    /// The cached account nonce; `None` for a sender without pending transactions.
     pub fn known_nonce(&self, sender: &Address) -> Option<u64> {
         self.senders.get(sender).map(|queue| queue.next)
     }
@@ -115,7 +111,6 @@ impl Pool {
         self.senders.get(sender).map(|queue| queue.first_missing)
     }
 
-    /// How much is here.
     pub fn size(&self) -> PoolSize {
         let executable = self.scheduler.len();
         PoolSize {
@@ -125,19 +120,19 @@ impl Pool {
         }
     }
 
-    /// How many more transactions of a peer's client are worth reading. The peer keeps the others, and tells of them again.
+    /// The number of further transactions to accept from a peer's client. The peer keeps the rest and gossips them again.
     pub fn room_for_gossip(&self, origin: Origin) -> usize {
         // Accounts run out long before transactions do. Without a share of them a flood would be verified only to displace its own.
         let accounts = left_for_gossip(self.limits.senders, self.accounts.count(origin));
         left_for_gossip(self.limits.transactions, self.carried.count(origin)).min(accounts)
     }
 
-    /// The transactions that go before this client's next one, when clients take turns.
+    /// The number of transactions ahead of this client's next one under round-robin scheduling.
     pub fn before(&self, origin: Origin) -> usize {
         self.carried.before(origin)
     }
 
-    /// Takes a transaction in. `account_nonce` is the sender's next nonce on chain, used when the pool does not know it.
+    /// `account_nonce` is the sender's next nonce on chain, used unless the pool has cached it.
     pub fn insert(
         &mut self,
         recovered: RecoveredTransaction,
@@ -146,7 +141,7 @@ impl Pool {
         now_ms: u64,
     ) -> Result<(), PoolError> {
         let hash = recovered.transaction.hash();
-        // Pools expire a transaction at slightly different times, and would hand it back to each other for ever.
+        // Pools expire a transaction at slightly different times, and would otherwise gossip it back to each other indefinitely.
         let is_echo = origin.is_relayed() && self.expired.contains(&hash);
         if self.contains(&hash) || is_echo {
             return Err(PoolError::AlreadyKnown);
@@ -175,8 +170,8 @@ impl Pool {
         Ok(())
     }
 
-    /// Drops what waits for an earlier nonce for whatever could be included now, and for one more of its kind where those
-    /// have their share; then the last of whichever client has most.
+    /// Evicts transactions to fit a new one. Queued transactions go first, also when a new queued one would exceed their share. Then the
+    /// client with the most bytes loses its last transaction.
     fn make_room(
         &mut self,
         origin: Origin,
@@ -217,12 +212,13 @@ impl Pool {
         let sender = newest.ok_or(PoolError::Full)?;
         let queue = self.senders.get(&sender);
         let ids: Vec<U256> = queue.iter().flat_map(|it| it.unordered.keys().copied()).collect();
-        ids.into_iter().for_each(|id| self.take_out(sender, id));
+        ids.into_iter().for_each(|id| self.remove_random_id(sender, id));
         self.truncate(sender, 0);
         Ok(())
     }
 
-    /// Drops one of the oldest account of the client with the most; whether there was one. Fails when the new transaction would be that one.
+    /// Evicts a queued transaction of the heaviest client's oldest account, and returns whether there was one. Fails if the new transaction
+    /// would itself be evicted.
     fn drop_queued(&mut self, for_sender: Address, for_slot: Slot) -> Result<bool, PoolError> {
         let Some((sender, _)) = self.queued.heaviest().and_then(|(_, mut places)| places.next()) else {
             return Ok(false);
@@ -280,7 +276,7 @@ impl Pool {
             arrival,
             carrier,
         };
-        // An account's transactions stay in one line, wherever the later ones come from, so that they stay in order.
+        // All transactions of an account share one client queue, regardless of their origin, so that they stay in order.
         let origin = queue.origin;
         match slot {
             Slot::RandomId(id) => {
@@ -290,13 +286,12 @@ impl Pool {
                     .insert(origin, self.next_sequence, sender, slot, weight(size));
                 self.carried.insert(carrier, arrival, (), 1);
                 self.next_sequence += 1;
-                self.limits_of_blocks
-                    .extend(block_limit.map(|limit| (limit, sender, id)));
+                self.block_limits.extend(block_limit.map(|limit| (limit, sender, id)));
             }
             Slot::Nonce(nonce) => {
                 self.queued.insert(origin, arrival, (sender, nonce), weight(size));
                 if let Some(old) = queue.waiting.insert(nonce, waiting) {
-                    // A replacement keeps the place of what it replaces, so that nonces stay in order.
+                    // A replacement inherits the old position, so that nonces stay in order.
                     self.bytes -= old.recovered.transaction.raw().len();
                     self.by_hash.remove(&old.recovered.transaction.hash());
                     self.queued.remove(origin, old.arrival);
@@ -315,7 +310,7 @@ impl Pool {
         }
     }
 
-    /// Gives turns to the transactions of a sender that became executable.
+    /// Schedules the sender's transactions that have become executable.
     fn promote(&mut self, sender: Address) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
@@ -336,7 +331,7 @@ impl Pool {
         }
     }
 
-    /// The executable transactions, also of clients that rest.
+    /// The executable transactions, including those of throttled clients.
     pub fn pending(&self) -> impl Iterator<Item = &RecoveredTransaction> {
         let places = self.scheduler.all();
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
@@ -352,7 +347,7 @@ impl Pool {
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))
     }
 
-    /// The first `limit` of them, with their clients' allowances.
+    /// The first `limit` transactions in scheduling order, with their clients' allowances.
     pub fn offer(&self, limit: usize) -> Offer {
         let with_client =
             |recovered: &RecoveredTransaction| Some((self.senders.get(&recovered.sender)?.origin, recovered.clone()));
@@ -372,22 +367,22 @@ impl Pool {
             .map(|waiting| &waiting.recovered)
     }
 
-    /// Forgets what the block of this height took up, and what its senders or their limits no longer let into a block.
+    /// Removes the transactions whose slot the block at `height` used, and those whose nonce or block limit has passed.
     pub fn included(&mut self, height: u64, taken: impl Iterator<Item = (Address, Slot)>) {
         for (sender, slot) in taken {
             match slot {
                 Slot::Nonce(nonce) => self.advance(sender, nonce + 1),
-                Slot::RandomId(id) => self.take_out(sender, id),
+                Slot::RandomId(id) => self.remove_random_id(sender, id),
             }
         }
         let open = (height.saturating_add(1), Address::ZERO, U256::ZERO);
-        let open = self.limits_of_blocks.split_off(&open);
-        for (_, sender, id) in std::mem::replace(&mut self.limits_of_blocks, open) {
-            self.take_out(sender, id);
+        let open = self.block_limits.split_off(&open);
+        for (_, sender, id) in std::mem::replace(&mut self.block_limits, open) {
+            self.remove_random_id(sender, id);
         }
     }
 
-    /// The account of a sender is at `next` now: what is below is dropped, what became executable gets its place.
+    /// Sets the account nonce to `next`, drops lower nonces and schedules the transactions that have become executable.
     fn advance(&mut self, sender: Address, next: u64) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
@@ -406,8 +401,8 @@ impl Pool {
         }
     }
 
-    /// Drops the transaction with this randomid; nothing follows from it for others.
-    fn take_out(&mut self, sender: Address, id: U256) {
+    /// Drops the transaction with this randomid. No other transaction depends on it.
+    fn remove_random_id(&mut self, sender: Address, id: U256) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
@@ -436,18 +431,19 @@ impl Pool {
         if let Some(fisco) = waiting.recovered.transaction.fisco() {
             let request = &fisco.request;
             let limit = (request.block_limit, waiting.recovered.sender, request.random_id);
-            self.limits_of_blocks.remove(&limit);
+            self.block_limits.remove(&limit);
         }
     }
 
-    /// Drops a transaction that can never be included, with what its nonce keeps waiting.
+    /// Drops a transaction that can never be included, and its sender's higher nonces.
     pub fn remove(&mut self, hash: &B256) {
         if let Some((sender, slot)) = self.by_hash.get(hash).copied() {
             self.remove_at(sender, slot);
         }
     }
 
-    /// A transaction had a block to itself and did not end. Whether it was dropped for that: the first times it may have been the machine.
+    /// Records that a transaction timed out alone in a block, and returns whether it was dropped. The first timeouts are tolerated, because
+    /// the machine may have been overloaded.
     pub fn was_too_long(&mut self, hash: B256) -> bool {
         let tries = self.too_long.get_or_insert_mut(hash, u8::default);
         *tries = tries.saturating_add(1).min(TRIES);
@@ -461,12 +457,12 @@ impl Pool {
     fn remove_at(&mut self, sender: Address, slot: Slot) {
         match slot {
             Slot::Nonce(nonce) => self.truncate(sender, nonce),
-            Slot::RandomId(id) => self.take_out(sender, id),
+            Slot::RandomId(id) => self.remove_random_id(sender, id),
         }
     }
 
-    /// Drops what has waited too long, with what its nonce keeps waiting. Returns how many. A wait begins anew whenever the group stands still:
-    /// executable transactions wait, `height` is what it was at the last call, and no quorum votes. No client should lose one to an outage of the sealers.
+    /// Drops expired transactions and their senders' higher nonces, and returns the count. The expiry time restarts during a standstill
+    /// (executable transactions wait, `height` is unchanged and no quorum votes), so that an outage of the sealers loses no transaction.
     pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
         self.standstill
             .update(now_ms, height, self.scheduler.len() > 0 && !has_quorum);
@@ -484,17 +480,17 @@ impl Pool {
         expired.len()
     }
 
-    /// For how long the group had stood still at the last call of [`Self::expire`], milliseconds.
+    /// The duration of the standstill at the last call of [`Self::expire`].
     pub const fn standstill_ms(&self) -> u64 {
         self.standstill.duration_ms()
     }
 
-    /// Whether a transaction was dropped by [`Self::expire`] lately, and has not come again.
+    /// Whether [`Self::expire`] recently dropped a transaction that has not been resubmitted.
     pub fn has_expired(&self, hash: &B256) -> bool {
         self.expired.contains(hash) && !self.contains(hash)
     }
 
-    /// Drops what asks for more gas than a transaction may be given now, with what comes after it from the same sender.
+    /// Drops transactions whose gas limit exceeds `limit`, and their senders' higher nonces.
     pub fn drop_above_gas(&mut self, limit: u64) {
         let above = |waiting: &PooledTransaction| waiting.recovered.transaction.gas_limit() > Some(limit);
         let first = self.senders.iter().filter_map(|(sender, queue)| {
@@ -518,7 +514,7 @@ impl Pool {
         }
     }
 
-    /// Executable transactions up to so many bytes, also of clients that rest; `is_wanted` chooses by origin and time of arrival.
+    /// Executable transactions up to `bytes`, including those of throttled clients. `is_wanted` filters by origin and arrival time.
     pub fn to_gossip(
         &self,
         bytes: usize,
@@ -538,7 +534,7 @@ impl Pool {
             .collect()
     }
 
-    /// Counts what transactions of these senders cost. To be said before they are forgotten.
+    /// Charges costs to the senders' clients. Must be called before [`Self::included`] removes the senders.
     pub fn charge(&mut self, taken: impl Iterator<Item = (Address, Cost)>) {
         for (sender, cost) in taken {
             if let Some(queue) = self.senders.get(&sender) {
@@ -548,7 +544,7 @@ impl Pool {
     }
 }
 
-/// The weight of a transaction of so many bytes when clients are compared: the smallest takes about a KiB of memory.
+/// A transaction's weight for comparing clients. Even the smallest takes about a KiB of memory.
 const fn weight(bytes: usize) -> usize {
     bytes + 1024
 }

@@ -41,7 +41,7 @@ fn transaction(from: u8, nonce: u64, tip: u128) -> RecoveredTransaction {
     }
 }
 
-/// A transaction in FISCO's format. Its data tell it from another one with the same randomid.
+/// A transaction in FISCO's format; `data` distinguishes those with the same randomid.
 fn fisco(from: u8, random_id: u64, block_limit: u64, data: u8) -> RecoveredTransaction {
     let request = FiscoRequest {
         random_id: U256::from(random_id),
@@ -181,7 +181,7 @@ fn a_full_pool_takes_a_replacement_only() {
 }
 
 #[test]
-fn what_waits_too_long_expires_with_what_follows_it() {
+fn transaction_expires_together_with_higher_nonces() {
     let mut pool = pool_of(&[(1, 0), (1, 1)]);
     pool.insert(transaction(2, 0, 0), Origin::OWN, 0, 900).unwrap();
     assert_eq!(pool.expire(1_001, 1, false), 2);
@@ -241,7 +241,7 @@ fn a_randomid_waits_once_for_its_sender() {
     let waits = PoolError::RandomIdWaits(U256::from(5));
     assert_eq!(pool.insert(fisco(1, 5, 500, 1), Origin::OWN, 0, 0), Err(waits));
     assert_eq!(pool.insert(fisco(2, 5, 500, 0), Origin::OWN, 0, 0), Ok(()));
-    // A block may hold another one than waits here.
+    // A block may use the randomid for a different transaction than the pooled one.
     included(&mut pool, 1, &[(1, random_id(5)), (1, random_id(6))]);
     assert_eq!(executable(&pool), [(2, 5)]);
     assert_eq!(
@@ -252,7 +252,7 @@ fn a_randomid_waits_once_for_its_sender() {
 }
 
 #[test]
-fn what_no_block_takes_any_more_goes_when_its_limit_has_passed() {
+fn transaction_is_dropped_when_its_block_limit_has_passed() {
     let mut pool = Pool::new(limits());
     for limit in [9, 7, 8, 8] {
         let id = pool.size().executable as u64;
@@ -288,7 +288,7 @@ fn a_deployment_in_fiscos_format_moves_its_accounts_nonces_on() {
 }
 
 #[test]
-fn one_that_leaves_takes_no_other_without_a_nonce_along() {
+fn nonceless_transaction_stays_when_another_is_dropped() {
     let mut pool = pool_of(&[(1, 0), (1, 1)]);
     for id in 5..8 {
         pool.insert(fisco(1, id, 500, 0), Origin::OWN, 0, id * 100).unwrap();

@@ -1,4 +1,4 @@
-//! Places of one kind in the pool, by the client that holds them. Anybody can take any number, so the client with the most loses first.
+//! Pool entries of one kind, by client. Any client can add any number, so eviction starts with the client that has the most.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ pub(super) struct ClientQuotas<T> {
 #[derive(Debug)]
 struct ClientEntries<T> {
     /// By arrival, each with its weight.
-    places: BTreeMap<u64, (T, usize)>,
+    entries: BTreeMap<u64, (T, usize)>,
     weight: usize,
 }
 
@@ -31,59 +31,62 @@ impl<T: Copy> ClientQuotas<T> {
         self.len
     }
 
-    /// The places that are served before a client's next one when each client has a turn in each round.
+    /// The number of entries ahead of a client's next one under round-robin scheduling.
     pub(super) fn before(&self, origin: Origin) -> usize {
         let rounds = self.count_of_client(origin) + 1;
-        self.clients.values().map(|line| line.places.len().min(rounds)).sum()
+        self.clients
+            .values()
+            .map(|client| client.entries.len().min(rounds))
+            .sum()
     }
 
     fn count_of_client(&self, origin: Origin) -> usize {
-        self.clients.get(&origin).map_or(0, |line| line.places.len())
+        self.clients.get(&origin).map_or(0, |client| client.entries.len())
     }
 
-    /// The places of a client, and those of all clients of its node.
+    /// The entry counts of a client and of all clients of its node.
     pub(super) fn count(&self, origin: Origin) -> (usize, usize) {
         let clients = self.clients.range(origin.first_of_node()..);
         let of_node = clients.take_while(|(it, _)| it.peer() == origin.peer());
         (
             self.count_of_client(origin),
-            of_node.map(|(_, line)| line.places.len()).sum(),
+            of_node.map(|(_, client)| client.entries.len()).sum(),
         )
     }
 
-    /// `arrival` is a number that no other place has.
-    pub(super) fn insert(&mut self, origin: Origin, arrival: u64, place: T, weight: usize) {
-        let line = self.clients.entry(origin).or_insert_with(|| ClientEntries {
-            places: BTreeMap::new(),
+    /// `arrival` must be unique.
+    pub(super) fn insert(&mut self, origin: Origin, arrival: u64, value: T, weight: usize) {
+        let client = self.clients.entry(origin).or_insert_with(|| ClientEntries {
+            entries: BTreeMap::new(),
             weight: 0,
         });
-        line.places.insert(arrival, (place, weight));
-        line.weight += weight;
+        client.entries.insert(arrival, (value, weight));
+        client.weight += weight;
         self.len += 1;
     }
 
     pub(super) fn remove(&mut self, origin: Origin, arrival: u64) {
-        let Some(line) = self.clients.get_mut(&origin) else {
+        let Some(client) = self.clients.get_mut(&origin) else {
             return;
         };
-        if let Some((_, weight)) = line.places.remove(&arrival) {
-            line.weight -= weight;
+        if let Some((_, weight)) = client.entries.remove(&arrival) {
+            client.weight -= weight;
             self.len -= 1;
         }
-        if line.places.is_empty() {
+        if client.entries.is_empty() {
             self.clients.remove(&origin);
         }
     }
 
-    /// The heaviest client of the heaviest node, and its places by arrival. A peer gains nothing by inventing clients.
+    /// The heaviest client of the heaviest node, and its entries by arrival. A peer gains nothing by inventing clients.
     pub(super) fn heaviest(&self) -> Option<(Origin, impl DoubleEndedIterator<Item = T>)> {
         let mut nodes: BTreeMap<Option<NodeId>, usize> = BTreeMap::new();
-        for (origin, line) in &self.clients {
-            *nodes.entry(origin.peer()).or_default() += line.weight;
+        for (origin, client) in &self.clients {
+            *nodes.entry(origin.peer()).or_default() += client.weight;
         }
         let (node, _) = nodes.into_iter().max_by_key(|(_, weight)| *weight)?;
         let clients = self.clients.iter().filter(|(origin, _)| origin.peer() == node);
-        let (origin, line) = clients.max_by_key(|(_, line)| line.weight)?;
-        Some((*origin, line.places.values().map(|(place, _)| *place)))
+        let (origin, client) = clients.max_by_key(|(_, client)| client.weight)?;
+        Some((*origin, client.entries.values().map(|(value, _)| *value)))
     }
 }

@@ -15,27 +15,28 @@ use althing_types::{Address, NodeId};
 use super::account::Slot;
 use super::cost::{BLOCK, Cost};
 
-/// Room by which one client, or one node, may be ahead of another: that of the largest transaction. Any more would be saved up, and spent
-/// on blocks that hold nothing of the others.
+/// The maximum credit of one client or node over another: the cost of the largest transaction. More credit could be saved up and spent on
+/// blocks that exclude all others.
 const AHEAD_MAX: u64 = BLOCK / 5;
-/// The room that a transaction of a client without a history is taken to need.
-const USUAL: u64 = BLOCK / 1000;
-/// Of so many parts of the time a client has one, while others work.
+/// The estimated cost of a transaction from a client without history.
+const DEFAULT_ESTIMATE: u64 = BLOCK / 1000;
+/// A client gets 1/`PARTS` of the time while others are active.
 const PARTS: u64 = 4;
 /// Execution time that a client may use in one burst, in microseconds.
 pub(super) const BURST: u64 = 100_000;
-/// Microseconds from which on a transaction is slow, and which any other client may take of every block. A token transfer takes about ten.
+/// The threshold for a slow transaction in microseconds, and the time that other clients may use in every block. A token transfer takes
+/// about ten.
 pub(super) const SLOW: u64 = 10_000;
-/// The longest rest, milliseconds: half of the usual round. Each node measures for itself, and the others' round runs while a leader waits.
-const REST_MS_MAX: u64 = 1_500;
-/// Clients of one peer that are told apart: the peer chooses their numbers.
+/// The longest throttling: half of the default round. Each node measures on its own, and the others' round timers run while a leader waits.
+const THROTTLE_MS_MAX: u64 = 1_500;
+/// The number of distinct clients per peer. Bounded, because the peer chooses their numbers.
 pub(super) const CLIENTS_OF_PEER: u64 = 256;
-/// How long ago others worked, if they still count, milliseconds.
-const LATELY_MS: u64 = 2_000;
-/// Clients without transactions that are remembered.
+/// A client counts as active for this long after its last charge.
+const ACTIVE_MS: u64 = 2_000;
+/// The number of clients without transactions whose history is kept.
 const IDLE_MAX: usize = 1_024;
 
-/// Where a transaction came from, as far as clients can be told apart.
+/// The node and client that a transaction came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin {
     peer: Option<NodeId>,
@@ -62,27 +63,27 @@ impl Origin {
         }
     }
 
-    /// The peer that told of it; none for this node and its clients.
+    /// The peer that gossiped it; `None` for this node and its clients.
     pub(super) const fn peer(&self) -> Option<NodeId> {
         self.peer
     }
 
-    /// The first of its node's clients, in their order.
+    /// The lowest origin of the same node, for range queries.
     pub(super) const fn first_of_node(self) -> Self {
         Self { client: 0, ..self }
     }
 
-    /// Whether this node took it from a client, and has to tell its peers of it.
+    /// Whether it was submitted to this node, which must gossip it.
     pub const fn is_ours(&self) -> bool {
         self.peer.is_none()
     }
 
-    /// Whether a peer passes on what it has from another peer, and no client of its own has sent.
+    /// Whether the peer relayed it from another peer.
     pub(super) const fn is_relayed(&self) -> bool {
         self.peer.is_some() && self.client == 1
     }
 
-    /// The number by which peers know the client. The node itself and all that it relays have numbers that no client shares.
+    /// The client's number in gossip. 0 is reserved for the node itself and 1 for relayed transactions.
     pub const fn number(&self) -> u64 {
         match (self.peer, self.client) {
             (None, 0) => 0,
@@ -92,11 +93,11 @@ impl Origin {
     }
 }
 
-/// The transactions that could be included now, in a line for each client.
+/// The executable transactions, in one queue per client.
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {
     queues: BTreeMap<Origin, ClientQueue>,
-    /// The room that all clients of a node took together, so that a peer gains nothing by inventing clients.
+    /// The block capacity used by all clients of a node, so that a peer gains nothing by inventing clients.
     taken_by_nodes: BTreeMap<Option<NodeId>, u64>,
     len: usize,
     idle: usize,
@@ -106,19 +107,19 @@ pub(super) struct Scheduler {
     pub(super) now_ms: u64,
 }
 
-/// `taken` and `usual` are room, `over` is time ([`Cost`]).
+/// `taken` and `estimate` are block capacity; `excess` is time ([`Cost`]).
 #[derive(Debug, Default)]
 struct ClientQueue {
-    places: BTreeMap<u64, QueueEntry>,
+    entries: BTreeMap<u64, QueueEntry>,
     bytes: usize,
-    /// It counts as no less than [`Scheduler::least_taken`].
+    /// Used capacity, which counts as at least [`Scheduler::least_taken`].
     taken: u64,
     /// Estimated cost of the client's next transaction: the larger of the last cost and the moving average.
-    usual: u64,
-    /// When it took something last.
+    estimate: u64,
+    /// The time of the last charge.
     taken_ms: Option<u64>,
     /// Time used beyond the client's share, in microseconds.
-    over: u64,
+    excess: u64,
     was_slow: bool,
 }
 
@@ -131,17 +132,17 @@ struct QueueEntry {
 
 impl ClientQueue {
     /// The excess that remains at `now_ms`.
-    fn over_at(&self, now_ms: u64) -> u64 {
+    fn excess_at(&self, now_ms: u64) -> u64 {
         let since_ms = now_ms.saturating_sub(self.taken_ms.unwrap_or(now_ms));
-        self.over.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
+        self.excess.saturating_sub(since_ms.saturating_mul(1000 / PARTS))
     }
 
     fn was_active(&self, now_ms: u64) -> bool {
-        self.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < LATELY_MS)
+        self.taken_ms.is_some_and(|at| now_ms.saturating_sub(at) < ACTIVE_MS)
     }
 
     fn is_throttled(&self, now_ms: u64) -> bool {
-        self.over_at(now_ms) > BURST
+        self.excess_at(now_ms) > BURST
     }
 }
 
@@ -151,62 +152,64 @@ impl Scheduler {
     }
 
     pub(super) fn insert(&mut self, origin: Origin, sequence: u64, sender: Address, slot: Slot, bytes: usize) {
-        let line = self.queues.entry(origin).or_insert_with(|| {
+        let queue = self.queues.entry(origin).or_insert_with(|| {
             self.idle += 1;
             ClientQueue {
-                usual: USUAL,
+                estimate: DEFAULT_ESTIMATE,
                 ..ClientQueue::default()
             }
         });
-        self.idle -= usize::from(line.places.is_empty());
-        line.bytes += bytes;
+        self.idle -= usize::from(queue.entries.is_empty());
+        queue.bytes += bytes;
         self.len += 1;
-        if let Some(replaced) = line.places.insert(sequence, QueueEntry { sender, slot, bytes }) {
-            line.bytes -= replaced.bytes;
+        if let Some(replaced) = queue.entries.insert(sequence, QueueEntry { sender, slot, bytes }) {
+            queue.bytes -= replaced.bytes;
             self.len -= 1;
         }
     }
 
     pub(super) fn remove(&mut self, origin: Origin, sequence: u64) {
-        let Some(line) = self.queues.get_mut(&origin) else {
+        let Some(queue) = self.queues.get_mut(&origin) else {
             return;
         };
-        let Some(place) = line.places.remove(&sequence) else {
+        let Some(item) = queue.entries.remove(&sequence) else {
             return;
         };
-        line.bytes -= place.bytes;
+        queue.bytes -= item.bytes;
         self.len -= 1;
-        self.idle += usize::from(line.places.is_empty());
+        self.idle += usize::from(queue.entries.is_empty());
         if self.idle > IDLE_MAX {
-            self.queues.retain(|_, line| !line.places.is_empty());
+            self.queues.retain(|_, queue| !queue.entries.is_empty());
             self.idle = 0;
         }
     }
 
-    /// Counts what a transaction of a client took in a block.
+    /// Charges a transaction's cost to its client.
     pub(super) fn charge(&mut self, origin: Origin, Cost { time, room }: Cost) {
         let now_ms = self.now_ms;
         let has_others = self
             .queues
             .iter()
-            .any(|(other, line)| *other != origin && line.was_active(now_ms));
+            .any(|(other, queue)| *other != origin && queue.was_active(now_ms));
         let least = self.least_taken(origin.peer);
-        let Some(line) = self.queues.get_mut(&origin) else {
+        let Some(queue) = self.queues.get_mut(&origin) else {
             return;
         };
-        let over = line.over_at(now_ms).saturating_add(if has_others { time } else { 0 });
-        line.over = over.min(BURST + REST_MS_MAX * 1000 / PARTS);
-        line.taken_ms = Some(now_ms);
-        line.was_slow = time >= SLOW;
-        line.taken = line.taken.max(least).saturating_add(room);
-        line.usual = room.max((line.usual.saturating_mul(7).saturating_add(room)) / 8);
+        let excess = queue
+            .excess_at(now_ms)
+            .saturating_add(if has_others { time } else { 0 });
+        queue.excess = excess.min(BURST + THROTTLE_MS_MAX * 1000 / PARTS);
+        queue.taken_ms = Some(now_ms);
+        queue.was_slow = time >= SLOW;
+        queue.taken = queue.taken.max(least).saturating_add(room);
+        queue.estimate = room.max((queue.estimate.saturating_mul(7).saturating_add(room)) / 8);
         let most = self.most_taken.entry(origin.peer).or_default();
-        *most = line.taken.max(*most);
+        *most = queue.taken.max(*most);
         let of_node = self.taken_by_node(origin.peer).saturating_add(room);
         self.taken_by_nodes.insert(origin.peer, of_node);
     }
 
-    /// The least that a client of a node counts as having taken.
+    /// The lower bound on the used capacity of a node's clients.
     fn least_taken(&self, node: Option<NodeId>) -> u64 {
         self.most_taken
             .get(&node)
@@ -219,18 +222,18 @@ impl Scheduler {
         taken.max(most.saturating_sub(AHEAD_MAX))
     }
 
-    /// All of them, clients with few bytes first.
+    /// All transactions, starting with the clients that have the fewest bytes.
     pub(super) fn all(&self) -> impl Iterator<Item = (Address, Slot)> {
         let mut queues: Vec<&ClientQueue> = self.queues.values().collect();
-        queues.sort_by_key(|line| line.bytes);
-        let places = queues.into_iter().flat_map(|line| line.places.values());
-        places.map(|place| (place.sender, place.slot))
+        queues.sort_by_key(|queue| queue.bytes);
+        let entries = queues.into_iter().flat_map(|queue| queue.entries.values());
+        entries.map(|item| (item.sender, item.slot))
     }
 
     /// The clients that have transactions waiting, or had some in a block lately.
     fn present(&self) -> impl Iterator<Item = (&Origin, &ClientQueue)> {
         let queues = self.queues.iter();
-        queues.filter(|(_, line)| !line.places.is_empty() || line.was_active(self.now_ms))
+        queues.filter(|(_, queue)| !queue.entries.is_empty() || queue.was_active(self.now_ms))
     }
 
     /// How many of a block's `limit` transactions the clients of one node may have: half while another node has clients too. Those wait
@@ -244,37 +247,38 @@ impl Scheduler {
         }
     }
 
-    /// Microseconds that each client may take of the next block. The only client has no more: the next one to come waits for that block.
+    /// Microseconds that each client may use in the next block. A sole client gets no more, because a new client would wait for that block.
     pub(super) fn allowances(&self) -> BTreeMap<Origin, u64> {
-        // A client that does not rest begins one transaction at least.
-        let allowance = |line: &ClientQueue| BURST.saturating_sub(line.over_at(self.now_ms)).max(1);
+        // An unthrottled client can start at least one transaction.
+        let allowance = |queue: &ClientQueue| BURST.saturating_sub(queue.excess_at(self.now_ms)).max(1);
         self.present()
-            .map(|(origin, line)| (*origin, allowance(line)))
+            .map(|(origin, queue)| (*origin, allowance(queue)))
             .collect()
     }
 
-    /// The clients whose last transaction was slow, for no longer than a rest: others could keep them out of every block otherwise.
+    /// The clients whose last transaction was slow. The mark expires, or other clients could keep them out of every block.
     pub(super) fn slow_clients(&self) -> BTreeSet<Origin> {
-        let is_recent = |at: u64| self.now_ms.saturating_sub(at) < REST_MS_MAX;
+        let is_recent = |at: u64| self.now_ms.saturating_sub(at) < THROTTLE_MS_MAX;
         let slow = self
             .present()
-            .filter(|(_, line)| line.was_slow && line.taken_ms.is_some_and(is_recent));
+            .filter(|(_, queue)| queue.was_slow && queue.taken_ms.is_some_and(is_recent));
         slow.map(|(origin, _)| *origin).collect()
     }
 
-    /// Those whose clients do not rest, each client's in their order, as if each took what is usual for its client; `of_node` of each node at most.
+    /// The transactions of unthrottled clients, interleaved by estimated cost, with at most `of_node` per node. Each client's order is
+    /// kept.
     pub(super) fn in_order(&self, of_node: usize) -> impl Iterator<Item = (Address, Slot)> {
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
-        let awake = self.queues.iter().filter(|(_, line)| !line.is_throttled(self.now_ms));
-        for (origin, line) in awake.filter(|(_, line)| !line.places.is_empty()) {
+        let unthrottled = self.queues.iter().filter(|(_, queue)| !queue.is_throttled(self.now_ms));
+        for (origin, queue) in unthrottled.filter(|(_, queue)| !queue.entries.is_empty()) {
             let round = rounds.entry(origin.peer).or_default();
-            let taken = line.taken.max(self.least_taken(origin.peer));
+            let taken = queue.taken.max(self.least_taken(origin.peer));
             round
                 .next
-                .push(Reverse((taken.saturating_add(line.usual), round.queues.len())));
+                .push(Reverse((taken.saturating_add(queue.estimate), round.queues.len())));
             round.queues.push(Turn {
-                places: line.places.values(),
-                usual: line.usual,
+                entries: queue.entries.values(),
+                estimate: queue.estimate,
             });
         }
         let taken = rounds.keys().map(|node| self.taken_by_node(*node));
@@ -285,37 +289,37 @@ impl Scheduler {
         let mut rounds: Vec<Round<'_>> = rounds.into_values().collect();
         std::iter::from_fn(move || {
             while let Some(Reverse((taken, number))) = next.pop() {
-                if let Some((place, usual)) = rounds.get_mut(number)?.take(of_node) {
-                    next.push(Reverse((taken.saturating_add(usual), number)));
-                    return Some((place.sender, place.slot));
+                if let Some((item, estimate)) = rounds.get_mut(number)?.take(of_node) {
+                    next.push(Reverse((taken.saturating_add(estimate), number)));
+                    return Some((item.sender, item.slot));
                 }
             }
             None
         })
     }
 
-    /// The transaction that makes room for so many more bytes of a client: the last of the longest line of the node with the most bytes.
-    /// None where that node, or within the client's own node that line, would not have more than the client's.
+    /// The transaction to evict for `more` bytes of client `than`: the last in the longest queue of the node with the most bytes. `None` if
+    /// that is the client's own node and the queue would not be longer than the client's.
     pub(super) fn last_of_longest(&self, than: Origin, more: usize) -> Option<(Address, Slot)> {
         let mut nodes = BTreeMap::from([(than.peer, more)]);
-        for (origin, line) in &self.queues {
-            *nodes.entry(origin.peer).or_default() += line.bytes;
+        for (origin, queue) in &self.queues {
+            *nodes.entry(origin.peer).or_default() += queue.bytes;
         }
         let (fullest, _) = nodes
             .into_iter()
             .max_by_key(|(node, bytes)| (*bytes, *node == than.peer))?;
         let queues = self.queues.iter().filter(|(origin, _)| origin.peer == fullest);
-        let (_, longest) = queues.max_by_key(|(_, line)| line.bytes)?;
-        let own = self.queues.get(&than).map_or(0, |line| line.bytes);
-        let (_, last) = longest.places.last_key_value()?;
+        let (_, longest) = queues.max_by_key(|(_, queue)| queue.bytes)?;
+        let own = self.queues.get(&than).map_or(0, |queue| queue.bytes);
+        let (_, last) = longest.entries.last_key_value()?;
         (fullest != than.peer || longest.bytes > own + more).then_some((last.sender, last.slot))
     }
 }
 
-/// A client in a block.
+/// A cursor into one client's queue.
 struct Turn<'a> {
-    places: std::collections::btree_map::Values<'a, u64, QueueEntry>,
-    usual: u64,
+    entries: std::collections::btree_map::Values<'a, u64, QueueEntry>,
+    estimate: u64,
 }
 
 /// The turns among the clients of one node.
@@ -327,7 +331,7 @@ struct Round<'a> {
 }
 
 impl Round<'_> {
-    /// The next transaction, and what it is taken to need; none after `most`.
+    /// The next transaction and its estimated cost; `None` after `most` transactions.
     fn take(&mut self, most: usize) -> Option<(QueueEntry, u64)> {
         if self.count == most {
             return None;
@@ -335,9 +339,9 @@ impl Round<'_> {
         self.count += 1;
         while let Some(Reverse((taken, number))) = self.next.pop() {
             let turn = self.queues.get_mut(number)?;
-            let Some(place) = turn.places.next() else { continue };
-            self.next.push(Reverse((taken.saturating_add(turn.usual), number)));
-            return Some((*place, turn.usual));
+            let Some(item) = turn.entries.next() else { continue };
+            self.next.push(Reverse((taken.saturating_add(turn.estimate), number)));
+            return Some((*item, turn.estimate));
         }
         None
     }
@@ -405,7 +409,7 @@ mod tests {
         (0..20).for_each(|_| scheduler.charge(Origin::client(1), of_time(100_000)));
         assert_eq!(order(&scheduler), [2, 2]);
         assert_eq!(scheduler.all().count(), 4, "peers are told of all");
-        scheduler.now_ms += REST_MS_MAX;
+        scheduler.now_ms += THROTTLE_MS_MAX;
         assert_eq!(order(&scheduler), [2, 2, 1, 1]);
         assert_eq!(scheduler.allowances()[&Origin::client(1)], 1);
     }
@@ -536,7 +540,7 @@ mod tests {
         let mut scheduler = scheduler(&[(1, 2)]);
         scheduler.charge(Origin::client(1), of_time(SLOW));
         assert_eq!(scheduler.slow_clients(), [Origin::client(1)].into());
-        scheduler.now_ms += REST_MS_MAX;
+        scheduler.now_ms += THROTTLE_MS_MAX;
         assert!(scheduler.slow_clients().is_empty());
     }
 }

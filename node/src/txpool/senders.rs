@@ -1,5 +1,5 @@
-//! The senders that were found lately, so that each signature is verified once a node: a transaction comes from a client or a peer and in
-//! a proposal, in any order, and again from whoever sends it once more.
+//! A cache of recovered senders, so that a node verifies each signature once. A transaction can arrive repeatedly and in any order: from a
+//! client, by gossip and in a proposal.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -7,10 +7,10 @@ use std::sync::Arc;
 use althing_types::{Address, B256, RecoveredTransaction, Transaction};
 use parking_lot::Mutex;
 
-/// Senders of one generation; two are kept. More than wait in a pool and stand in the blocks of a few seconds.
+/// Entries per generation; two generations are kept. Sized to cover the pending transactions and a few seconds of blocks.
 const GENERATION: usize = 32 * 1024;
 
-/// Senders by the hash of their transaction, which covers the signature. Those that no signature gave are not kept.
+/// Keyed by transaction hash, which covers the signature. Failed recoveries are not cached.
 #[derive(Debug, Default)]
 pub struct Senders(Mutex<Generations>);
 
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_kept_is_bounded_and_the_newest_of_it() {
+    fn cache_is_bounded_and_keeps_the_newest_senders() {
         let mut kept = Generations::default();
         let hash = |number: usize| B256::left_padding_from(&number.to_be_bytes());
         for number in 0..GENERATION * 5 {

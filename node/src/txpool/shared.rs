@@ -1,4 +1,4 @@
-//! The pool behind a lock, with what its users wait for: new work, new transactions to gossip.
+//! The pool behind a lock, with a callback that notifies consensus and gossip of new transactions.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use crate::clock::Clock;
 use crate::cpu::CpuTimer;
 use crate::metrics::Metrics;
 
-/// Called with what entered the pool, outside its lock.
+/// Called with newly inserted transactions, outside the pool's lock.
 pub type OnEntered = Box<dyn Fn(&[RecoveredTransaction], Origin) + Send + Sync>;
 
 /// The pool of one group, shared by RPC, gossip, sealer and executor.
@@ -40,7 +40,7 @@ impl std::fmt::Debug for TxPool {
 }
 
 impl TxPool {
-    /// An empty pool; `on_entered` is told of every transaction that enters.
+    /// `on_entered` is called for all inserted transactions.
     pub fn new(
         admission: Admission,
         limits: PoolLimits,
@@ -57,8 +57,8 @@ impl TxPool {
         }
     }
 
-    /// Takes raw transactions in; the answers are in the order given. Blocks the caller's thread, so it is not for an asynchronous one.
-    /// It does not use the parallel pool, where a flood would stand before the checks of a block.
+    /// Admits raw transactions and returns the results in input order. It blocks, so it must not run on an async thread. It avoids the
+    /// rayon pool, where a flood would delay block verification.
     pub fn submit(&self, raw: Vec<Bytes>, origin: Origin, ledger: &Ledger) -> Vec<Result<B256, PoolError>> {
         let admitted = raw.into_iter().map(|bytes| self.admit(bytes, origin)).collect();
         self.insert(admitted, origin, ledger)
@@ -135,17 +135,15 @@ impl TxPool {
         read(&mut self.lock())
     }
 
-    /// How much is here.
     pub fn size(&self) -> PoolSize {
         self.lock().size()
     }
 
-    /// A waiting transaction.
     pub fn get(&self, hash: &B256) -> Option<RecoveredTransaction> {
         self.lock().get(hash).cloned()
     }
 
-    /// The waiting ones among these hashes, in one locking: what a proposal need not recover again.
+    /// Returns the senders of the pooled transactions among `hashes`, under one lock, so that verifying a proposal need not recover them.
     pub fn known(&self, hashes: impl Iterator<Item = B256>) -> Vec<Option<Address>> {
         let pool = self.lock();
         hashes
@@ -165,8 +163,7 @@ impl TxPool {
         self.lock().offer(limit)
     }
 
-    /// Forgets what the block of this height took up, and what no block after it takes; the clients of these senders are
-    /// charged with the costs.
+    /// Charges the costs of the block at `height` to the clients, then removes the transactions that it included or made invalid.
     pub fn included(
         &self,
         height: u64,
@@ -178,7 +175,6 @@ impl TxPool {
         pool.included(height, taken);
     }
 
-    /// Drops what has waited too long.
     pub fn expire(&self, height: u64, has_quorum: bool) {
         let now_ms = self.clock.monotonic_ms();
         let count = self.lock().expire(now_ms, height, has_quorum);

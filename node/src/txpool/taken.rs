@@ -4,7 +4,7 @@ use althing_types::{Address, Block, ChangeSet};
 
 use super::account::Slot;
 
-/// Nonces and randomids; where a deployment in FISCO's format counted its account's nonce, also the last one that is gone with it.
+/// Returns the nonces and randomids. A FISCO-format deployment also advances its account's nonce, so the last used nonce is included.
 pub fn taken_by(block: &Block, senders: &[Address], changes: &ChangeSet) -> Vec<(Address, Slot)> {
     let mut taken = Vec::with_capacity(senders.len());
     for (transaction, sender) in block.transactions.iter().zip(senders) {

@@ -1,4 +1,4 @@
-//! Others at another height: this node may be behind, or they.
+//! Messages of other heights, which show that this node or the sender is behind.
 
 use althing_types::NodeId;
 use althing_types::codec::SEALERS_MAX;
@@ -7,16 +7,16 @@ use super::future::FUTURE_HEIGHTS;
 use super::{Committed, Message, Pbft};
 use crate::{Output, Refusal, Timer, To};
 
-/// How long others may be seen ahead before this node asks sync: normally their commits arrive in the meantime.
+/// The delay before fetching from peers that are ahead. Normally their COMMITs arrive within it.
 const BEHIND_MS: u64 = 200;
-/// How often it asks again.
+/// The interval between further fetches.
 const BEHIND_AGAIN_MS: u64 = 1_000;
-/// How often one peer is sent the head's certificate.
-const HELP_MS: u64 = 500;
+/// The minimum interval between two copies of the head's certificate for one peer.
+const CERTIFICATE_RESEND_MS: u64 = 500;
 
 impl Pbft {
-    /// A message of a height to come: its senders have committed what lies below. From up to two heights ahead it is kept
-    /// and never penalised, because others commit a moment earlier.
+    /// Handles a message of a future height, whose sender has committed the heights below. Messages up to two heights ahead are buffered
+    /// without penalty, because peers may commit a moment earlier.
     pub(super) fn on_ahead(&mut self, message: Message) {
         let height = message.slot().height;
         let distance = height - self.round.slot.height;
@@ -36,7 +36,7 @@ impl Pbft {
         self.future.push(sender, message, &self.sealers);
     }
 
-    /// Only this height's sealers are believed, one height each: strangers cannot fill the table.
+    /// Keeps one height per peer. Sealers always get an entry; other peers only while the table has room, which bounds it.
     fn note_ahead(&mut self, peer: NodeId, height: u64) {
         if self.sealers.contains(&peer) || self.ahead.contains_key(&peer) || self.ahead.len() < SEALERS_MAX {
             let seen = self.ahead.entry(peer).or_default();
@@ -54,7 +54,7 @@ impl Pbft {
         any
     }
 
-    /// Whether others are seen ahead, or a decided block is missing here.
+    /// Whether a peer is ahead, or the decided block is missing.
     pub(super) fn is_behind(&self) -> bool {
         !self.ahead.is_empty() || self.round.fetched
     }
@@ -92,9 +92,9 @@ impl Pbft {
         }
     }
 
-    /// A message of a height decided here. A round change, or anything more than a moment late, shows a peer that missed
-    /// the decision: it is sent the head's certificate, which also serves a sealer that the decision removed. A vote for
-    /// the block just decided is merely late.
+    /// Handles a message of a decided height. A round change, or any message below the head's height, shows that the sender missed the
+    /// decision, so it is sent the head's certificate. This also serves a sealer that the decision removed. A vote for the head is merely
+    /// late.
     pub(super) fn on_passed(&mut self, message: &Message) {
         let Some(sender) = message.sender().filter(|sender| *sender != self.me) else {
             return;
@@ -107,13 +107,14 @@ impl Pbft {
         if self
             .certificate_sent_ms
             .get(&sender)
-            .is_some_and(|at| now < at.saturating_add(HELP_MS))
+            .is_some_and(|at| now < at.saturating_add(CERTIFICATE_RESEND_MS))
         {
             return;
         }
+        // Senders need not be sealers, so the table needs its own bound.
         if self.certificate_sent_ms.len() >= SEALERS_MAX {
             self.certificate_sent_ms
-                .retain(|_, at| now < at.saturating_add(HELP_MS));
+                .retain(|_, at| now < at.saturating_add(CERTIFICATE_RESEND_MS));
         }
         if self.certificate_sent_ms.len() < SEALERS_MAX {
             self.certificate_sent_ms.insert(sender, now);

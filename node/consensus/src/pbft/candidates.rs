@@ -10,16 +10,15 @@ use crate::Candidate;
 /// Candidates kept at once: the locked one, the current one, and some that a late quorum may still decide.
 pub(super) const CANDIDATES_MAX: usize = 8;
 
-/// How far a candidate has come.
+/// The execution state of a candidate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum State {
-    /// Its bytes are held, nobody executes it.
+    /// Stored; execution has not been requested.
     Held,
-    /// The shell executes it.
     Executing,
-    /// It executes to what its header says.
+    /// The result matches the header. Holds the sealers of the next height.
     Valid(SealerSet),
-    /// It does not.
+    /// Holds a description of the mismatch.
     Invalid(String),
 }
 
@@ -35,7 +34,7 @@ struct Entry {
 pub(super) struct Candidates(BTreeMap<B256, Entry>);
 
 impl Candidates {
-    /// Keeps a candidate, or notes that a later view wants it. Gives the hash of one that had to go for it.
+    /// Stores a candidate, or updates the last view that used it. Returns the hash of an evicted candidate, never one of `needed`.
     pub(super) fn keep(&mut self, candidate: &Candidate, view: u64, needed: &[B256]) -> Option<B256> {
         if let Some(entry) = self.0.get_mut(&candidate.hash) {
             entry.last_view = entry.last_view.max(view);

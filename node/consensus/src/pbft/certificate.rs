@@ -12,12 +12,10 @@ use crate::{CertificateError, Domains, Slot};
 /// It names its sealers by nodeID, so that signatures can be checked before the set of its height is known.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VoteCertificate {
-    /// The round.
     pub slot: Slot,
     /// [`Phase::Prepare`] or [`Phase::Commit`].
     pub phase: Phase,
     pub block: B256,
-    /// The signatures.
     pub votes: Vec<SignedBy>,
 }
 
@@ -50,7 +48,7 @@ impl VoteCertificate {
         }
     }
 
-    /// The certificate of a stored one, with the set of its height. Signatures that name nobody are left out.
+    /// Converts a stored certificate, given the sealers of its height. Signatures with an invalid index or length are left out.
     pub fn from_commit_certificate(certificate: &CommitCertificate, sealers: &SealerSet) -> Self {
         let vote = |signature: &SealerSignature| {
             let sealer = *sealers.get(usize::try_from(signature.sealer).ok()?)?;
@@ -71,11 +69,10 @@ impl VoteCertificate {
     }
 }
 
-/// Whether a quorum of these sealers committed the block the certificate names. That the block is the one at hand is the
-/// caller's to compare.
+/// Verifies that a quorum of these sealers committed the block that the certificate names. The caller compares that block with its own.
 ///
 /// It reads the certificate, the signing domain and the sealer set of that height, and nothing else: no dates, no lists, no
-/// wall time (spec/ledger.md 3). Every signature given must hold, also beyond quorum.
+/// wall time (spec/ledger.md 3). Every signature must be valid, also beyond quorum.
 pub fn verify_certificate(
     certificate: &CommitCertificate,
     suite: &dyn Suite,
@@ -96,6 +93,7 @@ pub fn verify_certificate(
             quorum,
         });
     }
+    // Strictly ascending indices rule out duplicates, so the length above counted distinct sealers.
     let mut previous = None;
     for signature in signatures {
         let sealer = signature.sealer;

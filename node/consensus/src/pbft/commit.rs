@@ -1,4 +1,4 @@
-//! Deciding a height: by commits, by a relayed certificate, or by what sync imported.
+//! Deciding a height: by COMMITs, by a relayed certificate, or by an import from sync.
 
 use std::sync::Arc;
 
@@ -10,16 +10,16 @@ use super::{Pbft, Phase, VoteCertificate};
 use crate::{Head, Output, RecoveredHeight, Slot};
 
 impl Pbft {
-    /// A certificate of the height in flight, relayed because this node showed that it is behind. One that proves nothing
-    /// is dropped: it names its signers, not who relayed it.
+    /// Handles a relayed certificate of the height in flight. One below quorum is dropped without a refusal, because it does not identify
+    /// the peer that relayed it.
     pub(super) fn on_committed(&mut self, certificate: Arc<VoteCertificate>) {
         if self.is_quorum_certificate(&certificate, Phase::Commit) {
             self.round.decided.get_or_insert(certificate);
         }
     }
 
-    /// A quorum of COMMITs decides the height, in whatever view. The block must be at hand and have executed; certified
-    /// but executing to something else it halts the group here; certified and unknown it is fetched.
+    /// A quorum of COMMITs in any one view decides the height. The block is committed once it has executed. A missing block is fetched, and
+    /// a different execution result halts the group on this node.
     pub(super) fn rule_decide(&mut self) -> bool {
         // A sealer that has left the view, or never voted in it, still accepts its decision.
         if self.round.decided.is_none() {
@@ -97,6 +97,7 @@ impl Pbft {
             candidate,
             certificate: stored,
         });
+        // The pause counts from the proposal, so that it overlaps with the round instead of adding to it (ADR 0040).
         self.pause_began_ms = self.round.began_ms.or(Some(self.now.monotonic_ms));
         self.head_certificate = Some(certificate);
         self.enter_height(head, next_sealers);
@@ -104,13 +105,13 @@ impl Pbft {
     }
 
     fn discard_all_but(&mut self, kept: Option<B256>) {
-        let useless: Vec<_> = self
+        let obsolete: Vec<_> = self
             .round
             .candidates
             .hashes()
             .filter(|hash| Some(*hash) != kept)
             .collect();
-        self.out.extend(useless.into_iter().map(Output::Discard));
+        self.out.extend(obsolete.into_iter().map(Output::Discard));
     }
 
     /// Records the recovery, if any, under which a synced block was certified, replacing any earlier one for that height.
@@ -120,8 +121,8 @@ impl Pbft {
         self.domains = self.domains.with(learnt.or(known));
     }
 
-    /// Sync wrote blocks: the consensus goes on above them. An import of what was committed here changes nothing; of
-    /// another block at the same height it proves a broken ledger.
+    /// Continues above the blocks that sync wrote. Importing a committed block has no effect; a different block at the same height proves a
+    /// fork and halts the group.
     pub(super) fn on_imported(
         &mut self,
         head: Head,
@@ -136,6 +137,7 @@ impl Pbft {
         if head.height <= self.head.height {
             return;
         }
+        // The height may be decided but not committed, while its block is being fetched or executed.
         let other = self
             .round
             .decided

@@ -1,4 +1,4 @@
-//! The state machine: inputs in, rules to a fix point, outputs out.
+//! The state machine: each step handles one input and applies the rules to a fixed point.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -101,7 +101,7 @@ impl Pbft {
         }
     }
 
-    /// The same with planted mistakes, for the simulator.
+    /// Injects bugs, for the simulator.
     #[doc(hidden)]
     #[must_use]
     pub fn with_faults(mut self, faults: Faults) -> Self {
@@ -144,6 +144,7 @@ impl Pbft {
     /// Applies the rules until none applies. Each application moves the state forward (a vote cast, a height decided), so
     /// it ends.
     pub(super) fn apply_rules(&mut self) {
+        // After any change the evaluation restarts at the first rule, so a decision or a view jump takes precedence over signing.
         while !self.halted
             && (self.rule_future() || self.rule_decide() || self.rule_jump() || self.rule_propose() || self.rule_vote())
         {
@@ -153,7 +154,7 @@ impl Pbft {
         }
     }
 
-    /// A message at the height in flight is taken; one of a height to come is kept; one of the past is answered.
+    /// Dispatches by height: current messages are processed, future ones buffered, and past ones may be answered with a certificate.
     pub(super) fn on_message(&mut self, message: Message) {
         let height = message.slot().height;
         if height > self.round.slot.height {
@@ -258,7 +259,7 @@ impl Pbft {
         });
     }
 
-    /// Sends what was just signed, once it is durable, and keeps it to be sent again.
+    /// Sends a newly signed message once it is durable, and keeps it for resending.
     pub(super) fn send_own(&mut self, phase: Phase, view: u64, message: Message, after: PersistId) {
         self.send(To::All, &message, Some(after));
         self.round.own.insert(
@@ -279,7 +280,7 @@ impl Pbft {
         }
     }
 
-    /// Counts this node's own durable vote like anybody's. One of a height already decided is of no use.
+    /// Counts this node's own durable message, unless its height is already decided.
     pub(super) fn count_own(&mut self, unsaved: UnsavedMessage) {
         match unsaved {
             UnsavedMessage::Vote(vote) if vote.slot.height == self.round.slot.height => {
@@ -309,8 +310,7 @@ impl Pbft {
         }
     }
 
-    /// Gives a peer that was away what this node signed at this height, verbatim. Having announced a view, it says nothing
-    /// in lower ones any more.
+    /// Resends this node's messages of the current view, verbatim, to a peer that has connected. Those of abandoned views are not resent.
     fn resend_to(&mut self, peer: NodeId) {
         let view = self.round.slot.view;
         let current = self.round.own.values().filter(|own| own.view >= view);

@@ -1,4 +1,4 @@
-//! Messages of heights to come, kept until this node gets there.
+//! A bounded buffer for messages of future heights.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -6,33 +6,34 @@ use althing_types::{NodeId, SealerSet};
 
 use super::Message;
 
-/// How many heights ahead a message may be and is kept, without harm to its sender: others commit a moment earlier.
+/// Messages up to this many heights ahead are buffered without penalty, because peers may commit a moment earlier.
 pub const FUTURE_HEIGHTS: u64 = 2;
-/// Messages kept of one sender; the newest stay.
+/// Per sender; the oldest message is evicted.
 pub const FUTURE_MESSAGES_MAX: usize = 12;
-/// Blocks kept of one sender: one for each height.
+/// Per sender: one block for each height.
 const FUTURE_BLOCKS_MAX: usize = 2;
-/// Senders kept that seal nothing now. They may seal by then, one membership change being in flight at a time.
-const STRANGERS_MAX: usize = 4;
+/// Senders that are not sealers now, but may be at the future height. A few suffice: one membership change is in flight at a time.
+const NON_SEALERS_MAX: usize = 4;
 
 /// The messages, by sender.
 #[derive(Debug, Default)]
 pub(super) struct FutureMessages(BTreeMap<NodeId, VecDeque<Message>>);
 
 impl FutureMessages {
-    /// Keeps a message. A round change is kept without proof and block, which its sender repeats.
+    /// A round change is buffered without its proof and block, which its sender resends.
     pub(super) fn push(&mut self, sender: NodeId, mut message: Message, sealers: &SealerSet) {
         if let Message::RoundChange(change) = &mut message {
             change.certificate = None;
             change.candidate = None;
         }
         if !self.0.contains_key(&sender) && !sealers.contains(&sender) {
-            let strangers = self.0.keys().filter(|known| !sealers.contains(known)).count();
-            if strangers >= STRANGERS_MAX {
+            let non_sealers = self.0.keys().filter(|known| !sealers.contains(known)).count();
+            if non_sealers >= NON_SEALERS_MAX {
                 return;
             }
         }
         let kept = self.0.entry(sender).or_default();
+        // A resent copy must not evict the sender's other messages.
         if kept.contains(&message) {
             return;
         }
@@ -47,7 +48,7 @@ impl FutureMessages {
         kept.push_back(message);
     }
 
-    /// The messages of a height now reached. Those below it are dropped.
+    /// Removes and returns the messages of `height`, and drops those below it.
     pub(super) fn take(&mut self, height: u64) -> Vec<Message> {
         let mut due = Vec::new();
         for kept in self.0.values_mut() {
@@ -110,7 +111,7 @@ mod tests {
             let stranger = NodeId::new([n; 64]);
             future.push(stranger, vote(stranger, 5, 0), &sealers);
         }
-        assert_eq!(future.take(5).len(), STRANGERS_MAX);
+        assert_eq!(future.take(5).len(), NON_SEALERS_MAX);
     }
 
     #[test]

@@ -20,7 +20,6 @@ pub struct SignedBy {
 /// PREPARE or COMMIT.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Vote {
-    /// The round.
     pub slot: Slot,
     /// [`Phase::Prepare`] or [`Phase::Commit`].
     pub phase: Phase,
@@ -50,8 +49,8 @@ pub struct RoundChange {
     pub by: SignedBy,
 }
 
-/// ROUND-CHANGE as it is sent. The leader of the view gets proof and block of the claim, everybody else only the core,
-/// which is all that a jump to the view needs.
+/// ROUND-CHANGE as it is sent. The view's leader receives the claim's proof and block. Other nodes receive only the signed core, which is
+/// enough to jump to the view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoundChangeMessage {
     /// The signed core.
@@ -62,7 +61,7 @@ pub struct RoundChangeMessage {
     pub candidate: Option<Candidate>,
 }
 
-/// PRE-PREPARE: the leader's block, and for a view above 0 why it may be this one.
+/// PRE-PREPARE: the leader's block and, above view 0, its justification.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proposal {
     pub view: u64,
@@ -111,7 +110,6 @@ impl RoundChange {
 }
 
 impl Proposal {
-    /// The round.
     pub const fn slot(&self) -> Slot {
         Slot {
             height: self.candidate.height,

@@ -9,7 +9,7 @@
 //!                                                  └─ f + 1 of a higher view: jump there
 //! ```
 //!
-//! A step takes one input into the state and then applies the rules until none applies; each rule looks only at the
+//! A step takes one input into the state and then applies the rules until none applies; each rule reads only the
 //! state. So a rule cannot be missed because messages came in another order than expected.
 
 mod behind;

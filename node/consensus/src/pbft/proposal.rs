@@ -1,4 +1,4 @@
-//! Proposals: the leader's turn, and what a voter asks of one.
+//! Making proposals as the leader, and validating them as a voter.
 
 use alloy_primitives::B256;
 
@@ -37,11 +37,13 @@ impl Pbft {
         let extends = candidate.height == slot.height && candidate.parent == self.head.hash;
         let wanted = was_asked && self.round.built.is_none();
         if !extends || !wanted {
+            // The same block may be held as a candidate, whose overlay is still needed.
             if self.round.candidates.get(&candidate.hash).is_none() {
                 self.out.push(Output::Discard(candidate.hash));
             }
             return;
         }
+        // Building executed the block, so it needs no `Output::Execute`.
         self.hold(&candidate, slot.view);
         self.round
             .candidates
@@ -49,8 +51,8 @@ impl Pbft {
         self.round.built = Some(candidate.hash);
     }
 
-    /// The leader's turn. In view 0: a block of what waits in the pool, no sooner than the pause after the parent's
-    /// proposal. Later: with a quorum of round changes the highest prepared block, else a fresh one, be it empty.
+    /// In view 0 the leader proposes pending transactions, once the pause after the parent's proposal is over. In a later view it needs a
+    /// quorum of round changes, and proposes the highest prepared block or else a new, possibly empty one.
     pub(super) fn rule_propose(&mut self) -> bool {
         let slot = self.round.slot;
         let my_turn = self.leader() == Some(self.me) && self.may_vote();
@@ -78,7 +80,7 @@ impl Pbft {
         }
     }
 
-    /// Whether the least time since the parent's proposal has passed, or the block is full; sets the timer if not.
+    /// Whether the pause since the parent's proposal has passed, or the block is full; sets the timer if not.
     fn pause_is_over(&mut self) -> bool {
         let due = self
             .pause_began_ms
@@ -123,6 +125,7 @@ impl Pbft {
             round_changes,
             certificate,
         };
+        // Without this record a restarted leader would build another block for the same view, which is equivocation.
         let id = self.persist(SignedRecord::Proposed(Box::new(proposal.clone())), None);
         self.round.logged.push(block);
         self.send_own(Phase::Propose, view, Message::Proposal(Box::new(proposal)), id);
@@ -131,7 +134,7 @@ impl Pbft {
         true
     }
 
-    /// A proposal is taken if it is its leader's, justified, on top of the head, and not of the future.
+    /// Accepts a proposal that comes from the view's leader, is justified, extends the head and has an acceptable timestamp.
     pub(super) fn on_proposal(&mut self, proposal: Proposal) {
         let Slot { height, view } = proposal.slot();
         let sender = proposal.by.sealer;
@@ -150,6 +153,7 @@ impl Pbft {
         if !self.is_justified(&proposal) {
             return self.refuse(sender, Refusal::Unjustified);
         }
+        // Only after the justification check: otherwise the leader of any later view could move this node there alone.
         if view > self.round.slot.view {
             self.follow_to(view);
         }
@@ -247,7 +251,7 @@ impl Pbft {
             && certificate.signers_in(&self.sealers) >= self.quorum()
     }
 
-    /// Why a justified proposal is not voted for all the same.
+    /// The reason, if any, not to vote for a justified proposal.
     fn refusal_of(&self, proposal: &Proposal) -> Option<Refusal> {
         // The least time that a block can have is acceptable, or a head that is ahead of the clocks would stop the group until they reach it.
         let least = self.head.unix_ms.saturating_add(1);
@@ -266,6 +270,7 @@ impl Pbft {
         self.round.accepted = Some((view, block));
         self.round.proposal_seen = true;
         self.execute(block);
+        // A block that failed in an earlier view is not executed again, so `on_executed` will not run for it.
         if matches!(self.round.candidates.state(&block), Some(State::Invalid(_))) {
             return self.abandon_view();
         }

@@ -1,4 +1,4 @@
-//! Why there is something to do, and when a transaction ceases to be a reason.
+//! The active work reasons, and the rule by which a waiting transaction stops counting as one.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,11 @@ use crate::WorkReason;
 
 /// Transactions that may be reasons for the round timer at once; one is enough to run it.
 pub const WAITING_MAX: usize = 16;
-/// Fruitless rounds before a transaction ceases to be a reason. A round is fruitless for a transaction when it ran out of
-/// time here and the height was then decided without the transaction: what the group passed over three times is this node's
-/// misjudgement, and would make empty blocks for ever. A round that decided nothing says nothing about a transaction: it
-/// was the leader's or the network's fault, and the next silent leader must not find everybody without a reason.
+/// A transaction stops running the round timer after this many heights that had a local timeout and were decided without it. It is then
+/// probably executable on this node only, and would cause empty blocks indefinitely. Timeouts count per height, not per view: a view
+/// without a decision indicates a faulty leader or network, and the timer must still run if the next leader fails too.
 pub const TIMEOUTS_MAX: u8 = 3;
 
-/// The reasons that hold now.
 #[derive(Debug, Default)]
 pub(super) struct WorkReasons {
     pool: bool,
@@ -31,8 +29,8 @@ impl WorkReasons {
             WorkReason::Heartbeat => self.heartbeat = on,
             WorkReason::Waiting(transaction) if !on => {
                 if self.waiting.remove(&transaction).is_some() {
-                    // Something moved: the others are judged anew.
-                    self.waiting.values_mut().for_each(|fruitless| *fruitless = 0);
+                    // The pool made progress, so the remaining transactions start from zero.
+                    self.waiting.values_mut().for_each(|timeouts| *timeouts = 0);
                 }
             }
             WorkReason::Waiting(transaction) => {
@@ -43,7 +41,7 @@ impl WorkReasons {
         }
     }
 
-    /// Whether this node has something to build a block of.
+    /// Whether there is any reason to build a block.
     pub(super) fn can_build(&self) -> bool {
         self.pool || self.full || self.heartbeat || !self.waiting.is_empty()
     }
@@ -55,13 +53,13 @@ impl WorkReasons {
 
     /// Whether a heartbeat, or a transaction that is not retired, waits for the leader.
     pub(super) fn wait_for_leader(&self) -> bool {
-        self.heartbeat || self.waiting.values().any(|fruitless| *fruitless < TIMEOUTS_MAX)
+        self.heartbeat || self.waiting.values().any(|timeouts| *timeouts < TIMEOUTS_MAX)
     }
 
     /// Records that a height was decided after a round timed out. Included transactions are cleared next; the rest keep waiting.
     pub(super) fn count_timeout(&mut self) {
-        for fruitless in self.waiting.values_mut() {
-            *fruitless = fruitless.saturating_add(1);
+        for timeouts in self.waiting.values_mut() {
+            *timeouts = timeouts.saturating_add(1);
         }
     }
 }

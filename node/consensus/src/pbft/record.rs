@@ -9,15 +9,14 @@ use super::wire::{WireCertificate, WireRoundChange, WireSigned, WireVote, at_mos
 use super::{Proposal, RoundChange, Vote, VoteCertificate, WireError};
 use crate::{Candidate, Record};
 
-/// One record of the vote log. It holds the signatures themselves, and encoding is canonical, so what is re-sent after a
-/// restart is byte for byte what was sent before.
+/// Records hold the signatures and the encoding is canonical, so a message resent after a restart is byte for byte the original.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SignedRecord {
-    /// Before a proposal leaves its leader: the proposal, which a restart must not contradict.
+    /// Before PROPOSE: the proposal, which a restarted leader must not contradict.
     Proposed(Box<Proposal>),
     /// Before PREPARE: the vote.
     Prepare(Vote),
-    /// Before COMMIT: the vote, the prepared certificate it stands on, and the full block.
+    /// Before COMMIT: the vote, its prepared certificate, and the full block.
     Commit {
         vote: Vote,
         /// The lock.
@@ -29,17 +28,17 @@ pub enum SignedRecord {
     RoundChange(RoundChange),
 }
 
-/// Why bytes are no record. The vote log is this node's own, so this is damage: the node abstains.
+/// A record cannot be decoded. Only this node writes its vote log, so this indicates corruption.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RecordError {
-    /// No kind byte, or one nobody writes.
+    /// The kind byte is missing or unknown.
     #[error("records of the vote log are of kind 1 to 6, found {0:?}")]
     Kind(Option<u8>),
     /// Not RLP of that kind.
     #[error(transparent)]
     Decode(#[from] DecodeError),
-    /// A part that is no part of a message.
-    #[error("a record of the vote log holds what is no message: {0}")]
+    /// The message inside the record is malformed.
+    #[error("a record of the vote log contains a malformed message: {0}")]
     Message(#[from] WireError),
 }
 
@@ -74,7 +73,6 @@ impl SignedRecord {
         }
     }
 
-    /// The record's bytes.
     pub fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
         match self {
@@ -123,7 +121,6 @@ impl SignedRecord {
         out
     }
 
-    /// Reads a record back.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let (kind, body) = bytes.split_first().ok_or(RecordError::Kind(None))?;
         match *kind {

@@ -40,7 +40,7 @@ pub(super) struct Round {
     pub(super) proposed: Option<(u64, B256, SignedBy)>,
     /// Whether a valid proposal was seen at this height.
     pub(super) proposal_seen: bool,
-    /// Whether a round of this height ran out of time here.
+    /// Whether a round of this height timed out on this node.
     pub(super) timed_out: bool,
     pub(super) candidates: Candidates,
     pub(super) prepares: Votes,
@@ -53,13 +53,12 @@ pub(super) struct Round {
     /// The newest message of each phase that this node signed.
     pub(super) own: BTreeMap<Phase, SentMessage>,
     pub(super) own_change: Option<SentRoundChange>,
-    /// The building of this view's block.
     pub(super) build: Build,
     /// The block built for the current slot.
     pub(super) built: Option<B256>,
-    /// Candidates whose block stands in the vote log already.
+    /// Candidates whose block is already in the vote log.
     pub(super) logged: Vec<B256>,
-    /// Whether the decided block was asked of sync.
+    /// Whether the decided block was requested from sync.
     pub(super) fetched: bool,
 }
 
@@ -76,7 +75,7 @@ impl Round {
         self.own.get(&phase).is_some_and(|own| own.view >= view)
     }
 
-    /// The candidates that must not be given up.
+    /// The candidates that must not be evicted.
     pub(super) fn needed(&self) -> Vec<B256> {
         let lock = self.lock.as_ref().map(|lock| lock.block);
         let decided = self.decided.as_ref().map(|certificate| certificate.block);
@@ -108,13 +107,13 @@ pub(super) mod tests {
 /// The leader's request for a block. One runs at a time: further ones would queue before the commit of the first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Build {
-    /// A block may be asked for.
+    /// A block may be requested.
     #[default]
     Open,
     /// A block is being built.
     Running,
-    /// The same, and work has come that it may not have seen.
+    /// A block is being built, and may miss work that has arrived since.
     Outdated,
-    /// It has ended; only new work opens it again.
+    /// The build has ended; only new work allows another.
     Ended,
 }

@@ -1,4 +1,4 @@
-//! Leaving a view: round changes given and taken.
+//! View changes: sending and receiving ROUND-CHANGE.
 
 use super::core::UnsavedMessage;
 use super::round::Build;
@@ -52,8 +52,8 @@ impl Pbft {
         }
     }
 
-    /// f + 1 distinct sealers in higher views: at least one honest sealer has given up this one. Going to the view that
-    /// all f + 1 have reached leaves nobody behind, and a single liar moves nobody, however huge its view.
+    /// With f + 1 sealers in higher views, at least one honest sealer has left this view. The node jumps to the highest view that f + 1
+    /// have reached, so Byzantine sealers alone cannot move it, however high their views are.
     pub(super) fn rule_jump(&mut self) -> bool {
         match self.round.round_changes.view_reached_by(self.weak_quorum()) {
             Some(view) if view > self.round.slot.view => {
@@ -64,7 +64,7 @@ impl Pbft {
         }
     }
 
-    /// The round leads nowhere: a bad proposal, or the timer.
+    /// Moves to the next view after a bad proposal or a timeout.
     pub(super) fn abandon_view(&mut self) {
         if self.may_vote() {
             self.enter_view(self.round.slot.view.saturating_add(1));
@@ -77,6 +77,7 @@ impl Pbft {
     }
 
     fn leave_view(&mut self, view: u64) {
+        // The lock, the candidates and the votes are kept: an earlier view's block may still be decided or proposed again.
         let round = &mut self.round;
         round.slot.view = view;
         round.accepted = None;
@@ -86,7 +87,7 @@ impl Pbft {
         self.timers.end_round(&mut self.out);
     }
 
-    /// Leaves every view below. Durable before ROUND-CHANGE leaves: the new view.
+    /// Leaves all lower views. The new view is durable before ROUND-CHANGE is sent.
     pub(super) fn enter_view(&mut self, view: u64) {
         self.leave_view(view);
         if !self.may_vote() {

@@ -1,4 +1,4 @@
-//! The round changes of one height: of each sealer the one of its highest view.
+//! The round changes of one height: each sealer's highest.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ pub(super) enum Insertion {
     Kept,
     /// Its sender has been in a higher view.
     Old,
-    /// Its sender claimed something else for the same view, which goes on counting.
+    /// Holds the sender's earlier, different claim for the same view, which still counts.
     Conflict(RoundChange),
 }
 
@@ -27,7 +27,7 @@ struct Entry {
     proof: Option<Arc<VoteCertificate>>,
 }
 
-/// The round changes by sender. Keeping only the highest view bounds them, and costs a liar nothing but its own vote.
+/// Keeping only each sender's highest view bounds the memory, and a Byzantine sealer can displace only its own entry.
 #[derive(Debug, Default)]
 pub(super) struct RoundChanges(BTreeMap<NodeId, Entry>);
 
@@ -47,6 +47,7 @@ impl RoundChanges {
                 if entry.change.claim != change.claim {
                     return Insertion::Conflict(entry.change);
                 }
+                // The leader receives a claim twice: in the broadcast without its proof, and directly with it.
                 if entry.proof.is_none() {
                     entry.proof = proof;
                 }
@@ -66,10 +67,10 @@ impl RoundChanges {
 
     /// The sealers with a round change for this view or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
-        let there = move |entry: &Entry| entry.change.slot.view >= view;
+        let has_reached = move |entry: &Entry| entry.change.slot.view >= view;
         self.0
             .iter()
-            .filter(move |(_, entry)| there(entry))
+            .filter(move |(_, entry)| has_reached(entry))
             .map(|(sealer, _)| *sealer)
     }
 
@@ -83,11 +84,12 @@ impl RoundChanges {
     /// Builds the justification for a proposal in this view from its round changes that either claim nothing or have a proven claim on an
     /// available block. Returns `None` below quorum.
     pub(super) fn justify(&self, view: u64, quorum: usize, candidates: &Candidates) -> Option<Justification> {
-        let at_hand = |block: &B256| candidates.get(block).is_some();
+        let is_available = |block: &B256| candidates.get(block).is_some();
+        // Unproven claims are skipped, not awaited: a Byzantine sealer could otherwise stall the view by withholding a proof.
         let usable = |entry: &&Entry| match entry.change.claim {
             _ if entry.change.slot.view != view => false,
             None => true,
-            Some(claim) => entry.proof.is_some() && at_hand(&claim.block),
+            Some(claim) => entry.proof.is_some() && is_available(&claim.block),
         };
         let entries: Vec<&Entry> = self.0.values().filter(usable).collect();
         if entries.len() < quorum {

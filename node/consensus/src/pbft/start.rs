@@ -25,6 +25,7 @@ impl Pbft {
         let initial = Self::new(key.clone(), *hash, B256::ZERO, *settings).with_faults(*faults);
         let domains = domains.with(start.recovered);
         let now = *now;
+        // The shell may still hold deadlines of the replaced state.
         for timer in std::mem::replace(self, initial).timers.running() {
             self.out.push(Output::Cancel { timer });
         }
@@ -50,8 +51,7 @@ impl Pbft {
         }
     }
 
-    /// The parent is final: everything of its height is forgotten, and view 0 of the next begins, or whatever view the
-    /// vote log says this node was in.
+    /// Drops the state of the decided height and enters the next one, in view 0 or in the view that the vote log records.
     pub(super) fn enter_height(&mut self, head: Head, sealers: SealerSet) {
         let height = head.height.saturating_add(1);
         if self.round.timed_out {
@@ -95,7 +95,7 @@ impl Pbft {
 
     fn restore_proposal(&mut self, proposal: Proposal) {
         let view = proposal.view;
-        self.reach(view);
+        self.restore_view(view);
         self.hold(&proposal.candidate, view);
         self.round.logged.push(proposal.candidate.hash);
         self.round.accepted = Some((view, proposal.candidate.hash));
@@ -111,7 +111,7 @@ impl Pbft {
     }
 
     fn restore_vote(&mut self, vote: Vote) {
-        self.reach(vote.slot.view);
+        self.restore_view(vote.slot.view);
         self.count_own(UnsavedMessage::Vote(vote));
         self.round.own.insert(
             vote.phase,
@@ -133,7 +133,8 @@ impl Pbft {
     }
 
     fn restore_change(&mut self, change: RoundChange) {
-        self.reach(change.slot.view);
+        self.restore_view(change.slot.view);
+        // Records are replayed in order, so the COMMIT record behind the claim has already restored the lock.
         let proof = self.round.lock.clone().filter(|lock| {
             change
                 .claim
@@ -147,8 +148,8 @@ impl Pbft {
         });
     }
 
-    /// The log goes forward in views, as the node did.
-    fn reach(&mut self, view: u64) {
+    /// Advances to the view of a replayed record.
+    fn restore_view(&mut self, view: u64) {
         if view > self.round.slot.view {
             self.round.slot.view = view;
             self.round.accepted = None;
@@ -164,6 +165,7 @@ impl Pbft {
     }
 
     fn finish_restoring(&mut self) {
+        // A restored block must run the round timer, because the pool may be empty after a restart.
         self.round.proposal_seen = self.round.candidates.len() > 0;
         let wanted: Vec<B256> = self.round.needed();
         for block in wanted {
@@ -171,7 +173,7 @@ impl Pbft {
         }
     }
 
-    /// Asks for the execution of a candidate held and not executed yet.
+    /// Requests the execution of a stored candidate, at most once.
     pub(super) fn execute(&mut self, block: B256) {
         if self.round.candidates.state(&block) != Some(&State::Held) {
             return;

@@ -13,7 +13,7 @@ pub(crate) const DOMAIN: &str = "althing/pbft/v1";
 pub enum Phase {
     /// The leader proposes a block (PRE-PREPARE of the PBFT paper).
     Propose = 0,
-    /// A sealer has executed the proposal to what its header says.
+    /// A sealer has executed the proposal, and the result matches its header.
     Prepare = 1,
     /// A sealer has seen a quorum of PREPAREs.
     Commit = 2,
@@ -31,7 +31,6 @@ impl Phase {
         }
     }
 
-    /// The phase of this number.
     pub const fn from_number(number: u8) -> Option<Self> {
         match number {
             0 => Some(Self::Propose),
@@ -46,7 +45,7 @@ impl Phase {
 /// A tag: {domain, genesis hash, height, view, phase, block hash} (spec/ledger.md 3).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tag {
-    /// Which ledger: its genesis hash, or [`crate::Domains::at`] of the height.
+    /// The signing domain: [`crate::Domains::at`] of the height, normally the genesis hash.
     pub genesis: B256,
     pub height: u64,
     pub view: u64,

@@ -1,4 +1,4 @@
-//! The timers: when each runs, and how long.
+//! The conditions and durations of the timers.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use althing_types::NodeId;
 use super::{Message, Pbft, Phase};
 use crate::{Now, Output, PersistId, Settings, Timer, To};
 
-/// One timer, with the moment it was set to. A wake that comes early (rounding) or late (overtaken) is known as such.
+/// A timer's deadline, kept in order to detect early (rounded) and stale wake-ups.
 #[derive(Debug, Default)]
 pub(super) struct Deadline {
     due_ms: Option<u64>,
@@ -31,7 +31,7 @@ impl Deadline {
         }
     }
 
-    /// Whether its moment has come; it is idle then. Woken early it is set to what is left.
+    /// Whether the deadline has passed, which clears it. An early wake-up sets the timer to the remaining time.
     pub(super) fn is_due(&mut self, now: Now, timer: Timer, out: &mut Vec<Output>) -> bool {
         match self.due_ms {
             None => false,
@@ -49,7 +49,7 @@ impl Deadline {
         }
     }
 
-    /// A wake whose only purpose is that the rules look again.
+    /// Handles a wake-up that only triggers the rules.
     pub(super) fn wake(&mut self, now: Now, timer: Timer, out: &mut Vec<Output>) {
         self.is_due(now, timer, out);
     }
@@ -72,7 +72,7 @@ impl Timers {
             (&self.behind, Timer::Behind),
         ];
         all.into_iter()
-            .filter(|(alarm, _)| alarm.due_ms.is_some())
+            .filter(|(deadline, _)| deadline.due_ms.is_some())
             .map(|(_, timer)| timer)
             .collect()
     }
@@ -111,19 +111,19 @@ impl Pbft {
         self.update_behind_timer();
     }
 
-    /// The round timer runs only when a valid proposal was seen at this height, or an executable transaction forwarded to
-    /// the leader waits, or f + 1 round changes arrived. In a view entered by a round change also a quorum must have got
-    /// there (PBFT 4.5.2): a node that cannot reach the others does not run away from them, view after view.
+    /// The round timer runs only if a valid proposal was seen at this height, a heartbeat or a forwarded transaction waits, or f + 1 round
+    /// changes arrived. A view entered by a round change must also have been reached by a quorum (PBFT 4.5.2), so that an isolated node
+    /// does not keep advancing its view.
     fn round_timer_runs(&self) -> bool {
         let view = self.round.slot.view;
         let changed = self.round.round_changes.count_from(view.max(1)) >= self.weak_quorum();
         let reason = self.round.proposal_seen || self.reasons.wait_for_leader() || changed;
-        let together = view == 0 || self.round.accepted.is_some() || self.present_from(view) >= self.quorum();
-        self.may_vote() && reason && together
+        let quorum_in_view = view == 0 || self.round.accepted.is_some() || self.present_from(view) >= self.quorum();
+        self.may_vote() && reason && quorum_in_view
     }
 
-    /// How many sealers, this one included, are known to have reached this view: by a round change, or by a vote, which is
-    /// all that a sealer shows that followed a justified proposal there.
+    /// Counts the sealers, including this one, that have reached this view. Votes count as well as round changes, because a sealer that
+    /// follows a justified proposal sends no round change.
     fn present_from(&self, view: u64) -> usize {
         let round = &self.round;
         let changed = round.round_changes.senders_from(view);
@@ -135,24 +135,24 @@ impl Pbft {
         present.len()
     }
 
-    /// How long this round may last. A leader who is disconnected, or missed its last turn, gets little time until it
-    /// proposes, so a dead sealer does not cost every n-th height a full timeout. This node's own knowledge decides,
-    /// which is safe; and only in the first circle of leaders, so that a slow network is given time in the end.
+    /// The round's timeout. It is short until the proposal arrives if the leader is disconnected or missed its last turn, so that a dead
+    /// sealer does not cost a full timeout at every n-th height. Local information suffices, because timeouts do not affect safety. This
+    /// applies only to the first rotation of leaders, so that a slow network eventually gets enough time.
     fn round_ms(&self) -> u64 {
         let view = self.round.slot.view;
         let full = self.settings.round_ms(view);
-        let first_circle = usize::try_from(view).is_ok_and(|view| view < self.sealers.len());
+        let first_rotation = usize::try_from(view).is_ok_and(|view| view < self.sealers.len());
         let absent = self.leader().is_some_and(|leader| {
             leader != self.me && (!self.connected.contains(&leader) || self.missed.contains(&leader))
         });
-        if absent && first_circle && self.round.accepted.is_none() {
+        if absent && first_rotation && self.round.accepted.is_none() {
             full.min(self.settings.timeout_ms_absent)
         } else {
             full
         }
     }
 
-    /// A proposal has come: the round gets its full time from now.
+    /// Restarts the round timer with its full duration, after a proposal.
     pub(super) fn extend_round_timer(&mut self) {
         if self.may_vote() {
             let after_ms = self.settings.round_ms(self.round.slot.view);
@@ -160,7 +160,7 @@ impl Pbft {
         }
     }
 
-    /// Rounds may last longer, or less long, from now on; the rules set the timer of a round under way again.
+    /// Applies a new timeout. `update_timers` then restarts the cancelled round timer.
     pub(super) fn on_timeout(&mut self, timeout_ms: u64) {
         let agreed = Settings::with_timeout_ms(timeout_ms).timeout_ms;
         if self.settings.timeout_ms != agreed {
@@ -169,7 +169,6 @@ impl Pbft {
         }
     }
 
-    /// The round took too long.
     pub(super) fn on_round_timer(&mut self) {
         if !self.timers.round.is_due(self.now, Timer::Round, &mut self.out) || !self.round_timer_runs() {
             return;
@@ -181,8 +180,8 @@ impl Pbft {
         self.abandon_view();
     }
 
-    /// In a later view, where the network or the leader has failed before, what this node said there is repeated: a round
-    /// change until the view's leader has proposed, votes until the view ends.
+    /// Above view 0 the network or a leader has already failed, so messages are resent: the round change until the leader proposes, and
+    /// votes until the view ends.
     fn resend_timer_runs(&self) -> bool {
         self.may_vote() && (self.repeats_change() || !self.votes_to_repeat().is_empty())
     }

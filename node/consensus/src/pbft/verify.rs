@@ -1,4 +1,4 @@
-//! Whether the signatures of a message hold: pure, outside `step`, on as many threads as the shell likes.
+//! Signature verification of messages. It is pure and runs outside `step`, so the shell can run it in parallel.
 
 use alloy_primitives::B256;
 use althing_crypto::Suite;
@@ -7,31 +7,23 @@ use althing_types::NodeId;
 use super::{Message, Phase, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, VoteCertificate};
 use crate::{Domains, Slot, Verified};
 
-/// Why a message is refused before the consensus sees it. Only a liar sends such a message.
+/// The reason why a message fails verification. Only a Byzantine node sends such a message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VerifyError {
-    /// A signature that does not hold.
     #[error("the {what} of height {height} view {view} is not signed by {}", sealer.short())]
     Signature {
-        /// The part.
         what: &'static str,
         height: u64,
         view: u64,
         /// The claimed signer.
         sealer: Box<NodeId>,
     },
-    /// Sealers of a proof that do not ascend, or one twice.
+    /// The sealers of a proof are not strictly ascending.
     #[error("the sealers of the {what} of height {height} view {view} must ascend without repeats")]
-    Unordered {
-        /// The part.
-        what: &'static str,
-        height: u64,
-        view: u64,
-    },
+    Unordered { what: &'static str, height: u64, view: u64 },
     /// A part that belongs to another height, view, phase or block than the message it is in.
     #[error("the {what} does not belong to the message of height {height} view {view} around it")]
     Foreign {
-        /// The part.
         what: &'static str,
         /// The height of the message.
         height: u64,
@@ -41,7 +33,7 @@ pub enum VerifyError {
 }
 
 impl VerifyError {
-    /// A short fixed name, for metric labels.
+    /// A stable identifier for metric labels.
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Signature { .. } => "signature",
@@ -51,11 +43,10 @@ impl VerifyError {
     }
 }
 
-/// Checks every signature of a message: one for a vote; for a round change or a proposal of a later view also those of
-/// the proof it carries, after its own.
+/// Verifies the sender's signature, and then those of any proofs in the message.
 ///
-/// It needs no sealer set: senders are named by nodeID, and whether they seal at that height is judged by `step`, which
-/// knows the set. So a message of a height to come is verified like any other.
+/// No sealer set is needed: signers are identified by nodeID, and `step` checks their membership. Messages of future heights can therefore
+/// be verified too.
 pub fn verify_message(
     message: Message,
     suite: &dyn Suite,
@@ -119,6 +110,7 @@ impl Verifier<'_> {
 
     fn certificate(&self, what: &'static str, phase: Phase, certificate: &VoteCertificate) -> Result<(), VerifyError> {
         let slot @ Slot { height, view } = certificate.slot;
+        // A prepared certificate must not pass as a commit certificate.
         if certificate.phase != phase {
             return Err(VerifyError::Foreign { what, height, view });
         }
@@ -177,6 +169,7 @@ impl Verifier<'_> {
                 view,
             });
         }
+        // Round changes of another round have valid signatures too, and could be replayed to hide a newer lock.
         if proposal.round_changes.iter().any(|change| change.slot != slot) {
             return Err(VerifyError::Foreign {
                 what: "round change",

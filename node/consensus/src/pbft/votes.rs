@@ -8,22 +8,21 @@ use althing_types::NodeId;
 use super::{Phase, SignedBy, VoteCertificate};
 use crate::{SignedTag, Slot};
 
-/// Votes kept of one sealer: those of its highest views. An honest sealer votes in one view at a time, and a late node
-/// needs its latest; a liar pushes out nothing but its own.
+/// Only the votes of each sealer's highest views are kept. An honest sealer votes in one view at a time, and a lagging node needs its
+/// latest vote. A Byzantine sealer can evict only its own votes.
 const VIEWS_MAX: usize = 8;
 
 /// The result of adding a vote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Insertion {
-    /// It counts.
     New,
-    /// It was known, or is older than what is kept.
+    /// A duplicate, or older than the retained views.
     Old,
-    /// Its sender voted for something else before, which goes on counting.
+    /// Holds the sender's earlier vote for another block, which still counts.
     Conflict(SignedTag),
 }
 
-/// The votes of one phase: per sealer, per view, the first.
+/// The votes of one phase: each sealer's first vote in each view.
 #[derive(Debug, Default)]
 pub(super) struct Votes {
     by_sealer: BTreeMap<NodeId, BTreeMap<u64, SignedTag>>,
@@ -31,7 +30,7 @@ pub(super) struct Votes {
 }
 
 impl Votes {
-    /// Takes a vote of a sealer of this height.
+    /// The caller has checked that the voter is a sealer of this height.
     pub(super) fn add(&mut self, view: u64, block: B256, by: &SignedBy) -> Insertion {
         let views = self.by_sealer.entry(by.sealer).or_default();
         if let Some(first) = views.get(&view) {
@@ -69,11 +68,11 @@ impl Votes {
 
     /// The sealers that voted in this view or a later one.
     pub(super) fn senders_from(&self, view: u64) -> impl Iterator<Item = NodeId> + '_ {
-        let there =
+        let has_reached =
             move |views: &BTreeMap<u64, SignedTag>| views.last_key_value().is_some_and(|(last, _)| *last >= view);
         self.by_sealer
             .iter()
-            .filter(move |(_, views)| there(views))
+            .filter(move |(_, views)| has_reached(views))
             .map(|(sealer, _)| *sealer)
     }
 

@@ -18,7 +18,7 @@ impl Pbft {
         }
         let left = view < self.round.slot.view && !self.faults.stale_view;
         let added = match vote.phase {
-            // PREPAREs of a view left behind lead nowhere: this node sends no COMMIT for them.
+            // This node sends no COMMIT in an abandoned view, so it does not need that view's PREPAREs.
             Phase::Prepare if left => return,
             Phase::Prepare => self.round.prepares.add(view, vote.block, &vote.by),
             // COMMITs of any view may still complete a certificate.
@@ -53,6 +53,7 @@ impl Pbft {
             self.cast_prepare(view, block);
             return true;
         }
+        // Two quorums share an honest sealer, which prepares once per view, so at most one block is prepared in a view.
         let prepared = self.round.prepares.count(view, block) >= self.quorum();
         if prepared && !self.has_voted(Phase::Commit, view) {
             self.cast_commit(view, block);
@@ -82,14 +83,14 @@ impl Pbft {
         }
     }
 
-    /// Durable before PREPARE leaves: the vote.
+    /// The vote is durable before PREPARE is sent.
     fn cast_prepare(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Prepare, view, block);
         let id = self.persist(SignedRecord::Prepare(vote), Some(UnsavedMessage::Vote(vote)));
         self.send_own(Phase::Prepare, view, Message::Vote(vote), id);
     }
 
-    /// Durable before COMMIT leaves: the vote, the full block and its prepared certificate, which lock this node.
+    /// Locks this node on the block. The vote, the block and its prepared certificate are durable before COMMIT is sent.
     fn cast_commit(&mut self, view: u64, block: B256) {
         let vote = self.vote(Phase::Commit, view, block);
         let slot = Slot {

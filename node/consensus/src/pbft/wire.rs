@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{BlockDecoder, BlockRole, Candidate, Domains, Limits, MessageRefusal, Slot, Unverified, Verified};
 
-/// Bytes one signature with its sealer takes, and one round change, rounded up.
+/// Encoded sizes, rounded up.
 const SIGNED_BY_BYTES: usize = 160;
 const ROUND_CHANGE_BYTES: usize = 256;
 
@@ -23,10 +23,10 @@ pub const fn message_bytes_max(limits: Limits) -> usize {
     limits.block_bytes + SEALERS_MAX * (ROUND_CHANGE_BYTES + SIGNED_BY_BYTES) + 1024
 }
 
-/// Why bytes are no message.
+/// A message cannot be decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WireError {
-    /// No kind byte, or one nobody sends.
+    /// The kind byte is missing or unknown.
     #[error("consensus messages are of kind 1 (proposal), 2 (vote), 3 (round change) or 4 (committed), found {0:?}")]
     Kind(Option<u8>),
     /// Too long, or not RLP of that kind.
@@ -35,24 +35,14 @@ pub enum WireError {
     /// A phase that this kind of message does not have.
     #[error("{what} has phase {found}, accepted is {accepted}")]
     Phase {
-        /// The part.
         what: &'static str,
-        /// The number found.
         found: u8,
         accepted: &'static str,
     },
-    /// Too many parts.
     #[error("{what} has {found} parts, at most {SEALERS_MAX} are accepted")]
-    TooMany {
-        /// The part.
-        what: &'static str,
-        /// How many there are.
-        found: usize,
-    },
-    /// The bytes of the proposed block are no block.
+    TooMany { what: &'static str, found: usize },
     #[error("the block of the message is malformed")]
     Block,
-    /// The block is not the one the message is about.
     #[error("the block of the message hashes to {found}, the message is about {claimed}")]
     OtherBlock {
         /// The hash of the bytes.
@@ -296,7 +286,6 @@ fn claimed_block(bytes: Bytes, claimed: B256, blocks: &dyn BlockDecoder) -> Resu
     }
 }
 
-/// The bytes of a message.
 pub fn encode_message(message: &Message) -> Bytes {
     match message {
         Message::Proposal(proposal) => tagged(KIND_PROPOSAL, &WireProposal::from(proposal.as_ref())),
@@ -320,7 +309,7 @@ fn tagged(kind: u8, body: &impl Encodable) -> Bytes {
     out.into()
 }
 
-/// A message of outside bytes whose block was not read yet: it can be refused before that costs anything.
+/// An untrusted message whose block is not decoded yet, so that refusing it is cheap.
 pub(super) struct ParsedMessage(Wire);
 
 enum Wire {
@@ -330,7 +319,7 @@ enum Wire {
     Committed(WireCertificate),
 }
 
-/// Reads a message as far as its block, bounded first.
+/// Checks the size and parses everything except the block.
 pub(super) fn read_message(bytes: &[u8], limits: Limits) -> Result<ParsedMessage, WireError> {
     althing_types::codec::bounded("a consensus message", bytes, message_bytes_max(limits))?;
     let (kind, body) = bytes.split_first().ok_or(WireError::Kind(None))?;

@@ -1,5 +1,5 @@
-//! The rules of spec/ledger.md 3 that concern the consensus, on the true core, once in each edition: the room `both` is here twice, and takes its
-//! edition from its name. The simulator looks for what these tests do not think of.
+//! The consensus rules of spec/ledger.md 3, tested on the real core. The module `both` is included once per edition and selects the edition
+//! by its name. The simulator covers the cases that these tests miss.
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 #![allow(clippy::duplicate_mod, reason = "the same promises hold in both editions")]

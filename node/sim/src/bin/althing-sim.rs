@@ -10,7 +10,7 @@ use std::time::Instant;
 use althing_sim::{Counts, Options, PlantedBug, Report, run};
 use clap::{Parser, ValueEnum};
 
-/// Runs the consensus under seeded faults and liars, and checks its invariants.
+/// Runs the consensus with seeded faults and Byzantine nodes, and checks its invariants.
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The seeds to run, the last excluded.
@@ -19,7 +19,7 @@ struct Arguments {
     /// Run one seed and print its trace.
     #[arg(long)]
     replay: Option<u64>,
-    /// Plant a mistake, to see that it is found.
+    /// Inject a bug, to check that the simulator detects it.
     #[arg(long, value_enum)]
     planted: Option<BugName>,
     /// Threads to run on; by default one for each processor.
@@ -38,8 +38,8 @@ enum BugName {
 }
 
 impl From<BugName> for PlantedBug {
-    fn from(mistake: BugName) -> Self {
-        match mistake {
+    fn from(bug: BugName) -> Self {
+        match bug {
             BugName::QuorumTooSmall => Self::QuorumTooSmall,
             BugName::LockNotPersisted => Self::LockNotPersisted,
             BugName::SignatureUnchecked => Self::SignatureUnchecked,
@@ -108,7 +108,7 @@ fn print(out: &mut impl Write, report: &Report, arguments: &Arguments) -> std::i
             "seed {seed}: VIOLATION of {}: {}",
             violation.invariant, violation.what
         )?;
-        let planted = arguments.planted.and_then(|mistake| mistake.to_possible_value());
+        let planted = arguments.planted.and_then(|bug| bug.to_possible_value());
         let planted = planted.map_or_else(String::new, |value| format!(" --planted {}", value.get_name()));
         writeln!(out, "seed {seed}: to see it: althing-sim --replay {seed}{planted}")?;
     }
@@ -125,7 +125,7 @@ struct Totals {
     slowest_ms: u64,
     /// The wrapping sum of the trace hashes, which a refactoring must leave equal.
     traces: u64,
-    /// The seeds that broke a promise.
+    /// The seeds that violated an invariant.
     violations: BTreeSet<u64>,
 }
 
@@ -199,7 +199,7 @@ fn add(sum: &Mutex<Totals>, report: &Report, arguments: &Arguments) {
     sum.slowest_ms = sum.slowest_ms.max(report.healed_ms);
     if report.violation.is_some() {
         sum.violations.insert(report.seed);
-        // Told at once, so that a long run need not be waited for; a closed pipe is no reason to stop.
+        // Printed at once, because a run can be long. A closed pipe does not stop the run.
         let _ = print(&mut std::io::stdout().lock(), report, arguments);
     }
 }

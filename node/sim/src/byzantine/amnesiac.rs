@@ -1,4 +1,4 @@
-//! Votes for whatever it hears of, in any view, and never remembers a lock.
+//! Votes for any block that it receives, in any view, and ignores its locks.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,6 @@ use super::{Liar, LiarContext, Outbox, Recipient};
 /// The bound on remembered echoes, which keep several amnesiacs from echoing each other indefinitely.
 const ECHOES_MAX: usize = 64;
 
-/// Has no memory of locks.
 #[derive(Debug, Default)]
 pub struct Amnesiac {
     echoed: BTreeSet<(Slot, Option<B256>)>,
@@ -32,7 +31,7 @@ impl Liar for Amnesiac {
         match message {
             Message::RoundChange(change) => vec![(to, context.round_change(change.change.slot, None, None))],
             Message::Proposal(proposal) if proposal.view > 0 => {
-                // Hides the round changes that claim something, as far as that leaves a quorum, and proposes afresh.
+                // Omits the round changes that have a claim, and proposes a new block.
                 let mut changes = proposal.round_changes.clone();
                 changes.retain(|change| change.claim.is_none());
                 let fresh = context.block().candidate(context.hash);

@@ -6,7 +6,7 @@ use althing_consensus::pbft::Message;
 use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::block::Block;
 
-/// Spoils most of its proposals.
+/// Corrupts most of its proposals.
 #[derive(Debug)]
 pub struct BadBlocks;
 

@@ -1,5 +1,4 @@
-//! Sends some nodes another body under the header that the others get: its hash is right, and the block that is decided executes to
-//! something else there.
+//! Sends one node a different body under the same header. The hash matches, but the decided block would execute differently on that node.
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, encode_message};
@@ -7,7 +6,6 @@ use althing_consensus::pbft::{Message, encode_message};
 use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::block::Block;
 
-/// Swaps the bodies of the blocks it sends.
 #[derive(Debug)]
 pub struct BodySwapper;
 
@@ -29,14 +27,14 @@ impl Liar for BodySwapper {
         let lie = encode_message(&lie);
         context.counts.swapped_bodies += 1;
         let victim = context.random.index(context.plan.ids.len());
-        let meant: Vec<usize> = match to {
+        let recipients: Vec<usize> = match to {
             Recipient::All => (0..context.plan.ids.len()).collect(),
             Recipient::One(one) => vec![one],
         };
-        let said = |identity: usize| if identity == victim { lie.clone() } else { bytes.clone() };
-        meant
+        let message_for = |identity: usize| if identity == victim { lie.clone() } else { bytes.clone() };
+        recipients
             .into_iter()
-            .map(|identity| (Recipient::One(identity), said(identity)))
+            .map(|identity| (Recipient::One(identity), message_for(identity)))
             .collect()
     }
 }

@@ -19,43 +19,40 @@ use crate::random::Random;
 /// A liar's view of the run.
 #[derive(Debug)]
 pub struct LiarContext<'a> {
-    /// Its choices.
     pub random: &'a mut Random,
     /// Counters of Byzantine actions.
     pub counts: &'a mut Counts,
-    /// The plan, which liars know.
     pub plan: &'a Plan,
-    /// Which identity it is.
+    /// This node's identity.
     pub me: usize,
     pub key: &'a dyn NodeKey,
     /// The hash of the edition.
     pub hash: HashFn,
-    /// The ledger.
+    /// The genesis hash.
     pub genesis: B256,
     /// Its ledger's head.
     pub head: Head,
     /// The sealers of the height in flight.
     pub sealers: SealerSet,
-    /// Where its core is.
+    /// The current round of its core.
     pub slot: Slot,
     /// Its wall clock.
     pub unix_ms: u64,
 }
 
 impl LiarContext<'_> {
-    /// Its nodeID.
     pub fn id(&self) -> NodeId {
         NodeId::new(self.key.public_key())
     }
 
-    /// The next view from this one on that it leads at the height in flight.
+    /// The first view at or above `from` that this node leads at the current height.
     pub fn view_it_leads(&self, from: u64) -> Option<u64> {
         let height = self.slot.height;
         let end = from.checked_add(8)?;
         (from..end).find(|view| self.sealers.leader(height, *view) == Some(&self.id()))
     }
 
-    /// Its true signature.
+    /// A valid signature with this node's key.
     pub fn sign(&self, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;
         let digest = Tag {
@@ -72,7 +69,7 @@ impl LiarContext<'_> {
         }
     }
 
-    /// A signature it made up for another.
+    /// A random, invalid signature in another sealer's name.
     pub fn forge(&mut self, sealer: NodeId) -> SignedBy {
         let mut signature = [0; 64];
         signature
@@ -90,7 +87,6 @@ impl LiarContext<'_> {
         }))
     }
 
-    /// Its round change.
     pub fn change(&self, slot: Slot, claim: Option<PreparedClaim>) -> RoundChange {
         let unsigned = RoundChange {
             slot,
@@ -106,7 +102,7 @@ impl LiarContext<'_> {
         }
     }
 
-    /// Its round change as it is sent.
+    /// An encoded round change.
     pub fn round_change(&self, slot: Slot, claim: Option<PreparedClaim>, proof: Option<VoteCertificate>) -> Bytes {
         let certificate = proof.map(Arc::new);
         let message = RoundChangeMessage {
@@ -139,7 +135,7 @@ impl LiarContext<'_> {
         encode_message(&Message::Proposal(Box::new(proposal)))
     }
 
-    /// A block of its own making that every voter must accept.
+    /// A new, valid, empty block.
     pub fn block(&mut self) -> Block {
         Block {
             height: self.head.height + 1,

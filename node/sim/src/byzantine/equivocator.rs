@@ -9,7 +9,7 @@ use althing_consensus::pbft::{Message, Phase};
 use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::block::Block;
 
-/// Remembers which blocks it knows of each round.
+/// Tracks the blocks seen in each round.
 #[derive(Debug, Default)]
 pub struct Equivocator {
     blocks: BTreeMap<Slot, Vec<B256>>,
@@ -44,19 +44,19 @@ impl Liar for Equivocator {
                 self.remember(slot, other.hash);
                 let changes = proposal.round_changes.clone();
                 context.counts.equivocations += 1;
-                // A re-proposal's certificate does not fit another block: then it lies about having one.
+                // A re-proposal's certificate does not match the other block, so it is omitted.
                 let other = context.proposal(proposal.view, other, changes, None);
                 let sides = context.random.subset(context.plan.ids.len());
                 let side = |side: &bool| if *side { other.clone() } else { bytes.clone() };
-                let mut said: Outbox = sides
+                let mut outbox: Outbox = sides
                     .iter()
                     .enumerate()
                     .map(|(n, to_other)| (Recipient::One(n), side(to_other)))
                     .collect();
                 if context.random.per_mille(300) {
-                    said.push((Recipient::All, other));
+                    outbox.push((Recipient::All, other));
                 }
-                said
+                outbox
             }
             Message::Vote(vote) => {
                 self.remember(vote.slot, vote.block);

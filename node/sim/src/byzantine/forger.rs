@@ -1,4 +1,4 @@
-//! Signs for others, forges new views, jumps to huge ones, replays what is past, and sends garbage.
+//! Forges signatures and new views, jumps to huge views, replays old messages, and sends garbage.
 
 use std::collections::VecDeque;
 
@@ -29,7 +29,7 @@ impl Forger {
         }
     }
 
-    /// A new view without the round changes it needs: none, its own over and over, or others' with made-up signatures.
+    /// Proposes in a new view with an invalid justification: none, only its own round change, or forged ones.
     fn new_view(context: &mut LiarContext<'_>) -> Option<Bytes> {
         let view = context.view_it_leads(context.slot.view.max(1))?;
         context.counts.forged_views += 1;
@@ -55,7 +55,7 @@ impl Forger {
         Some(context.proposal(view, block, changes, None))
     }
 
-    /// Votes of all others for a block of its own, each signature made up.
+    /// Forges a vote for `block` from every sealer.
     fn votes_of_others(context: &mut LiarContext<'_>, block: B256, slot: Slot) -> Vec<Bytes> {
         let sealers = context.sealers.clone();
         let phase = if context.random.per_mille(500) {
@@ -117,7 +117,7 @@ impl Forger {
         Some(bytes.into())
     }
 
-    /// A second proposal for a view left behind, which only a node that takes stale views answers.
+    /// A second proposal for an abandoned view, which only a node with the stale-view bug accepts.
     fn stale_proposal(context: &mut LiarContext<'_>) -> Option<Bytes> {
         let Slot { height, view } = context.slot;
         let led = (0..view)

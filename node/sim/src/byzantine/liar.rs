@@ -7,10 +7,9 @@ use super::LiarContext;
 use crate::disk::StoredBlock;
 use crate::peer_statuses::Status;
 
-/// To whom a liar says something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipient {
-    /// To everybody else.
+    /// Every other identity.
     All,
     /// To one identity.
     One(usize),
@@ -19,7 +18,7 @@ pub enum Recipient {
 /// A Byzantine node's messages, with their recipients.
 pub type Outbox = Vec<(Recipient, Bytes)>;
 
-/// A node that lies.
+/// A Byzantine behaviour. The default methods behave honestly.
 pub trait Liar: std::fmt::Debug + Send {
     /// Returns the messages to send in place of the honest core's message.
     fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, bytes: Bytes) -> Outbox {
@@ -33,7 +32,7 @@ pub trait Liar: std::fmt::Debug + Send {
         Vec::new()
     }
 
-    /// Where it claims to be.
+    /// Returns the status to announce.
     fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
         let _ = context;
         status

@@ -1,4 +1,4 @@
-//! Claims heights it does not have, and answers sync with blocks nobody committed.
+//! Announces false heights, and answers sync with blocks that were never committed.
 
 use std::sync::Arc;
 
@@ -10,7 +10,6 @@ use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::disk::StoredBlock;
 use crate::peer_statuses::Status;
 
-/// Lies about the past.
 #[derive(Debug)]
 pub struct LyingSync;
 
@@ -82,7 +81,7 @@ impl Liar for LyingSync {
             }
             _ => {
                 context.counts.sync_lies += 1;
-                // The true block, with a certificate in which one signature stands for all.
+                // The real block, with a certificate that repeats one signature.
                 if let Some(stored) = blocks.first_mut() {
                     let one = stored.certificate.signatures.first().cloned();
                     stored.certificate.signatures.iter_mut().for_each(|signature| {

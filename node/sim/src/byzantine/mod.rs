@@ -1,4 +1,4 @@
-//! Nodes that lie, one file each. A liar runs the true core, so that it knows what goes on, and changes what leaves it.
+//! Byzantine behaviours, one per file. Each runs the real core to track the protocol, and alters its outgoing messages.
 
 mod amnesiac;
 mod bad_blocks;
@@ -27,7 +27,7 @@ pub use usurper::Usurper;
 use crate::random::Random;
 
 impl LiarKind {
-    /// The liar of this kind; none for twins, who are two honest nodes with one key.
+    /// `None` for twins, which are two honest nodes with one key.
     pub fn liar(self, random: &mut Random, identities: usize) -> Option<Box<dyn Liar>> {
         match self {
             Self::Silent => Some(Box::new(Silent::new(random, identities))),

@@ -1,4 +1,4 @@
-//! Says nothing: to anybody, or to some.
+//! Withholds its messages from some or all peers.
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::Message;
@@ -6,18 +6,17 @@ use althing_consensus::pbft::Message;
 use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::random::Random;
 
-/// Speaks to a fixed part of the others, perhaps to nobody.
+/// Sends to a fixed, possibly empty subset of the peers.
 #[derive(Debug)]
 pub struct Silent {
     recipients: Vec<bool>,
 }
 
 impl Silent {
-    /// Among so many identities.
     pub fn new(random: &mut Random, identities: usize) -> Self {
-        let nobody = random.per_mille(500);
+        let sends_nothing = random.per_mille(500);
         Self {
-            recipients: if nobody {
+            recipients: if sends_nothing {
                 vec![false; identities]
             } else {
                 random.subset(identities)

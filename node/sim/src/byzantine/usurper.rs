@@ -15,7 +15,7 @@ const CHANGES_MAX: usize = 32;
 /// node that accepted the proposal would vote against a block that another node may have committed.
 #[derive(Debug, Default)]
 pub struct Usurper {
-    /// Round changes heard, whatever they are for.
+    /// The received round changes of all rounds.
     received: BTreeMap<Slot, Vec<RoundChange>>,
     /// The slots it has committed in.
     done: BTreeSet<Slot>,
@@ -34,7 +34,7 @@ impl Usurper {
     }
 
     /// Picks a bogus justification: no round change, its own once or repeated, those without a claim, or those of another view.
-    fn excuse(&self, context: &mut LiarContext<'_>, slot: Slot) -> Vec<RoundChange> {
+    fn justification(&self, context: &mut LiarContext<'_>, slot: Slot) -> Vec<RoundChange> {
         let mine = context.change(slot, None);
         let of_slot = self.received.get(&slot).cloned().unwrap_or_default();
         match context.random.below(5) {
@@ -60,12 +60,12 @@ impl Usurper {
         if block.hash == not || block.height != slot.height {
             return None;
         }
-        let excuse = self.excuse(context, slot);
+        let justification = self.justification(context, slot);
         context.counts.forged_views += 1;
         let votes = [Phase::Prepare, Phase::Commit].map(|phase| context.vote(slot, phase, block.hash));
-        let mut said = vec![context.proposal(view, block, excuse, None)];
-        said.extend(votes);
-        Some(said)
+        let mut messages = vec![context.proposal(view, block, justification, None)];
+        messages.extend(votes);
+        Some(messages)
     }
 }
 
@@ -81,18 +81,18 @@ impl Liar for Usurper {
             self.done.pop_first();
         }
         let chosen = context.random.index(context.plan.ids.len());
-        let mut said = vec![(Recipient::One(chosen), bytes)];
+        let mut messages = vec![(Recipient::One(chosen), bytes)];
         if let Some(lies) = self.usurp(context, vote.slot, vote.block) {
             let others = (0..context.plan.ids.len()).filter(|n| *n != chosen);
-            said.extend(others.flat_map(|n| lies.iter().map(move |lie| (Recipient::One(n), lie.clone()))));
+            messages.extend(others.flat_map(|n| lies.iter().map(move |lie| (Recipient::One(n), lie.clone()))));
         }
-        said
+        messages
     }
 
     fn incoming(&mut self, context: &mut LiarContext<'_>, message: &Message) -> Outbox {
         match message {
             Message::RoundChange(change) => self.remember(&change.change),
-            // Others are about to decide: the earlier of the two may win.
+            // Races the decision that the others are about to make.
             Message::Vote(vote) if vote.phase == Phase::Commit && context.random.per_mille(100) => {
                 let lies = self.usurp(context, vote.slot, vote.block);
                 return lies

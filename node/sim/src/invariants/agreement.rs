@@ -12,7 +12,7 @@ use super::{Commitment, Verdict, Violation};
 pub struct Agreement(BTreeMap<u64, (usize, B256)>);
 
 impl Agreement {
-    /// A block was written.
+    /// Compares the block with the first one committed at its height.
     pub fn committed(&mut self, commitment: &Commitment<'_>) -> Verdict {
         let Commitment { node, block, hash, .. } = *commitment;
         let (first, agreed) = *self.0.entry(block.height).or_insert((node, hash));

@@ -1,5 +1,5 @@
-//! Certificate quorum: beside every block an honest node writes lies a certificate of that block, by a quorum of that
-//! height's sealers, checked with the true suite (spec/ledger.md 3).
+//! Certificate quorum: every block that an honest node writes has a certificate from a quorum of that height's sealers, verified with the
+//! suite that has no injected bug (spec/ledger.md 3).
 
 use alloy_primitives::B256;
 use althing_consensus::Protocol;
@@ -16,7 +16,6 @@ pub struct CertificateQuorum {
 }
 
 impl CertificateQuorum {
-    /// With this suite, for this ledger.
     pub fn new(crypto: &Crypto, genesis: B256) -> Self {
         Self {
             crypto: crypto.clone(),
@@ -24,7 +23,7 @@ impl CertificateQuorum {
         }
     }
 
-    /// A block was decided by these sealers.
+    /// `sealers` is the set of the block's height.
     pub fn committed(&self, commitment: &Commitment<'_>, sealers: &SealerSet, protocol: &dyn Protocol) -> Verdict {
         let Commitment {
             node,

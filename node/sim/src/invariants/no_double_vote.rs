@@ -1,5 +1,5 @@
-//! No double vote: an honest node signs one thing per height, view and phase, whatever crashes; it never votes in a view
-//! it has announced to have left; and a round change never conceals a COMMIT it has sent (spec/safety.md 5, spec/ledger.md 3).
+//! No double vote: an honest node signs one message per height, view and phase, even across crashes. It never votes below a view that it
+//! has announced, and its round changes never conceal a COMMIT that it sent (spec/safety.md 5, spec/ledger.md 3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,9 +28,9 @@ impl NoDoubleVote {
         self.0.remove(&node);
     }
 
-    /// A message of this honest node left it.
+    /// Checks a message that an honest node sent.
     pub fn sent(&mut self, node: usize, message: &Message) -> Verdict {
-        let promises = self.0.entry(node).or_default();
+        let history = self.0.entry(node).or_default();
         let broken = |what: String| {
             Err(Violation {
                 invariant: "no double vote",
@@ -47,22 +47,22 @@ impl NoDoubleVote {
             ),
             Message::Committed(_) => return Ok(()),
         };
-        match promises.signed.get(&(slot, phase)) {
+        match history.signed.get(&(slot, phase)) {
             Some(first) if *first != subject => {
                 return broken(format!("{phase:?} of {slot:?} for {first:?} and then {subject:?}"));
             }
-            // Sent again, verbatim: that is allowed at any time.
+            // Resending verbatim is always allowed.
             Some(_) => return Ok(()),
-            None => promises.signed.insert((slot, phase), subject),
+            None => history.signed.insert((slot, phase), subject),
         };
-        let announced = promises.announced.get(&slot.height).copied().unwrap_or_default();
+        let announced = history.announced.get(&slot.height).copied().unwrap_or_default();
         if slot.view < announced {
             return broken(format!("{phase:?} of {slot:?} after it had announced view {announced}"));
         }
         match phase {
             Phase::RoundChange => {
-                promises.announced.insert(slot.height, slot.view);
-                let views = promises.committed.get(&slot.height);
+                history.announced.insert(slot.height, slot.view);
+                let views = history.committed.get(&slot.height);
                 let committed = views.and_then(|views| views.range(..slot.view).next_back().copied());
                 let claimed = subject.map(|(view, _)| view);
                 if claimed < committed {
@@ -72,7 +72,7 @@ impl NoDoubleVote {
                 }
             }
             Phase::Commit => {
-                promises.committed.entry(slot.height).or_default().insert(slot.view);
+                history.committed.entry(slot.height).or_default().insert(slot.view);
             }
             Phase::Propose | Phase::Prepare => {}
         }

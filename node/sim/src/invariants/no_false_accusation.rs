@@ -1,5 +1,5 @@
-//! No false accusation: evidence names liars only, and no honest node's message is taken for a liar's, however late,
-//! early or repeated it comes (spec/ledger.md 3: never penalised).
+//! No false accusation: evidence names only Byzantine nodes, and an honest node's message is never treated as malicious, even if it is
+//! late, early or duplicated (spec/ledger.md 3).
 
 use althing_consensus::{Evidence, Refusal};
 use althing_types::NodeId;
@@ -16,7 +16,6 @@ pub struct NoFalseAccusation {
 }
 
 impl NoFalseAccusation {
-    /// Of this plan.
     pub fn new(plan: &Plan) -> Self {
         let honest = plan
             .ids

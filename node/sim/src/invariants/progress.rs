@@ -25,7 +25,7 @@ impl Progress {
         self.goal
     }
 
-    /// When time is up.
+    /// Called at the deadline.
     pub fn check(&self, heights: impl Iterator<Item = (usize, u64)>, after_ms: u64) -> Verdict {
         let late: Vec<String> = heights
             .filter(|(_, height)| *height < self.goal)

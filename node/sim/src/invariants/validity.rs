@@ -1,5 +1,5 @@
-//! Validity: what is committed extends the chain, executes to what it says, and holds submitted transactions only, each
-//! once; and no empty block is committed from view 0 of an honest leader (spec/ledger.md 2).
+//! Validity: a committed block extends the chain, executes to the result in its header, and contains only submitted transactions, each
+//! once. An honest leader's block of view 0 is never empty (spec/ledger.md 2).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,6 @@ pub struct Validity {
 }
 
 impl Validity {
-    /// On top of this genesis block.
     pub fn new(genesis: B256) -> Self {
         Self {
             chain: BTreeMap::from([(0, (genesis, 0))]),
@@ -26,12 +25,12 @@ impl Validity {
         }
     }
 
-    /// A transaction came into being.
+    /// Records a client's transaction.
     pub fn submitted(&mut self, transaction: u64) {
         self.submitted.insert(transaction);
     }
 
-    /// A block was written.
+    /// Checks a block and appends it to the chain.
     pub fn committed(&mut self, commitment: &Commitment<'_>, plan: &Plan) -> Verdict {
         let Commitment {
             node,
@@ -49,20 +48,22 @@ impl Validity {
         let parent = height.checked_sub(1).and_then(|parent| self.chain.get(&parent));
         match parent {
             Some((parent, _)) if *parent != block.parent => return broken(format!("its parent is {parent}")),
-            None => return broken("nobody committed its parent".to_owned()),
+            None => return broken("its parent was never committed".to_owned()),
             Some((_, time)) if *time >= block.unix_ms => return broken(format!("it is not after its parent, {time}")),
             Some(_) => {}
         }
         if block.corrupt {
-            return broken("it executes to something else".to_owned());
+            return broken("its execution result differs from its header".to_owned());
         }
         for transaction in &block.transactions {
             if !self.submitted.contains(transaction) {
-                return broken(format!("nobody submitted transaction {transaction}"));
+                return broken(format!("transaction {transaction} was never submitted"));
             }
             let first = *self.included.entry(*transaction).or_insert(height);
             if first != height {
-                return broken(format!("transaction {transaction} stands at height {first} already"));
+                return broken(format!(
+                    "transaction {transaction} is already included at height {first}"
+                ));
             }
         }
         if certificate.view == 0 && block.transactions.is_empty() && plan.is_honest(usize::from(block.proposer)) {

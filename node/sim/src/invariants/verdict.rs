@@ -5,14 +5,12 @@ use althing_types::CommitCertificate;
 
 use crate::block::Block;
 
-/// A broken promise.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
     pub invariant: &'static str,
     pub what: String,
 }
 
-/// The verdict of an invariant.
 pub type Verdict = Result<(), Violation>;
 
 /// A block that an honest node wrote to its ledger.

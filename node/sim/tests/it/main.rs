@@ -13,7 +13,7 @@ use p256::pkcs8::{EncodePrivateKey, LineEnding};
 
 /// Seeds of every run of the tests; `althing-sim --seeds 0..20000` runs many more.
 const SEEDS: u64 = 2_000;
-/// Seeds within which a planted mistake must be found; each is found among the first dozen.
+/// The number of seeds within which an injected bug must be detected; each is among the first dozen.
 const SEEDS_TO_FIND: u64 = 200;
 
 fn first_violation(seeds: std::ops::Range<u64>, options: &Options) -> Option<Report> {
@@ -35,7 +35,7 @@ fn no_seed_breaks_an_invariant() {
     panic!("{violation:?}; to see it: althing-sim --replay {seed}");
 }
 
-/// Five minutes: what a machine without a time service is off by after some weeks.
+/// Five minutes: the drift of a machine without a time service after some weeks.
 const CLOCK_OFF_MS: i64 = 300_000;
 /// Seeds of each direction in which a clock is off.
 const SEEDS_OF_CLOCKS: u64 = 300;
@@ -47,7 +47,7 @@ fn sealer_follows_harmlessly_when_clock_is_five_minutes_off() {
             clock_off_ms: Some(clock_off_ms),
             ..Options::toy()
         };
-        // That every honest node goes on after the chaos, the one with the clock included, is among the invariants.
+        // The progress invariant also covers the node with the wrong clock.
         let violated = first_violation(0..SEEDS_OF_CLOCKS, &options);
         let violated = violated.map(|report| (report.seed, report.violation));
         assert_eq!(violated, None, "{clock_off_ms} ms");
@@ -129,8 +129,8 @@ fn keeping_the_lines_changes_nothing_of_the_run() {
     assert!(loud.lines.len() as u64 >= loud.events);
 }
 
-/// The first violation that the mistake leads to, of an invariant that is about such mistakes.
-fn found(planted: PlantedBug, invariants: &[&str]) {
+/// Asserts that the bug is detected by one of `invariants`, and that the same seed passes without it.
+fn assert_detected(planted: PlantedBug, invariants: &[&str]) {
     let options = Options {
         planted: Some(planted),
         ..Options::toy()
@@ -147,33 +147,33 @@ fn found(planted: PlantedBug, invariants: &[&str]) {
 
 #[test]
 fn a_quorum_one_too_small_is_found() {
-    found(PlantedBug::QuorumTooSmall, &["certificate quorum", "agreement"]);
+    assert_detected(PlantedBug::QuorumTooSmall, &["certificate quorum", "agreement"]);
 }
 
 #[test]
 fn a_lock_that_is_not_persisted_is_found() {
-    found(PlantedBug::LockNotPersisted, &["no double vote", "agreement"]);
+    assert_detected(PlantedBug::LockNotPersisted, &["no double vote", "agreement"]);
 }
 
 #[test]
-fn signatures_that_nobody_checks_are_found() {
+fn unchecked_signatures_are_found() {
     let invariants = ["no false accusation", "certificate quorum", "agreement"];
-    found(PlantedBug::SignatureUnchecked, &invariants);
+    assert_detected(PlantedBug::SignatureUnchecked, &invariants);
 }
 
 #[test]
 fn a_stale_view_that_is_accepted_is_found() {
-    found(PlantedBug::StaleView, &["no double vote", "agreement"]);
+    assert_detected(PlantedBug::StaleView, &["no double vote", "agreement"]);
 }
 
 #[test]
 fn a_new_view_without_justification_is_found() {
-    found(PlantedBug::UnjustifiedView, &["agreement"]);
+    assert_detected(PlantedBug::UnjustifiedView, &["agreement"]);
 }
 
 #[test]
-fn a_body_that_nobody_compares_with_its_header_is_found() {
-    found(PlantedBug::BodyUnchecked, &["agreement"]);
+fn an_unchecked_block_body_is_found() {
+    assert_detected(PlantedBug::BodyUnchecked, &["agreement"]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::block_debts::Debtor;
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
 
-/// Signatures of others than the sealers of the next block that a message may hold: a membership change may be under way.
+/// Signatures of non-sealers that a message may contain, because a membership change may be in progress.
 const FOREIGN_SIGNATURES_MAX: usize = 4;
 
 impl Driver {

@@ -1,8 +1,8 @@
-//! How the consensus thread takes a recovery up: the executor first, then the vote log, then a consensus that begins anew with other
-//! sealers and other words.
+//! Adoption of a recovery: first the executor switches, then the vote log records it, then the consensus restarts with the new sealers and
+//! signing domain.
 //!
-//! Everything the executor was asked before comes back before its word, so nothing that was made for the sealers of before reaches the
-//! new consensus.
+//! The executor answers jobs in order, so all results for the old sealers arrive before its confirmation and none reaches the new
+//! consensus.
 
 use althing_consensus::{Domains, Record, RecoveredHeight};
 use tracing::{error, info};
@@ -32,7 +32,7 @@ impl RecoveryState {
 }
 
 impl Driver {
-    /// The node's folder says something else about a recovery.
+    /// Handles a change of the recovery file.
     pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
         self.recovery.installed = installed;
         self.check_recovery()
@@ -44,7 +44,7 @@ impl Driver {
         self.recovery.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// The words that signatures are made over: those of the height in flight if that is recovered, else of the newest block.
+    /// The recovered height for the signing domains: the height in flight or else the head's, if a recovery decides it.
     pub(super) fn recovered(&self) -> Result<Option<RecoveredHeight>, HaltReason> {
         if let Some(adopted) = self.adopted() {
             return Ok(Some(adopted.recovered()));
@@ -54,7 +54,7 @@ impl Driver {
         Ok(carried.map(|digest| RecoveredHeight { height, digest }))
     }
 
-    /// Looks at what the folder holds, after each change of it and after each block.
+    /// Evaluates the recovery file. Called after each change of the file and after each block.
     pub(super) fn check_recovery(&mut self) -> Result<(), HaltReason> {
         let (context, recovery) = (&self.context, &self.recovery);
         let status = evaluate(
@@ -67,7 +67,7 @@ impl Driver {
             return Ok(());
         }
         match &status {
-            // The executor still writes the block of this height: it is looked at again when that is written.
+            // The executor is still writing this height's block; the check runs again afterwards.
             RecoveryStatus::Due(_) if self.decided > context.ledger.head().height => return Ok(()),
             RecoveryStatus::Due(adopted) => self.job(Job::Recover(adopted.clone())),
             _ => self.log_recovery_status(&status),
@@ -84,23 +84,23 @@ impl Driver {
         match status {
             RecoveryStatus::Refused(why) => error!(
                 alarm = "recovery_refused", %group,
-                "group {group} does not follow the recovery in group.{group}.recovery: {why}; the group goes on as it is"
+                "group {group} does not follow the recovery in group.{group}.recovery: {why}; the group continues unchanged"
             ),
             RecoveryStatus::Pending => {
-                info!(%group, "group.{group}.recovery goes on from a block that this node has yet to fetch")
+                info!(%group, "group.{group}.recovery starts from a block that this node has yet to fetch")
             }
             RecoveryStatus::Done => {
-                info!(%group, "the recovery in group.{group}.recovery is recorded in the chain; the file can go")
+                info!(%group, "the recovery in group.{group}.recovery is recorded in the chain; the file can be removed")
             }
             RecoveryStatus::Absent | RecoveryStatus::Adopted | RecoveryStatus::Due(_) => {}
         }
     }
 
-    /// The executor makes and takes no other blocks at this height any more: now the vote log, then a consensus of the new sealers.
+    /// Called once the executor accepts only this recovery's blocks. Writes the vote log and restarts the consensus with the new sealers.
     pub(super) fn adopt(&mut self, adopted: AdoptedRecovery) -> Result<(), HaltReason> {
         let head = self.context.ledger.head();
         if !adopted.is_next(head.height) || self.decided > head.height {
-            // The sealers of before decided the height in the last moment.
+            // The old sealers decided the height in the meantime.
             return self.check_recovery();
         }
         if let Some(before) = self
@@ -108,7 +108,7 @@ impl Driver {
             .filter(|before| adopted.recovery.replaces != Some(before.digest))
             .cloned()
         {
-            // The folder changed while the executor was told: what is in the vote log holds, for the executor too.
+            // The file changed while the job was queued. The vote log takes precedence, also for the executor.
             return match before.digest == adopted.digest {
                 true => Ok(()),
                 false => {
@@ -123,7 +123,7 @@ impl Driver {
         let group = self.context.ledger.genesis().group_id;
         info!(
             %group, height = adopted.recovery.recovered_height(), digest = %adopted.digest, sealers = adopted.recovery.sealers.len(),
-            "group {group} goes on by its committee's recovery"
+            "group {group} has adopted its committee's recovery"
         );
         self.recovery.adopted = Some(adopted);
         self.recovery.status = RecoveryStatus::Adopted;
@@ -144,7 +144,7 @@ impl Driver {
         }
     }
 
-    /// The digest of what this node follows at the height in flight, which gives it something to do until that height is decided.
+    /// The digest of the adopted recovery, which counts as pending work until its height is decided.
     pub(super) fn recovery_to_record(&self) -> Option<althing_types::B256> {
         self.adopted().map(|adopted| adopted.digest)
     }

@@ -9,10 +9,9 @@ use std::collections::BTreeMap;
 use althing_consensus::BlockRole;
 use althing_types::{B256, NodeId};
 
-/// With more debt a member's next block is not read, microseconds.
+/// Above this debt, in microseconds, a member's blocks are not decoded.
 const DEBT_MAX: u64 = 50_000;
 
-/// The debts of all members.
 #[derive(Debug, Default)]
 pub(super) struct BlockDebts {
     debts: BTreeMap<Debtor, Debt>,
@@ -28,38 +27,38 @@ pub(super) struct Debtor {
 #[derive(Debug, Default)]
 struct Debt {
     micros: u64,
-    /// When it was that much, monotonic milliseconds.
+    /// The monotonic time at which `micros` was updated.
     at_ms: u64,
     /// The last block that was read.
     last: Option<B256>,
 }
 
 impl BlockDebts {
-    /// Whether a block of this peer is read now. Debts run down so that all `sealers` together take two thirds of the time at most.
+    /// Whether this peer's block may be decoded now. Debts decay at a rate that limits all `sealers` together to two thirds of the time.
     pub(super) fn admits(&mut self, debtor: Debtor, sealers: usize, now_ms: u64) -> bool {
-        let context = 3 * sealers.max(1) as u64;
+        let shares = 3 * sealers.max(1) as u64;
         self.debts.retain(|_, debt| {
-            let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / context;
+            let paid = now_ms.saturating_sub(debt.at_ms).saturating_mul(1000) / shares;
             (debt.micros, debt.at_ms) = (debt.micros.saturating_sub(paid), now_ms);
             debt.micros > 0
         });
         self.debts.get(&debtor).is_none_or(|debt| debt.micros <= DEBT_MAX)
     }
 
-    /// Reading a block took so long; `hash` is none for bytes that were no block.
+    /// Adds a block's decoding time; `hash` is `None` for malformed input.
     pub(super) fn charge(&mut self, debtor: Debtor, hash: Option<B256>, micros: u64, now_ms: u64) {
         let debt = self.debts.entry(debtor).or_default();
         (debt.micros, debt.at_ms, debt.last) = (debt.micros.saturating_add(micros), now_ms, hash);
     }
 
-    /// This node is in that view of its height.
+    /// Clears all debts when the view increases.
     pub(super) fn set_view(&mut self, view: u64) {
         if view > std::mem::replace(&mut self.view, view) {
             self.debts.clear();
         }
     }
 
-    /// A block is committed: the members that sent it last owe nothing, however large the group's blocks are.
+    /// Clears the debts of members whose last block was this committed one, so that large valid blocks are not throttled.
     pub(super) fn forgive(&mut self, hash: B256) {
         self.debts.retain(|_, debt| debt.last != Some(hash));
     }
@@ -80,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn new_leader_is_heard_when_its_blocks_take_seconds() {
+    fn new_leader_is_admitted_when_its_blocks_take_seconds() {
         let mut debts = BlockDebts::default();
         let changes = Debtor {
             role: BlockRole::Handover,
@@ -111,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn leader_is_always_heard_when_its_blocks_are_committed() {
+    fn leader_is_always_admitted_when_its_blocks_are_committed() {
         let mut debts = BlockDebts::default();
         for now_ms in 0..100 {
             assert!(debts.admits(leader(1), 4, now_ms));

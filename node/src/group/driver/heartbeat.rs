@@ -1,16 +1,16 @@
-//! When an idle group makes an empty block (ADR 0038). Each node counts from the last block that it saw, on its monotonic clock, so that
-//! nodes need not agree on the time.
+//! Schedules the empty blocks of an idle group (ADR 0038). Each node counts from its last block on its monotonic clock, so nodes need not
+//! agree on the time.
 
 /// Times are milliseconds of the node's monotonic clock.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeat {
     last_block_ms: u64,
-    /// Whether the consensus was told that it is due.
+    /// The value last reported to the consensus.
     is_due: bool,
 }
 
 impl Heartbeat {
-    /// A heartbeat that counts from now, for a consensus that was told nothing yet.
+    /// Counts from `now_ms`, for a newly started consensus.
     pub(super) const fn new(now_ms: u64) -> Self {
         Self {
             last_block_ms: now_ms,

@@ -1,7 +1,7 @@
 //! The consensus thread of a group: feeds the pure consensus one input at a time and carries its outputs out in order.
 //!
 //! ```text
-//! network, executor, pool, timers ──CoreEvent──▶ step ──▶ vote log (durable) ──▶ network
+//! network, executor, pool, timers ─DriverEvent─▶ step ──▶ vote log (durable) ──▶ network
 //!                                                   └────▶ executor, sync
 //! ```
 
@@ -48,19 +48,19 @@ use crate::txpool::TxPool;
 
 /// How long the thread waits for an event when no timer runs.
 const IDLE: Duration = Duration::from_secs(3600);
-/// How many of the oldest waiting transactions are named to the consensus.
-const WAITING_NAMED: usize = 4;
-/// The shortest pause between two blocks of a member that does not seal, milliseconds.
+/// The number of pending transactions that are reported to the consensus.
+const WAITING_REPORTED: usize = 4;
+/// The minimum interval between two blocks from a member that is not a sealer.
 const BLOCK_OF_OTHERS_MS: u64 = 1_000;
-/// The shortest pause between two log lines about one sealer that signs twice, milliseconds.
-const ACCUSE_AGAIN_MS: u64 = 60_000;
+/// The minimum interval between two log lines about one equivocating sealer.
+const EVIDENCE_LOG_INTERVAL_MS: u64 = 60_000;
 
 /// Dependencies of the consensus thread.
 pub(super) struct DriverContext {
     pub(super) protocol: &'static dyn Protocol,
     pub(super) genesis_hash: B256,
     pub(super) active_config: ActiveConfig,
-    /// How long view 0 may last, as the consensus was told last.
+    /// The timeout of view 0 that was last passed to the consensus.
     pub(super) timeout_ms: u64,
     pub(super) limits: Limits,
     pub(super) suite: Arc<dyn Suite>,
@@ -72,7 +72,7 @@ pub(super) struct DriverContext {
     pub(super) sync: Sender<SyncEvent>,
     pub(super) outlet: Outlet,
     pub(super) status: Arc<ArcSwap<althing_consensus::ConsensusStatus>>,
-    /// Whether this node ever voted in this group; told to peers.
+    /// Whether this node ever voted in this group; announced to peers.
     pub(super) voted: Arc<AtomicBool>,
     pub(super) halt: Arc<Halt>,
     pub(super) metrics: Metrics,
@@ -83,7 +83,7 @@ pub(super) struct Driver {
     context: DriverContext,
     consensus: Box<dyn Consensus>,
     vote_log: VoteLog,
-    /// The words that votes are made over.
+    /// The signing domains that messages are verified under.
     domains: Domains,
     recovery: RecoveryState,
     timers: Timers,
@@ -91,15 +91,15 @@ pub(super) struct Driver {
     /// The records of the vote log that a restart of the consensus begins from.
     records: Vec<Record>,
     peers: BTreeMap<NodeId, bool>,
-    named: Vec<B256>,
+    reported: Vec<B256>,
     full: bool,
     /// Transactions of the last block that was written.
     last_block_len: usize,
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
-    /// Through which height to abstain, once what was decided is written.
+    /// An abstention height that is deferred until the decided block is written.
     abstain_next: Option<u64>,
-    /// No vote of this node is above this height, as far as it knows.
+    /// An upper bound on the height of this node's recorded votes.
     voted_through: u64,
     /// Blocks of members that do not seal.
     blocks_of_others: Throttle<NodeId>,
@@ -109,7 +109,6 @@ pub(super) struct Driver {
 }
 
 impl Driver {
-    /// A consensus thread before its first step.
     pub(super) fn new(
         context: DriverContext,
         consensus: Box<dyn Consensus>,
@@ -130,7 +129,7 @@ impl Driver {
             heartbeat: Heartbeat::default(),
             records,
             peers: BTreeMap::new(),
-            named: Vec::new(),
+            reported: Vec::new(),
             full: false,
             last_block_len: 0,
             decided: 0,
@@ -138,12 +137,11 @@ impl Driver {
             voted_through,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
-            accusations: Throttle::new(ACCUSE_AGAIN_MS),
+            accusations: Throttle::new(EVIDENCE_LOG_INTERVAL_MS),
         }
     }
 
-    /// Runs until told to stop, or until the group halts. `abstain_through` is the highest height there is where votes may
-    /// have been lost, until an event says it better.
+    /// Runs until the group stops or halts. If votes may have been lost, `abstain_through` is `u64::MAX` until sync reports the height.
     pub(super) fn run(mut self, events: &Receiver<DriverEvent>, inbox: &Inbox, abstain_through: Option<u64>) {
         let begun = self.begin(abstain_through).and_then(|()| self.check_recovery());
         if let Err(why) = begun {
@@ -160,7 +158,7 @@ impl Driver {
             let mut handled = event
                 .map_or(Ok(()), |event| self.handle(event))
                 .and_then(|()| self.wake());
-            // One message between two events of this node: no flood stands before a timer or an executed block.
+            // One peer message per local event, so that a flood cannot delay timers or execution results.
             if handled.is_ok() {
                 inbox.serve(|inbound| handled = self.message(&inbound.peer, &inbound.payload.into()));
             }
@@ -184,7 +182,7 @@ impl Driver {
         }
     }
 
-    /// The next event; none when a timer is due or a message waits. An error when nobody can send events any more.
+    /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
     fn wait(&self, events: &Receiver<DriverEvent>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
         let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
         let timeout = match self.timers.next().into_iter().chain(heartbeat).min() {
@@ -203,8 +201,8 @@ impl Driver {
         let head = self.context.ledger.head();
         match abstain_through {
             None => {}
-            Some(0) => info!("a quorum says that the group has not begun: votes are free"),
-            Some(u64::MAX) => info!("votes may have been lost: none is sent until a quorum has said where it is"),
+            Some(0) => info!("a quorum reports that the group has not begun: voting is enabled"),
+            Some(u64::MAX) => info!("votes may have been lost: none is sent until a quorum has reported its height"),
             Some(height) => warn!(height, "votes were lost: none is sent up to this height"),
         }
         let recovered = self.recovered()?;
@@ -222,7 +220,7 @@ impl Driver {
         };
         self.timers.clear();
         self.heartbeat = Heartbeat::new(self.context.clock.monotonic_ms());
-        self.named.clear();
+        self.reported.clear();
         self.full = false;
         self.step(Input::Start(start))?;
         let connected: Vec<NodeId> = self.peers.keys().copied().collect();
@@ -299,7 +297,7 @@ impl Driver {
         }
     }
 
-    /// Tells the consensus how long a round may last, where a block has changed that.
+    /// Passes the round timeout to the consensus if a block has changed it.
     fn update_timeout(&mut self) -> Result<(), HaltReason> {
         let timeout_ms = self.context.active_config.config().timeout_ms;
         if self.context.timeout_ms == timeout_ms {
@@ -309,7 +307,7 @@ impl Driver {
         self.step(Input::Timeout { timeout_ms })
     }
 
-    /// Starts the consensus anew from the ledger, which must have what was decided: else it would stay behind its own ledger.
+    /// Restarts the consensus from the ledger. Deferred until the decided block is written, or the consensus would stay behind the ledger.
     fn abstain(&mut self, through: u64) -> Result<(), HaltReason> {
         if self.context.ledger.head().height < self.decided {
             self.abstain_next = Some(through);
@@ -318,8 +316,8 @@ impl Driver {
         self.begin(Some(through))
     }
 
-    /// A certificate above everything in the vote log that bears this node's signature proves that the log is older than
-    /// what this node has done (a restored backup): it stops voting until it is known where that is safe (spec/ledger.md 3).
+    /// This node's signature in a certificate above all logged votes proves that the vote log is outdated, as after restoring a backup. The
+    /// node abstains until sync has determined a safe height (spec/ledger.md 3).
     fn detect_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
         let Some(height) = signed.filter(|height| *height > self.voted_through) else {
             return Ok(());
@@ -332,38 +330,38 @@ impl Driver {
         );
         self.voted_through = height;
         let _ = self.context.sync.send(SyncEvent::VotesLost);
-        // At once, wherever the ledger is: the start that follows, when sync has told the height, waits for it.
+        // Voting must stop at once, even if a block is still being written. The next restart, in `abstain`, waits for that block.
         self.begin(Some(u64::MAX))
     }
 
-    /// Tells the consensus what the pool gives it to do, where that changed.
+    /// Updates the work reasons of the consensus from the pool.
     fn pool_changed(&mut self) -> Result<(), HaltReason> {
         let to_record = self.recovery_to_record();
         let (size, oldest) = self.context.pool.with(|pool| {
             let waiting = pool.executable().map(|recovered| recovered.transaction.hash());
-            let oldest: Vec<B256> = to_record.into_iter().chain(waiting).take(WAITING_NAMED).collect();
+            let oldest: Vec<B256> = to_record.into_iter().chain(waiting).take(WAITING_REPORTED).collect();
             (pool.size(), oldest)
         });
         self.context.metrics.pool(size);
-        let gone: Vec<B256> = self
-            .named
+        let removed: Vec<B256> = self
+            .reported
             .iter()
             .filter(|hash| !oldest.contains(hash))
             .copied()
             .collect();
-        let come: Vec<B256> = oldest
+        let added: Vec<B256> = oldest
             .iter()
-            .filter(|hash| !self.named.contains(hash))
+            .filter(|hash| !self.reported.contains(hash))
             .copied()
             .collect();
-        self.named = oldest;
-        for hash in gone {
+        self.reported = oldest;
+        for hash in removed {
             self.step(Input::Work {
                 reason: WorkReason::Waiting(hash),
                 on: false,
             })?;
         }
-        for hash in come {
+        for hash in added {
             self.step(Input::Work {
                 reason: WorkReason::Waiting(hash),
                 on: true,

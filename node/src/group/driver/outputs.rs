@@ -12,12 +12,11 @@ use crate::group::Job;
 use crate::halt_reason::HaltReason;
 use crate::sync::SyncEvent;
 
-/// The height of a record that is no vote, but says that none is cast.
+/// The height of an abstention record, which is not a vote.
 const ABSTENTION: u64 = u64::MAX;
 
 impl Driver {
-    /// Carries outputs out in order. Records of one step share one disk synchronisation; what waits for them is sent after
-    /// it.
+    /// Applies outputs in order. The records of one step share a disk sync, and dependent messages are sent after it.
     pub(super) fn apply(&mut self, outputs: Vec<Output>) -> Result<(), HaltReason> {
         let mut persisted: Option<PersistId> = None;
         let mut unsynced = false;
@@ -108,17 +107,17 @@ impl Driver {
                     .accusations
                     .admits(evidence.offender, self.context.clock.monotonic_ms())
                 {
-                    error!(alarm = "equivocation", offender = %evidence.offender, "a sealer signed two things at once: {evidence:?}");
+                    error!(alarm = "equivocation", offender = %evidence.offender, "a sealer signed two conflicting messages: {evidence:?}");
                 }
             }
             Output::Refused { sender, reason } => {
                 self.context.metrics.message_refused(reason.name());
-                debug!(sender = %sender.short(), reason = reason.name(), "a consensus message was not taken");
+                debug!(sender = %sender.short(), reason = reason.name(), "the consensus refused a message");
             }
             Output::Halt { height, hash, reason } => {
                 return Err(HaltReason::new(
                     HaltCause::Divergence,
-                    format!("block {height} {hash} is certified, and this node computes otherwise: {reason}"),
+                    format!("block {height} {hash} is certified, and this node computes a different result: {reason}"),
                 ));
             }
             // PBFT's head is its last commit; only Aura moves it ahead.

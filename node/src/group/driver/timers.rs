@@ -1,4 +1,4 @@
-//! The timers of a consensus as deadlines: what [`althing_consensus::Output::Timer`] asked for, kept until due.
+//! The deadlines requested by [`althing_consensus::Output::Timer`].
 
 use std::collections::BTreeMap;
 
@@ -14,12 +14,10 @@ impl Timers {
         self.0.insert(timer, at_ms);
     }
 
-    /// Forgets a timer.
     pub(super) fn cancel(&mut self, timer: Timer) {
         self.0.remove(&timer);
     }
 
-    /// Forgets all.
     pub(super) fn clear(&mut self) {
         self.0.clear();
     }

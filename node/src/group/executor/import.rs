@@ -25,7 +25,7 @@ impl Executor {
                     break;
                 }
                 Err(ImportError::OtherRecovery(why)) => {
-                    error!(alarm = "recovery_apart", peer = %peer.short(), "a peer went on without the recovery that this node follows: {why}");
+                    error!(alarm = "recovery_apart", peer = %peer.short(), "a peer continued without the recovery that this node follows: {why}");
                     let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
                     break;
                 }
@@ -125,10 +125,10 @@ impl Executor {
 
 /// Why a peer's block is not written.
 pub(super) enum ImportError {
-    /// The peer sent what it should not have.
+    /// The peer sent an invalid block or certificate.
     Peer(String),
-    /// The peer is on the other side of a recovery; neither lies.
+    /// The peer does not follow this node's recovery; both may be honest.
     OtherRecovery(String),
-    /// The group cannot go on here.
+    /// The group must halt on this node.
     Fatal(HaltReason),
 }

@@ -1,4 +1,4 @@
-//! The executor of a group: one thread that builds, executes, commits and imports, in the order asked. It alone writes the ledger.
+//! The executor of a group: one thread that builds, executes, commits and imports blocks in request order. Only it writes the ledger.
 
 mod import;
 mod progress;
@@ -36,7 +36,7 @@ use crate::txpool::{Cost, TxPool, costs_of, taken_by};
 
 /// Candidates kept at once; consensus discards what it no longer needs.
 const CANDIDATES_MAX: usize = 16;
-/// The flag for certified blocks: an execution of one that was called off would halt the group.
+/// The flag for certified blocks: cancelling their execution would halt the group.
 static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 
 /// Dependencies of the executor.
@@ -146,7 +146,7 @@ impl Executor {
             Ok((sealed, exclusions, times)) => {
                 context.pool.with(|pool| {
                     if let Some(interrupted) = exclusions.interrupted {
-                        // Its client waits longer for the next.
+                        // Charging the time delays this client's next transaction.
                         let cost = Cost::new(interrupted.micros, 0, 0, &context.assembler.active_config().limits());
                         pool.charge(std::iter::once((interrupted.sender, cost)));
                         let hash = interrupted.hash;
@@ -243,7 +243,7 @@ impl Executor {
         Ok(sealed)
     }
 
-    /// The senders of a block: from the pool where it knows the transaction, recovered in parallel where not.
+    /// Takes the senders from the pool where possible, and recovers the others in parallel.
     fn senders(&self, block: &Block) -> Result<Vec<RecoveredTransaction>, AssembleError> {
         let context = &self.context;
         let known = context

@@ -1,18 +1,17 @@
-//! How a group goes on, told once a minute. Each block has a line of its own at debug level: an hour of one-second blocks would be a megabyte
-//! of them.
+//! A summary of commits, logged once a minute. Single blocks are logged at debug level only: at one per second they would fill a megabyte
+//! an hour.
 
 use std::time::{Duration, Instant};
 
 const PAUSE: Duration = Duration::from_secs(60);
 
-/// The blocks that were not told of yet.
+/// The commits since the last summary.
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     logged_at: Option<Instant>,
     since: CommitCounts,
 }
 
-/// So many blocks with so many transactions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct CommitCounts {
     pub(super) blocks: u64,
@@ -20,7 +19,7 @@ pub(super) struct CommitCounts {
 }
 
 impl Progress {
-    /// Counts a block, and returns what is to be told now: of the first block at once.
+    /// Counts a block and returns the summary if one is due. The first block is reported at once.
     pub(super) fn committed(&mut self, transactions: usize, now: Instant) -> Option<CommitCounts> {
         self.since.blocks += 1;
         self.since.transactions += transactions;
@@ -40,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn blocks_are_told_of_once_a_minute() {
+    fn summary_is_logged_once_a_minute() {
         let (mut progress, start) = (Progress::default(), Instant::now());
         let mut at = |seconds, transactions| progress.committed(transactions, start + Duration::from_secs(seconds));
         let logged_at = |blocks, transactions| Some(CommitCounts { blocks, transactions });

@@ -17,7 +17,7 @@ impl Executor {
         self.context.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
-    /// The transaction that records a recovery, where the next block has to.
+    /// The transaction that records the recovery, if the next block requires one.
     pub(super) fn first(&self, slot: Slot) -> Option<RecoveredTransaction> {
         let context = &self.context;
         let made = recording(
@@ -29,25 +29,24 @@ impl Executor {
             .ok()
     }
 
-    /// A proposal carries what the sealers that are asked for their votes follow, or it is not voted for.
+    /// A proposal must carry the recovery that this node has adopted, and none otherwise.
     pub(super) fn check_recovery(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let (found, wanted) = (
             sealed.carried.as_ref().map(|carried| carried.digest),
             self.required_recovery().map(|adopted| adopted.digest),
         );
-        let word = |digest: Option<B256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());
+        let describe = |digest: Option<B256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());
         match found == wanted {
             true => Ok(()),
             false => Err(AssembleError::Invalid(format!(
                 "the recovery it carries is {}, this node follows {}",
-                word(found),
-                word(wanted)
+                describe(found),
+                describe(wanted)
             ))),
         }
     }
 
-    /// The recovery that a peer's block carries. Where this node has taken one up, it has to be that one: this node may have voted for
-    /// another block in it.
+    /// The recovery in a peer's block. It must match an adopted one, under which this node may already have voted for another block.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
         let carried = context.assembler.carried(&context.ledger, &self.head(), block);
@@ -60,7 +59,7 @@ impl Executor {
         match self.required_recovery().filter(|adopted| Some(adopted.digest) != found) {
             None => Ok(carried),
             Some(adopted) => Err(ImportError::OtherRecovery(format!(
-                "its block {} does not carry recovery {}; on one of the two sides the data of this group have to go",
+                "its block {} does not carry recovery {}; remove this group's data on either that peer or this node",
                 block.height(),
                 adopted.digest
             ))),

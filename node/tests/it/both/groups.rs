@@ -154,12 +154,12 @@ fn running_group_reports_and_ignores_changed_files() {
         alarm.contains("genesis_differs") && alarm.contains("block 0 holds 1000"),
         "{alarm}"
     );
-    running.until_said("group.1.ini is not what the group runs with: it counts at the next restart");
+    running.until_said("group.1.ini differs from the running settings: it applies at the next restart");
     assert_eq!(digest(&running), first, "the digest is of the text it runs with");
     mount.files.remove("group.1.genesis");
     mount.files.remove("group.1.ini");
     mount.publish();
-    running.until_said("group.1.genesis is gone: the group goes on");
+    running.until_said("group.1.genesis is gone: the group keeps running");
     // A group that comes after shows that later looks were taken, and said nothing more.
     let other = genesis(&[&folder.node_id], 3);
     mount.files.insert("group.3.genesis".to_owned(), other);

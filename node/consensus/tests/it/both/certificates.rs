@@ -22,11 +22,11 @@ fn certificate_requires_a_quorum_of_its_heights_sealers() {
         .to_commit_certificate(&sealers);
     assert_eq!(check(&good, &sealers), Ok(()));
 
-    let check_count = harness
+    let too_few = harness
         .certificate(&[0, 1], SLOT, Phase::Commit, BLOCK)
         .to_commit_certificate(&sealers);
     assert_eq!(
-        check(&check_count, &sealers),
+        check(&too_few, &sealers),
         Err(CertificateError::TooFew {
             height: 1,
             found: 2,
@@ -48,10 +48,10 @@ fn certificate_requires_a_quorum_of_its_heights_sealers() {
         Err(CertificateError::Unordered { .. })
     ));
 
-    let mut nobody = good;
-    nobody.signatures[2].sealer = 4;
+    let mut unknown_sealer = good;
+    unknown_sealer.signatures[2].sealer = 4;
     assert_eq!(
-        check(&nobody, &sealers),
+        check(&unknown_sealer, &sealers),
         Err(CertificateError::NoSuchSealer {
             height: 1,
             sealer: 4,

@@ -1,4 +1,4 @@
-//! Durable before it leaves.
+//! Records are durable before their messages are sent.
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::*;
@@ -222,7 +222,7 @@ fn a_node_that_crashes_while_it_abstains_goes_on_abstaining() {
     assert_eq!(
         harness.core.status().abstaining_through,
         Some(5),
-        "the last word of the log holds"
+        "the last record applies"
     );
 }
 
@@ -352,7 +352,7 @@ fn old_sealer_votes_again_under_the_recovery_domain() {
     let domains = Domains::new(GENESIS, recovered);
     assert!(
         verify_message(message.clone(), suite(), GENESIS).is_err(),
-        "it is no vote in the old words"
+        "the vote is invalid in the old domain"
     );
     assert!(verify_message(message, suite(), domains).is_ok());
 }

@@ -1,4 +1,4 @@
-//! Those who are behind, ahead, removed, or only watching.
+//! Lagging nodes, peers that are ahead, removed sealers and observers.
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::*;
@@ -133,7 +133,7 @@ fn a_peer_that_missed_the_decision_is_served_its_certificate() {
     assert_eq!(*peer, harness.ids[a]);
     assert!(sent(&harness.message(stuck)).is_empty(), "not more often than needed");
 
-    // The one who was stuck, and may have been removed by that very block, takes it.
+    // The lagging node, which this block may have removed, accepts the certificate.
     let mut stuck = Harness::follower(4, 0);
     stuck.up_to_commit(&candidate);
     let out = stuck.message(Message::Committed(help.clone()));
@@ -192,7 +192,7 @@ fn an_imported_block_moves_the_node_on_and_an_old_one_does_not() {
 }
 
 #[test]
-fn a_message_of_somebody_who_seals_nothing_is_refused() {
+fn message_is_refused_when_its_sender_is_not_a_sealer() {
     let mut harness = Harness::follower(4, 0);
     let vote = harness.vote(4, Slot { height: 1, view: 0 }, Phase::Commit, B256::ZERO);
     let stranger = harness.ids[4];

@@ -1,4 +1,4 @@
-//! A core under test, with the keys of everybody around it.
+//! A core under test, with the keys of all its peers.
 
 use std::sync::Arc;
 
@@ -55,7 +55,6 @@ pub(crate) fn decoded(bytes: &[u8]) -> Message {
     decode_message(bytes, LIMITS, &describe).unwrap()
 }
 
-/// One node, and the world around it.
 pub(crate) struct Harness {
     pub(crate) keys: Vec<Arc<dyn NodeKey>>,
     pub(crate) ids: Vec<NodeId>,
@@ -66,7 +65,7 @@ pub(crate) struct Harness {
 }
 
 impl Harness {
-    /// Node `me` among `n` sealers, started on block 0, everybody connected.
+    /// Node `me` among `n` sealers, started on block 0 and connected to all peers.
     pub(crate) fn new(n: u8, me: usize) -> Self {
         let mut harness = Self::unstarted(n, me);
         harness.start(Vec::new(), None);
@@ -74,7 +73,7 @@ impl Harness {
     }
 
     pub(crate) fn unstarted(n: u8, me: usize) -> Self {
-        // One key more than sealers: the stranger, who comes last.
+        // The extra key, which comes last, is not a sealer's.
         let mut keys = keys(n + 1);
         let stranger = keys.remove(usize::from(n) / 2);
         keys.push(stranger);
@@ -135,7 +134,7 @@ impl Harness {
         self.step(Input::Wake(timer))
     }
 
-    /// Says "persisted" to everything asked in these outputs, and gives what follows at once.
+    /// Acknowledges every `Persist` in `outputs` and returns the resulting outputs.
     pub(crate) fn persist(&mut self, outputs: &[Output]) -> Vec<Output> {
         let ids: Vec<PersistId> = outputs
             .iter()
@@ -247,7 +246,7 @@ impl Harness {
         self.ids.iter().position(|id| *id == leader).unwrap()
     }
 
-    /// The node, if it does not lead height 1 in view 0 nor the views up to `views`.
+    /// A node that leads none of the views 0 to `views` of height 1.
     pub(crate) fn follower(n: u8, views: u64) -> Self {
         let me = (0..usize::from(n)).find(|me| {
             let harness = Self::unstarted(n, *me);
@@ -270,7 +269,7 @@ impl Harness {
         block(self.head.height + 1, self.head.hash, UNIX_MS, content)
     }
 
-    /// Takes the height in flight to its COMMIT by this node: the outputs of the step that casts it.
+    /// Runs the height until this node sends COMMIT, and returns the outputs.
     pub(crate) fn up_to_commit(&mut self, candidate: &Candidate) -> Vec<Output> {
         let slot = Slot {
             height: candidate.height,

@@ -1,4 +1,4 @@
-//! Bytes from outside.
+//! Malformed and hostile messages.
 
 use althing_consensus::pbft::*;
 use althing_consensus::*;

@@ -13,7 +13,7 @@ mod rounds;
 mod sealing;
 mod timers;
 
-/// The edition under test: the name under which this room was included says which it is.
+/// The edition under test, selected by the name under which this module is included.
 fn suite() -> &'static dyn Suite {
     match module_path!().rsplit("::").next() {
         Some("standard") => &StandardSuite,

@@ -1,4 +1,4 @@
-//! Views: when one is left, and what a later one may propose.
+//! View changes and the proposals of later views.
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::*;
@@ -125,7 +125,7 @@ fn a_jump_to_a_higher_view_needs_f_plus_one_distinct_sealers() {
     assert_eq!(round_changes(&out)[0].change.slot, at(2));
 }
 
-/// A new view of the node's own, with a quorum of round changes in which one claims a prepared block.
+/// Enters a view that the node leads, by a quorum of round changes. With `claimant`, one of them claims a prepared block.
 fn lead(view: u64, claimant: bool) -> (Harness, Candidate, Vec<Output>) {
     let mut harness = Harness::led_in(4, view);
     let candidate = harness.child(1);
@@ -184,12 +184,12 @@ fn later_view_builds_even_empty_block_when_none_is_prepared() {
 }
 
 /// The justification of a proposal in a later view.
-type WorkReasons = (Vec<RoundChange>, Option<VoteCertificate>);
+type Justification = (Vec<RoundChange>, Option<VoteCertificate>);
 
 #[test]
 fn a_proposal_of_a_later_view_is_followed_only_when_justified() {
     let me_of = |harness: &Harness| harness.me;
-    let build = |changes: &dyn Fn(&Harness, &Candidate) -> WorkReasons| {
+    let build = |changes: &dyn Fn(&Harness, &Candidate) -> Justification| {
         let mut harness = Harness::follower(4, 1);
         let candidate = harness.child(1);
         let (changes, proof) = changes(&harness, &candidate);

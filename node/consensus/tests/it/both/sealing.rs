@@ -1,4 +1,4 @@
-//! When the leader seals.
+//! The conditions under which the leader builds a block.
 
 use althing_consensus::pbft::*;
 use althing_consensus::*;

@@ -1,4 +1,4 @@
-//! When the round timer runs, and how long.
+//! The conditions and duration of the round timer.
 
 use alloy_primitives::B256;
 use althing_consensus::pbft::*;
@@ -65,7 +65,7 @@ fn another_timeout_counts_from_now_for_a_round_under_way_too() {
     let out = harness.step(Input::Timeout { timeout_ms: 9_000 });
     assert_eq!(timer(&out, Timer::Round), Some(9_000));
     assert_eq!(harness.step(Input::Timeout { timeout_ms: 9_000 }), []);
-    // It outlives a start, which knows nothing of it.
+    // The timeout survives a `Start`, which does not carry it.
     harness.start(vec![], None);
     let out = harness.step(Input::Work { reason, on: true });
     assert_eq!(timer(&out, Timer::Round), Some(9_000));
@@ -148,7 +148,7 @@ fn leader_gets_300_ms_to_propose_after_a_missed_turn() {
     );
 }
 
-/// A height that others decide and sync brings.
+/// Imports a height that the other sealers decided.
 fn import(harness: &mut Harness, height: u64) -> Vec<Output> {
     let head = Head {
         height,

@@ -35,7 +35,7 @@ fn run(seed: u64, seen: &mut Seen) {
         world.run_until(|world| (0..count).any(|node| world.head(node).height >= blocks)),
         "seed {seed}"
     );
-    // Somewhere in the middle of a height the quorum is gone.
+    // The quorum is lost at a random point within a height.
     let moment = world.random.below(400);
     world.run_for(moment);
     let alive = 1 + world.random.index(quorum - 1);
@@ -83,7 +83,7 @@ fn run(seed: u64, seen: &mut Seen) {
         };
         world.after(at, Event::Return { node: *node });
     }
-    // Where one of them has a block that nobody else has, the others that come back need the document too, or they may fetch that one.
+    // If a lost node has a block that the live nodes lack, all returning nodes need the recovery file, or they could fetch that block.
     let before: BTreeSet<usize> = lost
         .iter()
         .copied()
@@ -116,12 +116,15 @@ fn check(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>,
         .iter()
         .filter_map(|node| Some(world.peers[*node].chain.get(at)?.hash))
         .collect();
-    assert!(decided.len() <= 1, "seed {seed}: those who took it up part");
+    assert!(
+        decided.len() <= 1,
+        "seed {seed}: nodes that adopted the recovery forked"
+    );
     for node in &taken {
         if let Some(stored) = world.peers[*node].chain.get(at) {
             assert!(
                 carries(&stored.block),
-                "seed {seed}: node {node} took it up and went on without it"
+                "seed {seed}: node {node} adopted the recovery and continued without it"
             );
         }
     }

@@ -9,9 +9,9 @@ use super::world::*;
 
 impl World {
     pub(super) fn send(&mut self, node: usize, to: To, bytes: &Bytes) {
-        self.note(node, bytes);
+        self.assert_no_equivocation(node, bytes);
         for other in (0..self.peers.len()).filter(|other| *other != node) {
-            let meant = match to {
+            let is_recipient = match to {
                 To::All => true,
                 To::One(id) => self.ids[other] == id,
             };
@@ -21,16 +21,16 @@ impl World {
             } else {
                 1 + usize::from(self.random.per_mille(30))
             };
-            for _ in 0..if meant { copies } else { 0 } {
+            for _ in 0..if is_recipient { copies } else { 0 } {
                 let delay = self.random.between(1, 80);
                 let (from, bytes) = (node, bytes.clone());
-                self.after(delay, Event::Mail { from, to: other, bytes });
+                self.after(delay, Event::Packet { from, to: other, bytes });
             }
         }
     }
 
     /// Asserts that no node signs conflicting messages for one round in one domain.
-    pub(super) fn note(&mut self, node: usize, bytes: &Bytes) {
+    pub(super) fn assert_no_equivocation(&mut self, node: usize, bytes: &Bytes) {
         let (digest, bytes) = open_envelope(bytes);
         let message = decode_message(&bytes, LIMITS, &Reader::new(self.crypto.suite.hash_fn())).unwrap();
         let (phase, what) = match &message {
@@ -62,11 +62,11 @@ impl World {
         if domains.recovery_of(message.slot().height) != digest {
             return;
         }
-        let verified = verify_message(message, suite.as_ref(), domains).expect("nobody lies here");
+        let verified = verify_message(message, suite.as_ref(), domains).expect("all nodes are honest");
         self.feed(node, Input::Message(verified));
     }
 
-    /// Fetches the next block from anybody who is higher.
+    /// Fetches the next block from a random peer that is ahead.
     pub(super) fn sync(&mut self, node: usize) {
         self.after(500, Event::Sync { node });
         let height = self.head(node).height;
@@ -127,6 +127,6 @@ impl World {
             },
         );
         self.work(node);
-        self.look(node);
+        self.adopt_if_due(node);
     }
 }

@@ -1,4 +1,4 @@
-//! The world: nodes with their cores, vote logs and chains, and what happens to them.
+//! The recovery model: nodes with their cores, vote logs and chains, and its event loop.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(super) const GENESIS: B256 = B256::repeat_byte(9);
 /// The transaction that stands for the recovery in a block.
 pub(super) const RECOVERS: u64 = 1 << 40;
 pub(super) const UNIX_MS: u64 = 1_800_000_000_000;
-/// Simulated time in which everything has to be over.
+/// The limit on simulated time.
 pub(super) const END_MS: u64 = 600_000;
 
 #[derive(Clone)]
@@ -36,15 +36,15 @@ pub(super) struct Peer {
     pub(super) chain: Vec<StoredBlock>,
     /// Whether its folder holds the recovery.
     pub(super) holds: bool,
-    /// Whether it has taken it up.
-    pub(super) taken: bool,
+    /// Whether it has adopted the recovery.
+    pub(super) adopted: bool,
     pub(super) domains: Domains,
     pub(super) timers: BTreeMap<Timer, u64>,
     pub(super) halted: bool,
 }
 
 pub(super) enum Event {
-    Mail {
+    Packet {
         from: usize,
         to: usize,
         bytes: Bytes,
@@ -86,7 +86,7 @@ pub(super) fn carries(block: &Block) -> bool {
     block.transactions.first() == Some(&RECOVERS)
 }
 
-/// There is always something to do: one transaction waits until its block, and the next one after it.
+/// Keeps one transaction waiting at every height.
 pub(super) fn reasons(height: u64) -> [Input; 3] {
     let waiting = |height: u64, on| Input::Work {
         reason: WorkReason::Waiting(B256::with_last_byte(u8::try_from(height % 256).unwrap())),
@@ -118,7 +118,7 @@ impl World {
             log: vec![Record::Abstain { through: 0 }],
             chain: vec![],
             holds: false,
-            taken: false,
+            adopted: false,
             domains: GENESIS.into(),
             timers: BTreeMap::new(),
             halted: false,
@@ -171,7 +171,7 @@ impl World {
 
     /// The height that a node decides under the recovery, if it is the next one.
     pub(super) fn recovers(&self, node: usize) -> Option<RecoveredHeight> {
-        let recovery = self.recovery.as_ref().filter(|_| self.peers[node].taken)?;
+        let recovery = self.recovery.as_ref().filter(|_| self.peers[node].adopted)?;
         let digest = self.digest()?;
         let height = recovery.recovered_height();
         (self.head(node).height == recovery.height).then_some(RecoveredHeight { height, digest })
@@ -189,7 +189,7 @@ impl World {
     pub(super) fn start(&mut self, node: usize) {
         let head = self.head(node);
         let log = self.peers[node].log.clone();
-        self.peers[node].taken = Record::recovery(&log, head.height + 1).is_some();
+        self.peers[node].adopted = Record::recovery(&log, head.height + 1).is_some();
         let recovers = self.recovers(node);
         let sealers = match (&recovers, &self.recovery) {
             (Some(_), Some(recovery)) => recovery.sealers.clone(),
@@ -356,9 +356,9 @@ impl World {
     }
 
     /// Models the shell: a node that holds the recovery adopts it permanently on reaching its block.
-    pub(super) fn look(&mut self, node: usize) {
+    pub(super) fn adopt_if_due(&mut self, node: usize) {
         let peer = &self.peers[node];
-        let Some(recovery) = self.recovery.clone().filter(|_| peer.holds && !peer.taken && peer.up) else {
+        let Some(recovery) = self.recovery.clone().filter(|_| peer.holds && !peer.adopted && peer.up) else {
             return;
         };
         let head = self.head(node);
@@ -372,7 +372,7 @@ impl World {
         let ((at, _), event) = self.queue.pop_first().unwrap();
         self.now_ms = at;
         match event {
-            Event::Mail { from, to, bytes } => self.arrive(from, to, &bytes),
+            Event::Packet { from, to, bytes } => self.arrive(from, to, &bytes),
             Event::Wake {
                 node,
                 life,
@@ -387,16 +387,16 @@ impl World {
             Event::Sync { node } => self.sync(node),
             Event::Install { node } => {
                 self.peers[node].holds = true;
-                self.look(node);
+                self.adopt_if_due(node);
             }
             Event::Return { node } => {
                 self.start(node);
-                self.look(node);
+                self.adopt_if_due(node);
             }
             Event::Restart { node } => {
                 self.kill(node);
                 self.start(node);
-                self.look(node);
+                self.adopt_if_due(node);
             }
         }
     }
