@@ -38,7 +38,7 @@ pub struct UnsignedTransaction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SignError {
     /// Not a key of an account.
-    #[error("the key is no account's: {0}; a governance key signs transactions")]
+    #[error("the key is not an account key: {0}; a governance key signs transactions")]
     WrongKey(crate::plan::KeyKind),
 }
 

@@ -161,7 +161,7 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
                 .iter()
                 .filter(|change| change.stage == Stage::Approved);
             let approved = approved.map(|change| {
-                let why = change.blocked_by.as_deref().unwrap_or("it takes its steps");
+                let why = change.blocked_by.as_deref().unwrap_or("it is being applied");
                 format!("{} becomes {} in {}: {why}", change.subject, change.to, status.object)
             });
             let silent = status.condition(ConditionType::InSync).filter(|found| {

@@ -241,7 +241,7 @@ pub fn check_wishes<'o>(
         for member in &one.members {
             if let Some(other) = owner(&member.node).filter(|owner| *owner != agency) {
                 let text = format!(
-                    "{}: {field}.members[{}]: found a node of {other}; accepted: one of {agency}, which asks for nobody else",
+                    "{}: {field}.members[{}]: found a node of {other}; accepted: one of {agency}, which may request changes only for itself",
                     statement.object(),
                     member.node
                 );

@@ -101,7 +101,7 @@ pub fn ensure(
             Ok(certificate)
         }
         (Some(_), None) => {
-            let text = format!("the certificate of {} is not within its dates", desired.subject);
+            let text = format!("the certificate of {} is outside its validity period", desired.subject);
             Err(Hold::pending(Reason::CertificateExpired, text))
         }
         _ => {
@@ -122,7 +122,7 @@ fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp
     };
     if !issuer.facts.is_valid_at(now) {
         let text = format!(
-            "the certificate of {}, which issues that of {}, is not within its dates",
+            "the certificate of {}, which issues that of {}, is outside its validity period",
             desired.issuer, desired.subject
         );
         return Err(Hold::pending(Reason::CertificateExpired, text));

@@ -87,7 +87,7 @@ fn ensure<R: PartialEq>(
                 (Some(key), recorded) if recorded.as_ref().is_none_or(|recorded| *recorded == key) => Ok(key),
                 _ => Err(Hold::stalled(
                     Reason::KeyMismatch,
-                    format!("the key of {identity} is another one than was recorded; put the first key back"),
+                    format!("the key of {identity} differs from the recorded one; put the first key back"),
                 )),
             }
         }

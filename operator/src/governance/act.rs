@@ -146,12 +146,9 @@ impl fmt::Display for Act {
                 )
             }
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
-            Call::Advance(_) => write!(f, "{agency} has the change of {subject} in {group} looked at again"),
+            Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
             Call::AskLease(wish) if wish.reason == RETURNING => {
-                write!(
-                    f,
-                    "{agency} marks the lease of {group} for {subject} as one it gives back"
-                )
+                write!(f, "{agency} marks the lease of {group} for {subject} for return")
             }
             Call::AskLease(wish) => {
                 write!(

@@ -90,11 +90,13 @@ fn effect(state: &Governance, wish: &ChangeRequest) -> String {
             )
         }
         ChangeRequest::Operator(account, true) => {
-            format!("{account} may deploy contracts; who has no such right may not from then on")
+            format!("{account} may deploy contracts; accounts without this right then may not")
         }
         ChangeRequest::Operator(account, false) => format!("{account} may not deploy contracts, unless everybody may"),
-        ChangeRequest::Frozen(account, true) => format!("transactions of {account} do nothing until a vote undoes it"),
-        ChangeRequest::Frozen(account, false) => format!("transactions of {account} do something again"),
+        ChangeRequest::Frozen(account, true) => {
+            format!("transactions of {account} have no effect until a vote unfreezes it")
+        }
+        ChangeRequest::Frozen(account, false) => format!("transactions of {account} take effect again"),
         ChangeRequest::Config(key, _) => match state.config(key) {
             Some(value) => format!("{key} was set to {value}"),
             None => format!("{key} has the value of the genesis"),

@@ -22,7 +22,10 @@ pub struct ChainView {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ResponseError {
     /// The contract does not answer as it should.
-    #[error("the contract at {} answered {found} bytes that are no state", abi::ADDRESS)]
+    #[error(
+        "the contract at {} answered {found} bytes that are not a governance state",
+        abi::ADDRESS
+    )]
     NoState {
         /// How many bytes.
         found: usize,

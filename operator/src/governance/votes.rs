@@ -152,10 +152,7 @@ impl Comparison<'_> {
         match (entry.number_on(self.state()).cmp(&next), is_decided) {
             (Ordering::Less, true) => self.advance_approved(entry, &subject, &to),
             (Ordering::Less, false) => {
-                let why = format!(
-                    "change {} is an older one; what is wanted now has number {next}",
-                    entry.number
-                );
+                let why = format!("change {} is outdated; the next change has number {next}", entry.number);
                 self.record_inactive(entry, Stage::StaleManifest, why);
             }
             (Ordering::Greater, _) => {
@@ -193,7 +190,7 @@ impl Comparison<'_> {
             }
         }
         let why = pending.blocked_by.map_or_else(
-            || "it takes its steps".to_owned(),
+            || "it is being applied".to_owned(),
             |lacks| format!("its next step waits: {lacks}"),
         );
         self.record_difference(entry, &format!("it is agreed; {why}"));

@@ -105,7 +105,7 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
 fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
     let groups: Vec<_> = sealer.groups.iter().map(GroupName::as_str).collect();
     format!(
-        "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} no manifest here tells: it is cut off when the manifests of that node and its agency are here, or at once with spec.revocations.force",
+        "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} no manifest here states: it is cut off when the manifests of that node and its agency are here, or at once with spec.revocations.force",
         sealer.name,
         groups.join(", ")
     )

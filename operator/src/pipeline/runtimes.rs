@@ -41,7 +41,7 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
     let declared = ctx.manifests.groups.values().filter_map(inventory::id_of).collect();
     if let Some(lost) = inventory::undeclared(ctx, node, &declared) {
         let text = format!(
-            "it runs {lost}, which no manifest gives it any more; its files stay as they are. A node leaves a group on the chain: put the \
+            "it runs {lost}, which no manifest declares any more; its files stay as they are. A node leaves a group on the chain: put the \
              manifest back"
         );
         return Err(Hold::pending(Reason::GroupUndeclared, text));

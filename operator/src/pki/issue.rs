@@ -43,7 +43,7 @@ pub enum IssueError {
     #[error("the certificate of {0} belongs to another key than the one that would sign")]
     IssuerKey(String),
     /// The validity ends before it begins, or no certificate can carry it.
-    #[error("the certificate of {subject} would hold from {from} to {to}")]
+    #[error("the certificate of {subject} would be valid from {from} to {to}")]
     Validity {
         subject: String,
         /// Its begin.

@@ -104,7 +104,7 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
     let rule = status(&plan, "node-0").facts.blocked_by.as_deref();
     assert_eq!(rule, Some("NewImageProvenFirst"));
     assert!(
-        waiting.message.contains("one node proves a new image: node-5"),
+        waiting.message.contains("a new image runs on one node first: node-5"),
         "{}",
         waiting.message
     );
@@ -204,7 +204,7 @@ fn drain_waits_for_pause_when_group_tolerates_no_fault() {
         .unwrap();
     let risk = group.condition(ConditionType::QuorumAtRisk).unwrap();
     assert!(
-        risk.message.contains("stand still until 2026-06-01T13:00:00Z"),
+        risk.message.contains("a pause is announced until 2026-06-01T13:00:00Z"),
         "{}",
         risk.message
     );

@@ -53,7 +53,7 @@ fn a_group_is_joined_without_a_restart_and_the_record_says_so() {
     let (steps, plan) = edge.converge(&with_group_3(&all, &[]), "trade", now());
     assert!(!steps.iter().any(|step| step.starts_with("restart")), "{steps:#?}");
     for name in ["node-3", "node-5"] {
-        assert!(steps.contains(&format!("take up new groups on {name}")), "{steps:#?}");
+        assert!(steps.contains(&format!("load new groups on {name}")), "{steps:#?}");
     }
     assert_eq!(runs(&plan, "node-3"), [1, 2, 3]);
     assert_eq!(edge.observed.processes[&node("node-5")].process.groups.len(), 1);

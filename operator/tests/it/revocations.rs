@@ -82,7 +82,7 @@ fn revoked_non_sealer_is_cut_off_at_once_without_restart() {
     assert!(fixture.blacklist("node-0").contains(&id.to_string()));
     let (truth, reason, text) = reported(&plan);
     assert_eq!((truth, reason), (ConditionStatus::True, Reason::InSync));
-    assert!(text.ends_with("is trusted; who is revoked is cut off"), "{text}");
+    assert!(text.ends_with("is trusted; all revocations are enforced"), "{text}");
     assert_eq!(restarts(&fixture), before);
 }
 

@@ -86,7 +86,7 @@ fn in_sync(status: &Value) -> anyhow::Result<&Value> {
     conditions.find(|found| found["type"] == "InSync").context("InSync")
 }
 
-/// Waits until the chain holds what is declared; the status then.
+/// Waits until the chain matches the manifest; the status then.
 async fn agreed(case: &Case) -> anyhow::Result<Value> {
     case.eventually("the chain to hold what is declared", CONVERGENCE, || async {
         let status = group(case).await?;

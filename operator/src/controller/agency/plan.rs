@@ -336,7 +336,7 @@ fn certificate_from_elsewhere(
         });
         return Err(Hold::pending(
             Reason::Progressing,
-            "the agency's certificate is being kept",
+            "the agency's certificate is being stored",
         ));
     }
     within_dates(ctx, field, answer)
@@ -366,7 +366,7 @@ pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certifi
         false => Err(Hold::stalled(
             Reason::CertificateExpired,
             format!(
-                "{field}: holds from {} to {}; a new one is needed",
+                "{field}: is valid from {} to {}; a new one is needed",
                 certificate.facts.not_before, certificate.facts.not_after
             ),
         )),

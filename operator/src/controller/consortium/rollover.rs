@@ -268,8 +268,8 @@ impl<'a> Members<'a> {
         let hash = hash_of(trusted);
         let own = self.own.iter().filter_map(|(node, report)| match report {
             Some(report) if report.trust == hash => None,
-            Some(_) => Some(format!("{node} has not taken it up yet")),
-            None => Some(format!("{node} has not said what it trusts")),
+            Some(_) => Some(format!("{node} has not loaded it yet")),
+            None => Some(format!("{node} has not reported which certificates it trusts")),
         });
         let external_nodes = self.agencies.iter().flat_map(|(agency, member)| {
             let nodes = member.external_nodes.iter();
@@ -393,7 +393,7 @@ fn attested_trust(
 
 fn describe_missing_report(node: &NodeName, agency: &AgencyName) -> String {
     format!(
-        "{node} of {agency} is silent: a new bundle of {agency} can speak for it, spec.trust.waivers can end the waiting"
+        "{node} of {agency} has not reported its certificates: import a newer bundle of {agency}, or add a waiver to spec.trust.waivers"
     )
 }
 

@@ -68,13 +68,13 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     if is_new && group.genesis.timestamp.0 > latest {
         // No block follows one of the future.
         let found = group.genesis.timestamp.0;
-        return Err(Hold::field("spec.genesis.timestamp", found, "a moment that has been"));
+        return Err(Hold::field("spec.genesis.timestamp", found, "a time in the past"));
     }
     check_number(ctx, &group, &genesis, is_new)?;
     if let Some(pin) = group.pin.filter(|pin| *pin != genesis.hash) {
         let difference = rendered.as_ref().ok().and_then(|manifest| genesis.difference(manifest));
         let difference = difference.map_or_else(
-            || "the manifest and the document agree field by field, so the pinned hash is of another document: compare the documents with who gave you the hash".to_owned(),
+            || "the manifest and the document agree field by field, so the pinned hash is of another document: compare the documents with the source of the hash".to_owned(),
             |difference| format!("differing fields: {difference}"),
         );
         let text = format!(
@@ -91,7 +91,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         (false, Ok(manifest)) => genesis.difference(manifest).map(|difference| {
             Obstacle::new(
                 Reason::GenesisRecordDiffers,
-                format!("spec.genesis: the record holds: {difference}"),
+                format!("spec.genesis: the recorded genesis applies: {difference}"),
             )
         }),
         _ => None,

@@ -183,7 +183,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         Some((other, _)) => Err(Hold::field(
             "spec.genesis.evmChainId",
             format!("{}, which Group {other} has", id.unwrap_or_default()),
-            "an id that no other group has: a transaction would hold on both",
+            "an id that no other group has: a transaction would be valid on both",
         )),
     }
 }

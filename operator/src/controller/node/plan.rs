@@ -122,7 +122,7 @@ pub fn plan(
     };
     if !agency.is_own {
         let text = format!(
-            "spec.agency: Agency {} is somebody else's; its nodes need spec.external",
+            "spec.agency: Agency {} is external; its nodes need spec.external",
             node.agency
         );
         return Err(Hold::stalled(Reason::InvalidSpec, text));
@@ -131,7 +131,7 @@ pub fn plan(
         .placement
         .get(&node.name)
         .cloned()
-        .ok_or_else(|| Hold::pending(Reason::DependencyNotReady, "the node has no place to listen at yet"))?;
+        .ok_or_else(|| Hold::pending(Reason::DependencyNotReady, "the node has no listen address yet"))?;
     let by_agency = Issuer {
         identity: Identity::AgencyCa(node.agency.clone()),
         certificate: &agency.certificate,

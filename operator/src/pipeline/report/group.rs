@@ -75,7 +75,7 @@ impl StatusContext<'_> {
         let (count, tolerable) = (snapshot.sealers.len(), faults_tolerable(snapshot.sealers.len()));
         let up = up(snapshot);
         if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
-            let text = format!("it has not been seen at work yet: {up} of {count} sealers are live");
+            let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
             return ConditionUpdate::new(
                 ConditionType::QuorumAtRisk,
                 ConditionStatus::Unknown,
@@ -105,10 +105,12 @@ impl StatusContext<'_> {
             text.push_str(&format!("; down: {down}"));
         }
         if let Some(unresponsive) = unresponsive_quorum(snapshot) {
-            text.push_str(&format!("; counted as down only for want of an answer: {unresponsive}"));
+            text.push_str(&format!(
+                "; counted as down only because they do not answer: {unresponsive}"
+            ));
         }
         if let Some(until) = snapshot.pause_until.filter(|_| snapshot.is_paused(self.ctx.now)) {
-            text.push_str(&format!("; its owner lets it stand still until {until}"));
+            text.push_str(&format!("; a pause is announced until {until}"));
         }
         ConditionUpdate::new(ConditionType::QuorumAtRisk, truth, reason, text)
     }
@@ -199,7 +201,7 @@ impl StatusContext<'_> {
         }
         if let Some(unresponsive) = unresponsive_quorum(snapshot) {
             let text = format!(
-                "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; see to the machines, and to the network \
+                "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; check the machines, and the network \
                  between the operator's pod and the RPC ports"
             );
             return Obstacle::new(Reason::NotObserved, text);
@@ -281,7 +283,7 @@ fn name_of(sealer: &Sealer) -> String {
     match (&sealer.node, &sealer.id) {
         (Some(node), _) => node.to_string(),
         (None, Some(id)) => {
-            format!("{id}, of which no manifest here speaks (removeNode of kubectl althing console votes it out)")
+            format!("{id}, which no manifest here names (removeNode of kubectl althing console votes it out)")
         }
         (None, None) => "one that is not known yet".to_owned(),
     }
@@ -338,12 +340,12 @@ fn group_in_sync(group: &GroupFacts, snapshot: &GroupSnapshot, vote_plan: Option
         return in_sync(ConditionStatus::False, Reason::ChainDiffers, differences.join("; "));
     }
     if vote_plan.is_none() && !group.entries.is_empty() {
-        let text = "no own node that is in sync has said yet what holds on the chain".to_owned();
+        let text = "no own node that is in sync has reported the chain's state yet".to_owned();
         return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text);
     }
     let text = match group.entries.is_empty() {
         true => "every own sealer is in sync",
-        false => "every own sealer is in sync, and the chain holds what is declared",
+        false => "every own sealer is in sync, and the chain matches the manifest",
     };
     let text = iter::once(text).chain(group.gone.iter().map(String::as_str));
     in_sync(

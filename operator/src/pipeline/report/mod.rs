@@ -90,7 +90,7 @@ impl StatusContext<'_> {
             let (Hold::Pending(mut obstacle) | Hold::Stalled(mut obstacle)) = hold.clone();
             obstacle
                 .message
-                .push_str("; what was accepted before stays in force until it is corrected");
+                .push_str("; the last accepted spec stays in force until it is corrected");
             let refused = progress_conditions(&Progress::Stalled(obstacle));
             found.retain(|finding| refused.iter().all(|new| new.kind != finding.kind));
             found.extend(refused);
@@ -129,7 +129,10 @@ impl StatusContext<'_> {
         };
         let described = expired.or(first).map(|described| &described.facts);
         let text = described.map_or_else(String::new, |facts| {
-            format!("the certificate holds from {} to {}", facts.not_before, facts.not_after)
+            format!(
+                "the certificate is valid from {} to {}",
+                facts.not_before, facts.not_after
+            )
         });
         let end = first.map(|first| first.facts.not_after);
         (
@@ -182,7 +185,7 @@ impl StatusContext<'_> {
             );
         }
         let text = format!(
-            "the chain certificate holds to {} and nobody here renews it: every node is a stranger to all others when it ends. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/operations/rotate.md",
+            "the chain certificate is valid until {} and is not renewed automatically: all nodes refuse each other when it expires. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/operations/rotate.md",
             facts.not_after
         );
         ConditionUpdate::new(
@@ -253,7 +256,7 @@ fn trusted(chain: &ChainFacts) -> String {
         several => format!("{several} chain certificates are trusted, {signs} signs"),
     }];
     if chain.consortium.revocations != RevocationList::default() {
-        text.push("who is revoked is cut off".to_owned());
+        text.push("all revocations are enforced".to_owned());
     }
     text.join("; ")
 }

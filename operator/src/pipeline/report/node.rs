@@ -181,7 +181,7 @@ impl StatusContext<'_> {
         let in_sync = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
         let object = self.ctx.manifests.nodes.get(name);
         if object.is_some_and(|object| object.spec.external.is_some()) {
-            return in_sync(ConditionStatus::Unknown, Reason::NotObserved, "somebody else's node");
+            return in_sync(ConditionStatus::Unknown, Reason::NotObserved, "an external node");
         }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted: {why}");
@@ -244,12 +244,12 @@ fn problem_progress(problem: &PodProblem) -> Progress {
         ),
         PodProblemKind::VolumeCannotBind => (
             Reason::VolumeCannotBind,
-            "its volume finds no place",
+            "its volume cannot be bound",
             "look at the claim's events; make the storage class of spec.storage provide it",
         ),
         PodProblemKind::VolumeOutOfReach => (
             Reason::VolumeCannotBind,
-            "its volume is on a machine that takes no pod",
+            "its volume is on an unschedulable machine",
             "uncordon that machine or bring it back, and read docs/operations/lost.md before the claim is deleted",
         ),
         PodProblemKind::PodRefused => (
@@ -260,16 +260,16 @@ fn problem_progress(problem: &PodProblem) -> Progress {
         PodProblemKind::PodCannotStart => (
             Reason::PodCannotStart,
             "its machine cannot start the pod",
-            "see to the volume, the Secret or the network that is named",
+            "check the volume, the Secret or the network that is named",
         ),
         PodProblemKind::ContainerCrashes => (
             Reason::ContainerCrashes,
-            "its container ends again and again",
+            "its container keeps crashing",
             "the last lines of its log say why",
         ),
         PodProblemKind::Unschedulable => (
             Reason::Unschedulable,
-            "no machine takes its pod",
+            "its pod cannot be scheduled",
             "uncordon a machine, make room, or lower spec.resources",
         ),
     };

@@ -126,7 +126,7 @@ impl<'a> Budget<'a> {
         }
         let image = wanted.image.as_deref().unwrap_or("the new image");
         let why = format!(
-            "{other} is the first to run {image} with these resources and is not ready; {node} follows when one node runs it well, or when spec.image and spec.resources of {node} are put back"
+            "{other} is the first to run {image} with these resources and is not ready; {node} follows when one node is ready with it, or when spec.image and spec.resources of {node} are put back"
         );
         Some((Rule::NewImageProvenFirst, why))
     }

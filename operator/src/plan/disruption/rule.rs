@@ -60,10 +60,10 @@ impl Rule {
     /// Its name, as people read it.
     pub const fn as_str(self) -> &'static str {
         match self {
-            Self::SuccessorFirst => "only what can come back",
+            Self::SuccessorFirst => "the node must be able to start again",
             Self::OneAtATime => "one node at a time",
             Self::InSyncFirst => "back in sync first",
-            Self::NewImageProvenFirst => "one node proves a new image",
+            Self::NewImageProvenFirst => "a new image runs on one node first",
             Self::QuorumFirst => "quorum first",
             Self::AnnouncedPauseOnly => "only in an announced pause",
             Self::LeaseFirst => "a lease on the chain first",

@@ -74,7 +74,10 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let (decided, taken) = world.turn(0, 0, 3);
     assert!(taken.acts.is_empty(), "it is asked already: {taken:?}");
     let why = waits(&decided, 0);
-    assert!(why.contains("when 3 other sealers of it have proved to live"), "{why}");
+    assert!(
+        why.contains("when 3 other sealers of it have proved their liveness"),
+        "{why}"
+    );
     world.blocks();
     let (decided, _) = world.turn(0, 0, 3);
     assert_eq!(verdict(&decided, 0), Ok(()));
@@ -89,7 +92,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
         describe_acts(&taken),
-        ["agency-0 marks the lease of group-1 for node-0 as one it gives back"]
+        ["agency-0 marks the lease of group-1 for node-0 for return"]
     );
     world.block(5_000, |_| true);
     let (_, taken) = world.turn(0, 0, 3);
@@ -155,7 +158,7 @@ fn live_node_is_blocked_when_chain_is_unreported() {
     let (decided, taken) = world.turn(0, 0, 3);
     assert!(taken.acts.is_empty());
     let why = waits(&decided, 0);
-    assert!(why.contains("no own node that is in sync there tells"), "{why}");
+    assert!(why.contains("no own node that is in sync there reports"), "{why}");
 }
 
 #[test]
@@ -218,7 +221,7 @@ fn who_lacks_a_lower_group_keeps_no_lease_in_a_higher_one() {
     assert!(waits(&decided, 0).contains("node-2"));
     assert_eq!(
         describe_acts(&taken),
-        ["agency-0 marks the lease of group-2 for node-0 as one it gives back"]
+        ["agency-0 marks the lease of group-2 for node-0 for return"]
     );
 }
 

@@ -20,7 +20,7 @@ fn a_chain_key_rolls_over_in_two_changes() {
     let (old, new) = (fixture.chain(1), fixture.chain(2));
     assert_eq!(signs(&plan), fingerprint(&old), "the new one signs when all trust it");
     assert!(
-        waits_for(&plan).unwrap().contains("node-0 has not taken it up yet"),
+        waits_for(&plan).unwrap().contains("node-0 has not loaded it yet"),
         "{:?}",
         waits_for(&plan)
     );
@@ -73,7 +73,9 @@ fn who_is_silent_blocks_each_step_until_it_follows() {
     let plan = fixture.settle();
     let (old, new) = (fixture.chain(1), fixture.chain(2));
     assert!(
-        waits_for(&plan).unwrap().contains("node-e of agency-e is silent"),
+        waits_for(&plan)
+            .unwrap()
+            .contains("node-e of agency-e has not reported its certificates"),
         "{:?}",
         waits_for(&plan)
     );
@@ -117,11 +119,7 @@ fn registrar_uses_bundle_reports_when_it_has_no_nodes() {
     fixture.agency_e(1);
     fixture.keys(&[1, 2]);
     let plan = fixture.converge();
-    assert!(
-        waits_for(&plan)
-            .unwrap()
-            .contains("a new bundle of agency-e can speak for it")
-    );
+    assert!(waits_for(&plan).unwrap().contains("import a newer bundle of agency-e"));
     let (old, new) = (fixture.chain(1), fixture.chain(2));
     let under_old = fixture.certify_e(1);
     fixture.set_bundle_trust_of_e(1, &[&old], &under_old);
@@ -361,7 +359,7 @@ fn outside_certificate_waits_until_all_trust_its_issuer() {
     });
     let said = format!("{:?}", fixture.converge().statuses);
     assert!(
-        said.contains("used when all trust that one: node-0 has not taken it up"),
+        said.contains("used when all trust that one: node-0 has not loaded it"),
         "{said}"
     );
     // This fails as soon as one node is a stranger to another.

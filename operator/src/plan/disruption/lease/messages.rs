@@ -11,7 +11,7 @@ use crate::name::{AgencyName, GroupName, NodeName};
 /// No own node tells what holds on the chain.
 pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
-        "other agencies seal in group {group} as well, and no own node that is in sync there tells whether {node} has its lease; \
+        "other agencies seal in group {group} as well, and no own node that is in sync there reports whether {node} has its lease; \
          bring an own node of the group back in sync and let the operator reach it, or agree with the other agencies and restart {node} by hand"
     )
 }
@@ -21,7 +21,7 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
     let agency = agency.map_or("its agency", AgencyName::as_str);
     format!(
         "other agencies seal in group {group} as well, and neither {agency} nor another agency whose key is here has a seat there, which \
-         the lease for {node} needs; have the committee give {agency} a seat (spec.agreed.committee), or make {node} an observer for the time"
+         the lease for {node} needs; have the committee give {agency} a seat (spec.agreed.committee), or make {node} an observer temporarily"
     )
 }
 
@@ -35,7 +35,7 @@ pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName)
 /// The operator asks for another node's at this moment.
 pub(super) fn requested_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
     format!(
-        "group {group} lets one node be disturbed at a time, and its lease is asked for {other}; {node} follows when it is given back"
+        "group {group} allows one disruption at a time, and its lease is asked for {other}; {node} follows when it is given back"
     )
 }
 
@@ -54,7 +54,7 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
         false => "waits for",
     };
     format!(
-        "group {group} lets one node be disturbed at a time, and {other} {what} its lease ({holder}, until {until} at most, {:?}); \
+        "group {group} allows one disruption at a time, and {other} {what} its lease ({holder}, until {until} at most, {:?}); \
          {node} follows when it is given back or ends",
         lease.reason
     )
@@ -74,10 +74,7 @@ pub(super) fn not_granted(
     let missing = others.filter(|id| !live.contains(*id));
     let missing: Vec<_> = missing.map(|id| name_of(context, id)).collect();
     let remedy = match shared.proofs_are_due(lease) && !missing.is_empty() {
-        true => format!(
-            "bring back {}, of whom no proof came within a minute",
-            missing.join(", ")
-        ),
+        true => format!("bring back {}, which sent no proof within a minute", missing.join(", ")),
         false => "their nodes do so by themselves every ten seconds".to_owned(),
     };
     let others = match lease.pause {
@@ -85,7 +82,7 @@ pub(super) fn not_granted(
         false => "other sealers of it",
     };
     format!(
-        "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved to live; {remedy}",
+        "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved their liveness; {remedy}",
         shared.name,
         sealers.quorum()
     )
