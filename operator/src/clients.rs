@@ -1,10 +1,10 @@
 //! Clients' TLS: which certificates a node's listener and an agency's clients show each other.
 //!
-//! Browsers, Prometheus, SDKs and this operator speak no TLS of the SM edition (spec/ledger.md 6). So an agency whose chain is on SM2 has a
-//! second set of certificates beside it, on P-256, under a key of its own: its client authority. It is the agency's own business: no
-//! bundle has it and no registrar signs it. Where the chain is on P-256 there is one set, the chain's.
+//! Browsers, Prometheus, SDKs and this operator do not support the TLS of the SM edition (spec/ledger.md 6). An agency on an SM2 chain
+//! therefore has a second set of certificates on P-256, under its own client authority. That set is in no bundle, and no registrar signs
+//! it. A P-256 chain has only the chain's set.
 //!
-//! Which of the two it is, is said here and nowhere else.
+//! Only this module chooses between the two.
 
 use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
@@ -96,7 +96,7 @@ impl NamespaceManifests {
         always.into_iter().chain(self.client_authority(agency))
     }
 
-    /// The identity that a node's listener shows where it speaks TLS: the node's own, unless it has another.
+    /// The identity that a node presents to RPC clients over TLS: its listener's, else its own.
     pub fn rpc_identity(&self, node: &NodeName) -> Identity {
         self.listener(node).unwrap_or_else(|| Identity::Node(node.clone()))
     }

@@ -1,6 +1,6 @@
 //! Group spec and node identities → the canonical genesis, rendered once and never again.
 //!
-//! A recorded document always wins: what is in it is in block 0. Comparing it with what the manifest says only tells people.
+//! A recorded document always wins, because it is in block 0. A difference from the manifest is only reported.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -6,8 +6,8 @@
 //!              edge: Observe ───────┘ pki, genesis, node_files ◀───┘        edge: Apply, WriteStatus
 //! ```
 //!
-//! [`plan_namespace`] is the whole of it: a pure function of manifests, what an edge observed, where nodes stand, and the time.
-//! An edge carries a plan out and asks again; a plan without steps is the fix point.
+//! [`plan_namespace`] is a pure function of manifests, observations, node endpoints and the time. An edge applies a plan and plans again; a
+//! plan without steps is the fix point.
 //!
 //! Invariant: nothing outside [`edge`] knows a socket, a disk, a process, a clock or a client.
 

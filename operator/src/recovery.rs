@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_of_the_other_edition_counts_for_nobody() {
+    fn signature_of_the_other_edition_does_not_count() {
         for (edition, other) in [(EDITIONS[0], EDITIONS[1]), (EDITIONS[1], EDITIONS[0])] {
             let mut recovery = recovery();
             sign(&key(other, 1), &mut recovery).unwrap();

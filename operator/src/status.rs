@@ -80,7 +80,7 @@ pub enum Reason {
     CertificateExpired,
     /// All certificates are within their dates.
     CertificatesCurrent,
-    /// The chain certificate was bought, or its key is elsewhere: nobody here renews it.
+    /// The chain certificate was bought, or its key is elsewhere, so this operator cannot renew it.
     BoughtElsewhere,
     /// The registrar has not answered the certificate signing request yet.
     AwaitingCertificate,
@@ -417,7 +417,7 @@ pub struct StatusFacts {
     /// Consortium: SHA-256 of that certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
-    /// Consortium: every chain certificate that is trusted, in PEM. Only ever told: what is trusted is never read from a status.
+    /// Consortium: every trusted chain certificate, in PEM. Output only: trust is never read from a status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trusted: Vec<String>,
     /// Consortium: the registrar's list, signed.

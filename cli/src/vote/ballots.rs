@@ -86,7 +86,7 @@ impl NamespaceBallots {
         let governance = &ballots.view.governance;
         let asks = self.index.asks.get(&ballots.group).into_iter().flatten();
         let asks = asks.filter(|ask| {
-            ask.entry.wish == open.ballot.request && ask.entry.number_on(governance) == open.ballot.number
+            ask.entry.request == open.ballot.request && ask.entry.number_on(governance) == open.ballot.number
         });
         asks.map(|ask| ask.agency.to_string()).collect()
     }

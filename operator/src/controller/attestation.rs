@@ -1,5 +1,5 @@
-//! Attestations: an agency's signature over the public facts it gives to others, checked whenever an object is read, so that
-//! whoever writes to a Git repository cannot swap an account or an address (spec/governance.md 3).
+//! Attestations: an agency's signature over its public facts. They are verified whenever an object is read, so that write access to a Git
+//! repository is not enough to swap an account or an address (spec/governance.md 3).
 //!
 //! ```text
 //! own facts ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check
@@ -110,7 +110,7 @@ impl<'a> Statement<'a> {
         }
     }
 
-    /// Stands for the facts, whatever the sequence. It is a name inside this program and never signed: no sequence is a word.
+    /// Identifies the facts regardless of the sequence. The preimage is never a signed message, because a real sequence is numeric.
     pub fn fingerprint(&self) -> B256 {
         keccak256(self.message("facts"))
     }
@@ -220,7 +220,7 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
     Ok(())
 }
 
-/// Checks what an agency asks for: signed by itself, and for nobody but itself. `owner` says whose a Node is, as far as it is known.
+/// Verifies that an agency has signed its requests, and that they concern only its own nodes. `owner` returns the agency of a known Node.
 pub fn check_wishes<'o>(
     agency: &str,
     wishes: &[SignedWishes],

@@ -96,6 +96,7 @@ pub fn ensure(
             reason,
         });
     }
+    // A certificate that is only due stays in use, so that a renewal holds up nothing that depends on it.
     match (found, reason) {
         (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.is_valid_at(ctx.now) => {
             Ok(certificate)

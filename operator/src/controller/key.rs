@@ -26,8 +26,8 @@ impl<R> Default for KeyEvidence<R> {
     }
 }
 
-/// The public key of an identity that is there; or the order to make it, when nothing says that it has ever existed; or why the
-/// object must stop. Without an edition, because who says it is not there yet, a key that is there counts, and none is made.
+/// Returns the public key of an identity, or orders the key if there is no evidence that it ever existed. While the edition is unknown, an
+/// existing key is accepted and none is generated.
 pub fn identity(
     ctx: &Context<'_>,
     identity: &Identity,

@@ -28,7 +28,7 @@ pub struct Context<'a> {
     /// The objects of the namespace.
     pub manifests: &'a NamespaceManifests,
     pub observed: &'a Observed,
-    /// Where the own nodes stand.
+    /// The endpoints of the own nodes.
     pub placement: &'a Placement,
     /// The time.
     pub now: Timestamp,

@@ -41,7 +41,7 @@ pub trait Apply: Observe {
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
 }
 
-/// Tells people.
+/// Publishes the statuses of a plan.
 pub trait WriteStatus: Observe {
     /// Writes the statuses that differ from the ones written last.
     fn write_statuses(&mut self, namespace: &Namespace, statuses: &[ObjectStatus]) -> Result<(), Self::Error>;
@@ -64,8 +64,8 @@ pub fn plan_once<E: Place>(
     Ok(crate::plan_namespace(manifests, &observed, &placement, now))
 }
 
-/// One round: plan, apply every step in order, write the statuses. The caller repeats rounds until
-/// [`NamespacePlan::is_at_rest`]; `on_step` hears of every step before it is carried out.
+/// One round: plan, apply every step in order, write the statuses. The caller repeats rounds until [`NamespacePlan::is_at_rest`]; `on_step`
+/// is called before each step.
 pub fn round<E: Edge>(
     edge: &mut E,
     all: &Manifests,

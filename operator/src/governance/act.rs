@@ -16,8 +16,8 @@ use crate::name::{AgencyName, GroupName};
 use crate::pki::PrivateKey;
 use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
 
-/// The reason of a lease that nothing is disturbed under any more. It is returned once the chain shows this mark: a return that is
-/// on its way while the wish comes back would take the lease from a node that is just being disturbed (ADR 0015).
+/// The reason that marks a lease as unused. The lease is returned only once the chain shows this mark: otherwise a return in flight could
+/// take the lease from a node whose next disruption has just begun (ADR 0015).
 pub const RETURNING: &str = "Returning";
 
 /// One transaction of one agency's governance account.
@@ -69,7 +69,7 @@ pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction
 /// A stale act therefore has no effect, however late or often it arrives (ADR 0027).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
-    /// A vote. It rests on the number of its change, and on what the account itself and the committee had said by then.
+    /// Valid only for the number of its change, and for the account's votes and the committee as of `seen`.
     Vote {
         /// For what.
         ballot: Ballot,
@@ -102,7 +102,7 @@ impl Call {
             Self::Vote { ballot, seen } => abi::vote(ballot, *seen),
             Self::Withdraw { subject, voted_in } => abi::withdraw(subject, *voted_in),
             Self::Advance(id) => abi::advance(*id),
-            Self::AskLease(wish) => abi::ask_lease(wish),
+            Self::AskLease(request) => abi::ask_lease(request),
             Self::ReturnLease { node, asked_in } => abi::return_lease(node, *asked_in),
         }
     }
@@ -121,7 +121,7 @@ impl Call {
             Self::Vote { ballot, seen } => chain.vote(now, account, ballot, *seen),
             Self::Withdraw { subject, voted_in } => chain.withdraw(now, account, subject, *voted_in),
             Self::Advance(id) => chain.advance(now, account, *id),
-            Self::AskLease(wish) => chain.ask_lease(now, account, wish),
+            Self::AskLease(request) => chain.ask_lease(now, account, request),
             Self::ReturnLease { node, asked_in } => chain.return_lease(now, account, *node, *asked_in),
         }
     }
@@ -134,12 +134,10 @@ impl fmt::Display for Act {
         } = self;
         match &self.call {
             Call::Vote {
-                ballot: Ballot {
-                    request: wish, number, ..
-                },
+                ballot: Ballot { request, number, .. },
                 ..
             } => {
-                let to = value_text(&wish.to());
+                let to = value_text(&request.to());
                 write!(
                     f,
                     "{agency} votes in {group}: {subject} is to be {to} (change {number})"
@@ -147,14 +145,14 @@ impl fmt::Display for Act {
             }
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
-            Call::AskLease(wish) if wish.reason == RETURNING => {
+            Call::AskLease(request) if request.reason == RETURNING => {
                 write!(f, "{agency} marks the lease of {group} for {subject} for return")
             }
-            Call::AskLease(wish) => {
+            Call::AskLease(request) => {
                 write!(
                     f,
                     "{agency} asks for the lease of {group} for {subject}: {}",
-                    wish.reason
+                    request.reason
                 )
             }
             Call::ReturnLease { .. } => write!(f, "{agency} gives the lease of {group} for {subject} back"),

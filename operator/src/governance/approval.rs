@@ -23,23 +23,23 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<OpenChange> {
         let wishes = votes
             .values()
             .map(|vote| (ChangeRequest::of(subject, &vote.to), vote.force));
-        wishes.filter_map(|(wish, force)| Some((wish?, force)))
+        wishes.filter_map(|(request, force)| Some((request?, force)))
     });
     let is_next = |entry: &&Entry| {
-        let subject = entry.wish.subject();
-        entry.number_on(state) == state.next_number(&subject) && state.target_value(&subject) != entry.wish.to()
+        let subject = entry.request.subject();
+        entry.number_on(state) == state.next_number(&subject) && state.target_value(&subject) != entry.request.to()
     };
     let declared = entries.iter().filter(is_next);
-    let declared = declared.map(|entry| (entry.wish.clone(), entry.force));
+    let declared = declared.map(|entry| (entry.request.clone(), entry.force));
     let mut open: Vec<OpenChange> = voted
         .chain(declared)
-        .map(|(wish, force)| {
-            let change = state.change(&wish, force);
+        .map(|(request, force)| {
+            let change = state.change(&request, force);
             OpenChange {
                 id: state.id_of(&change),
-                effect: effect(state, &wish),
+                effect: effect(state, &request),
                 ballot: Ballot {
-                    request: wish,
+                    request,
                     number: change.number,
                     force,
                 },
@@ -52,8 +52,8 @@ pub fn open(chain: &ChainView, entries: &[Entry]) -> Vec<OpenChange> {
 }
 
 /// Describes the side effects of a change.
-fn effect(state: &Governance, wish: &ChangeRequest) -> String {
-    match wish {
+fn effect(state: &Governance, request: &ChangeRequest) -> String {
+    match request {
         ChangeRequest::Role(node, to) => {
             let now = state.sealers().len();
             let then = match (state.role(node), to) {

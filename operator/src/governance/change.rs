@@ -1,4 +1,4 @@
-//! How a change stands, as people are told.
+//! The state of a change, as statuses report it.
 
 use std::fmt;
 
@@ -21,14 +21,13 @@ pub struct Change {
     pub votes: u64,
     /// The weight it needs.
     pub needed: u64,
-    /// Where it stands.
     pub stage: Stage,
     /// The reason why the change cannot proceed yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<String>,
 }
 
-/// Where a change stands.
+/// The progress of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Stage {
     /// It has not all the votes that it needs.

@@ -10,9 +10,9 @@ use crate::name::{AgencyName, NodeName};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Where it stands, for messages.
+    /// The entry's path in the manifest.
     pub field: String,
-    pub wish: ChangeRequest,
+    pub request: ChangeRequest,
     /// The number of the change.
     pub number: u64,
     /// Whether without proofs of life.
@@ -20,12 +20,12 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Where the entry of a Node stands.
+    /// The manifest path of a Node's entry.
     pub(crate) fn of_member(node: &str) -> String {
         format!("spec.agreed.members[{node}]")
     }
 
-    /// Where the entry of an agency's seat stands.
+    /// The manifest path of a seat's entry.
     pub(crate) fn of_seat(agency: &str) -> String {
         format!("spec.agreed.committee[{agency}]")
     }
@@ -34,19 +34,19 @@ impl Entry {
     /// lost (ADR 0021).
     pub fn number_on(&self, state: &Governance) -> u64 {
         let ballot = Ballot {
-            request: self.wish.clone(),
+            request: self.request.clone(),
             number: self.number,
             force: self.force,
         };
         match state.has_lapsed(&ballot) {
-            true => state.next_number(&self.wish.subject()),
+            true => state.next_number(&self.request.subject()),
             false => self.number,
         }
     }
 
-    /// Whether only a person may vote for it (spec/governance.md 1): what is forced, and who decides.
+    /// True for forced changes and changes of the committee (spec/governance.md 1).
     pub const fn needs_manual_approval(&self) -> bool {
-        self.force || matches!(self.wish, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
+        self.force || matches!(self.request, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
     }
 }
 
@@ -84,8 +84,8 @@ pub fn entries(
     });
     let settings = agreed.system_config.iter().map(|setting| {
         let field = format!("spec.agreed.systemConfig[{}]", setting.key);
-        let wish = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
-        entry(field, wish, setting.change, false)
+        let request = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
+        entry(field, request, setting.change, false)
     });
     let mut resolved = vec![];
     let mut unresolved = vec![];
@@ -118,12 +118,12 @@ pub fn requested_entries(
     entries(Some(&agreed), nodes, accounts).0
 }
 
-fn entry(field: String, wish: ChangeRequest, change: i64, force: bool) -> Result<Entry, String> {
+fn entry(field: String, request: ChangeRequest, change: i64, force: bool) -> Result<Entry, String> {
     let number = u64::try_from(change).ok().filter(|number| *number > 0);
     let number = number.ok_or_else(|| format!("{field}.change: found {change}; accepted: 1 or more"))?;
     Ok(Entry {
         field,
-        wish,
+        request,
         number,
         force,
     })

@@ -4,7 +4,7 @@
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
 //! an own node's answer ─▶ ChainView ────────────────────────────┼─▶ plan_votes ─▶ VotePlan { acts, changes, differences }
 //! own agencies with a seat ─▶ Voter ────────────────────────────┘
-//! Act ─▶ crate::transaction, sign_acts with the agency's governance key
+//! Act ─▶ crate::transaction, signed with the agency's governance key
 //! ```
 //!
 //! Invariants: an entry causes a vote only if it has the next number or that of a lapsed change; missing and older entries have no effect

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
 
-/// How a node refuses a transaction that it has, or that is in a block.
+/// The errors for a transaction that is in the pool or in a block. Ethereum's JSON-RPC has one code for all refusals of a pool, so these
+/// prefixes are their identifiers on the wire.
 const DUPLICATE_ERRORS: [&str; 2] = ["already known", "randomid already used"];
 
 /// The range that a node allows for one `eth_getLogs` by default.
@@ -144,7 +145,7 @@ mod tests {
             (json!([{"id": 0, "result": 7}, {"id": 1, "result": "0x"}]), "number"),
             (
                 json!([{"id": 0, "result": {"number": "0x1", "timestamp": "0x1"}}, {"id": 1, "result": "0x00"}]),
-                "no state",
+                "not a governance state",
             ),
         ] {
             let error = parse_state(&response).unwrap_err().to_string();

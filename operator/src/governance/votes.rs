@@ -103,11 +103,11 @@ impl Comparison<'_> {
         let mut open = BTreeMap::new();
         for (subject, votes) in state.votes() {
             for vote in votes.values() {
-                let Some(wish) = ChangeRequest::of(subject, &vote.to) else {
+                let Some(request) = ChangeRequest::of(subject, &vote.to) else {
                     continue;
                 };
-                let id = state.id_of(&state.change(&wish, vote.force));
-                open.insert(id, self.change(id, &wish, vote.force, Stage::Voting, None));
+                let id = state.id_of(&state.change(&request, vote.force));
+                open.insert(id, self.change(id, &request, vote.force, Stage::Voting, None));
             }
         }
         for pending in state.pending(self.chain.now) {
@@ -116,8 +116,8 @@ impl Comparison<'_> {
                 false => Stage::Approved,
             };
             let lacks = pending.blocked_by.map(|lacks| lacks.to_string());
-            let wish = ChangeRequest::Role(pending.node, pending.to);
-            let mut change = self.change(pending.id, &wish, false, stage, lacks);
+            let request = ChangeRequest::Role(pending.node, pending.to);
+            let mut change = self.change(pending.id, &request, false, stage, lacks);
             change.votes = change.needed;
             open.insert(pending.id, change);
         }
@@ -127,12 +127,12 @@ impl Comparison<'_> {
     fn change(
         &self,
         id: ChangeId,
-        wish: &ChangeRequest,
+        request: &ChangeRequest,
         force: bool,
         stage: Stage,
         blocked_by: Option<String>,
     ) -> Change {
-        let (subject, to) = (wish.subject(), wish.to());
+        let (subject, to) = (request.subject(), request.to());
         Change {
             id: id.to_string(),
             from: value_text(&self.state().value(&subject)),
@@ -146,7 +146,7 @@ impl Comparison<'_> {
     }
 
     fn compare(&mut self, entry: &Entry) {
-        let (subject, to) = (entry.wish.subject(), entry.wish.to());
+        let (subject, to) = (entry.request.subject(), entry.request.to());
         let next = self.state().next_number(&subject);
         let is_decided = self.state().target_value(&subject) == to;
         match (entry.number_on(self.state()).cmp(&next), is_decided) {
@@ -197,11 +197,11 @@ impl Comparison<'_> {
     }
 
     fn record_inactive(&mut self, entry: &Entry, stage: Stage, why: String) {
-        let mut change = self.state().change(&entry.wish, entry.force);
+        let mut change = self.state().change(&entry.request, entry.force);
         change.number = entry.number;
         let id = self.state().id_of(&change);
         self.record_difference(entry, &why);
-        let mut listed = self.change(id, &entry.wish, entry.force, stage, Some(why));
+        let mut listed = self.change(id, &entry.request, entry.force, stage, Some(why));
         listed.votes = 0;
         self.changes.insert(id, listed);
     }
@@ -228,28 +228,28 @@ impl Comparison<'_> {
         drop(self.act(voter, subject, call));
     }
 
-    /// Shows what is asked for, as long as the chain could do it and nobody has taken it up. It votes for nothing.
+    /// Lists another agency's request while it is possible and not yet listed. A request never causes a vote.
     fn record_request(&mut self, request: &AgencyRequest) {
         let entry = &request.entry;
-        let (subject, to) = (entry.wish.subject(), entry.wish.to());
+        let (subject, to) = (entry.request.subject(), entry.request.to());
         if entry.number_on(self.state()) != self.state().next_number(&subject)
             || self.state().target_value(&subject) == to
         {
             return;
         }
-        let id = self.state().id_of(&self.state().change(&entry.wish, entry.force));
+        let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
         let why = format!(
             "{} asks for it; an entry {} of change {} votes for it",
             request.agency, entry.field, entry.number
         );
-        let listed = self.change(id, &entry.wish, entry.force, Stage::Asked, Some(why));
+        let listed = self.change(id, &entry.request, entry.force, Stage::Asked, Some(why));
         self.changes.entry(id).or_insert(listed);
     }
 
     /// Every own seat votes, until the change has what it needs.
     fn vote(&mut self, entry: &Entry, subject: &Subject) {
         let ballot = Ballot {
-            request: entry.wish.clone(),
+            request: entry.request.clone(),
             number: entry.number_on(self.state()),
             force: entry.force,
         };
@@ -283,7 +283,7 @@ impl Comparison<'_> {
                 }
             }
         }
-        let id = self.state().id_of(&self.state().change(&entry.wish, entry.force));
+        let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
         let (stage, why) = match (refused, manual_voters.is_empty()) {
             (Some(refusal), _) => (Stage::Refused, refusal),
             (None, false) => (
@@ -300,12 +300,12 @@ impl Comparison<'_> {
             ),
             (None, true) => (Stage::Voting, "others have not voted for it yet".to_owned()),
         };
-        let listed = self.change(id, &entry.wish, entry.force, stage, Some(why.clone()));
+        let listed = self.change(id, &entry.request, entry.force, stage, Some(why.clone()));
         self.record_difference(entry, &format!("{} of {} votes; {why}", listed.votes, listed.needed));
         self.changes.insert(id, listed);
     }
 
-    /// The own agencies that may vote: those with a seat; where nobody has one, the first, as anybody may.
+    /// The own agencies with a seat. Without a committee any one account decides, so the first agency suffices.
     fn eligible_voters(&self) -> impl Iterator<Item = &Voter> {
         let seats = self.state().seats();
         let has_no_committee = seats.is_empty();
@@ -316,6 +316,7 @@ impl Comparison<'_> {
 
     /// Plans a call, if the chain takes it after those planned before it.
     fn act(&mut self, voter: &Voter, subject: &Subject, call: Call) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        // Later acts of this plan are checked against the effect of this one.
         let outcome = call.simulate(&mut self.simulated, self.chain.now, voter.account)?;
         self.acts.push(Act {
             group: self.context.group.clone(),
@@ -328,8 +329,8 @@ impl Comparison<'_> {
     }
 
     fn record_difference(&mut self, entry: &Entry, why: &str) {
-        let subject = entry.wish.subject();
-        let (state, to) = (self.state().value(&subject), entry.wish.to());
+        let subject = entry.request.subject();
+        let (state, to) = (self.state().value(&subject), entry.request.to());
         let text = format!(
             "{}: {} on the chain, {} declared; {why}",
             entry.field,

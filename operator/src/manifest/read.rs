@@ -161,7 +161,7 @@ impl Reader<'_> {
         let Some(schema) = schemas().get(&kind_name) else {
             return Ok(());
         };
-        // Status is the operator's word, never the manifest's.
+        // Only the operator writes a status.
         if let Some(map) = value.as_object_mut() {
             map.remove("status");
         }

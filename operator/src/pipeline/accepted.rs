@@ -50,10 +50,12 @@ pub fn in_force<'a>(
             now,
         };
         let mut changed = changed(&ctx);
+        // Each round refuses at least one more object or returns, so the loop ends.
         changed.retain(|object| !found.refused.contains_key(object));
         if changed.is_empty() {
             return found;
         }
+        // A trial run: its orders are dropped, so that nothing is generated for a spec that is refused.
         let outcomes = Outcomes::evaluate(&ctx, &mut Orders::default());
         let more: Refusals = holds(&outcomes)
             .filter_map(|(object, hold)| Some((object, hold.filter(is_spec_error)?)))

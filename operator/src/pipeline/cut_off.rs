@@ -80,7 +80,7 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
         if cut.list.node_ids.remove(id) {
             revoked.push(format!("nodeID {}…", id.short()));
         }
-        // Of an agency that several sealers belong to, each is said.
+        // Looks at `listed`, not at the shrinking `cut.list`, so that every sealer of a revoked agency is reported.
         if let Some(agency) = sealer.agency.as_ref().filter(|it| listed.agencies.contains(*it)) {
             cut.list.agencies.remove(agency);
             revoked.push(format!("agency {agency}"));

@@ -18,6 +18,7 @@ pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, 
     let new = outcomes.groups.values().flatten().filter(|group| group.is_new);
     let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.files.get(&file.at));
     let mut steps = order_steps(orders);
+    // The record precedes the files, so that no node runs a genesis that is not recorded.
     steps.extend(new.map(record).map(Step::RecordGenesis));
     steps.extend(desired.files.iter().filter(is_outdated).cloned().map(Step::WriteFile));
     steps

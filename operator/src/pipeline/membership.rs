@@ -1,5 +1,4 @@
-//! Which groups a node takes part in. The chain says it where an own node tells what holds there; the manifest says who founded the group
-//! and who is to join it.
+//! The groups of a node. The chain decides, if an own node reports its state; the manifest supplies founders and joining nodes.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +50,7 @@ impl Outcomes {
     }
 }
 
-/// Whether a node says that it takes part, and knows newer blocks than who told of the chain.
+/// Whether a node reports itself as a member at a greater height than the chain view has.
 fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view: &ChainView) -> bool {
     let report = ctx.observed.reports.get(node).zip(id_of(group));
     let own = report.and_then(|(report, id)| report.groups.get(&id));

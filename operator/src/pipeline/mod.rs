@@ -72,6 +72,7 @@ pub fn plan(
     let context = outcomes.lease_context(ctx, &process_plan.snapshot, &voters);
     let mut leases = ChainLeases::new(&context);
     let disruptions = decide(&process_plan.snapshot, process_plan.candidates(), &mut leases, ctx.now);
+    // Only after `decide` is it known which leases no candidate needs.
     let lease_plan = leases.finish();
     let disruptions = process_plan.with_undeclared(disruptions);
     steps.extend(process_plan.steps(&disruptions));

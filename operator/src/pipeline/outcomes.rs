@@ -99,6 +99,7 @@ impl NodeIndex {
             let text = format!("its nodeID is that of Node {other}: an identity runs at most once");
             return Err(Hold::stalled(Reason::KeyMismatch, text));
         }
+        // Indexed before planning can fail: a genesis and peer lists need only the nodeID.
         self.ids.insert(name.clone(), id);
         match refused {
             Some(hold) => Err(hold),

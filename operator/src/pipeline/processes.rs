@@ -19,7 +19,6 @@ use crate::status::Reason;
 /// The pending work on a namespace's processes.
 #[derive(Debug)]
 pub(crate) struct ProcessPlan {
-    /// Where everything stands.
     pub(crate) snapshot: NamespaceSnapshot,
     /// Steps that need no turn: for stopped nodes, and for groups that a node loads by itself.
     immediate: Vec<Step>,
@@ -108,7 +107,7 @@ impl ProcessPlan {
         }
     }
 
-    /// Everybody who waits for a turn.
+    /// The disruptions that need a turn.
     pub(crate) fn candidates(&self) -> Vec<Candidate> {
         let own = self.disruptive.iter().map(|(node, (reason, _))| (node, *reason));
         let evicted = self.evictions.iter().map(|(node, reason)| (node, *reason));
@@ -120,7 +119,7 @@ impl ProcessPlan {
             .collect()
     }
 
-    /// The decided ones, and those that are held because silence is no opinion.
+    /// Adds a blocked disruption for each node that runs an undeclared group.
     pub(crate) fn with_undeclared(&self, mut decided: Vec<Disruption>) -> Vec<Disruption> {
         decided.extend(self.undeclared.iter().map(|(node, why)| Disruption {
             node: node.clone(),
@@ -133,13 +132,14 @@ impl ProcessPlan {
         decided
     }
 
-    /// The steps of what is allowed. A wish has none: whoever wished does it.
+    /// The steps of the allowed disruptions. An eviction has none: the drain performs it.
     pub(crate) fn steps(&self, disruptions: &[Disruption]) -> Vec<Step> {
         let allowed = disruptions
             .iter()
             .filter(|disruption| disruption.verdict == Verdict::Allowed);
         let disruptive = allowed.filter_map(|disruption| {
             let (reason, step) = self.disruptive.get(&disruption.node)?;
+            // An allowed drain must not trigger the same node's blocked restart.
             (*reason == disruption.reason).then(|| step.clone())
         });
         self.immediate.iter().cloned().chain(disruptive).collect()

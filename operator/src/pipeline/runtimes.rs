@@ -121,8 +121,8 @@ impl Outcomes {
         })
     }
 
-    /// The groups that a node runs with, by ascending number, and what is said of those that it has to do without: one wrong group costs
-    /// a node neither its others nor its repair.
+    /// The groups that a node runs, by ascending number, and notes on those left out. One invalid group must block neither the node's other
+    /// groups nor its repair.
     fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&GroupFacts>, Vec<String>)> {
         let (mut groups, mut left_out) = (vec![], vec![]);
         let run = inventory::groups_run(ctx, node);
@@ -178,7 +178,8 @@ impl Outcomes {
         Some(Obstacle::new(Reason::GenesisHashDiffers, text))
     }
 
-    /// The node with lists that keep no sealer of its groups out: a list that does would cost a group its quorum, and nobody voted on it.
+    /// Exempts the sealers of the node's groups from its deny and allow lists, which could otherwise cost a group its quorum without a
+    /// vote.
     fn with_sealers_admitted<'a>(
         &self,
         ctx: &Context<'_>,

@@ -13,7 +13,7 @@ use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnap
 use crate::transaction::ChainTarget;
 
 impl Outcomes {
-    /// Every group whose chain was told of.
+    /// Every group with a chain view.
     pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a GroupFacts, GroupChain<'a>)> {
         let ctx = *ctx;
         self.groups.values().flatten().filter_map(move |group| {
@@ -30,7 +30,7 @@ impl Outcomes {
         }
     }
 
-    /// Every group whose chain was told of, against what its manifest declares.
+    /// Compares each chain view with its group's manifest.
     pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
         let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
             let name = &group.group.name;

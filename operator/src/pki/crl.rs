@@ -1,5 +1,4 @@
-//! Certificate revocation lists (RFC 5280, 5): what an issuer no longer stands behind, for those who read certificates and no Consortium,
-//! such as a proxy before the RPC port.
+//! Certificate revocation lists (RFC 5280, 5), for programs that cannot read a Consortium, such as a proxy before the RPC port.
 
 use jiff::Timestamp;
 use p256::ecdsa::signature::Signer;

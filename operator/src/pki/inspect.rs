@@ -1,4 +1,4 @@
-//! Reading certificates: who, by whom, for what, until when. Every byte is from outside.
+//! Parses and verifies certificates. All input is untrusted.
 
 use std::collections::BTreeSet;
 
@@ -132,8 +132,8 @@ pub fn first(text: &str) -> Result<CertificateFacts, InspectError> {
     Ok(facts(&parse(pem)?, &pem.contents))
 }
 
-/// Checks that the first certificate of `subject` was issued by the first of `issuer`: names, authority, edition and signature. Dates
-/// are the caller's business.
+/// Checks that the first certificate of `subject` was issued by the first of `issuer`: names, authority, edition and signature. The caller
+/// checks the dates.
 pub fn verify_issued_by(subject: &str, issuer: &str) -> Result<(), InspectError> {
     let (subject, issuer) = (blocks(subject)?, blocks(issuer)?);
     let (Some(subject_pem), Some(issuer)) = (subject.first(), issuer.first()) else {

@@ -1,4 +1,4 @@
-//! The six kinds of certificates: who they are, what they may do, how long they hold.
+//! The six kinds of certificates, with their usages and lifetimes.
 //!
 //! | profile | OU | CA | key usage | extended |
 //! | --- | --- | --- | --- | --- |

@@ -1,7 +1,7 @@
 //! Certificate signing requests: for an agency whose chain key is elsewhere.
 //!
-//! The request carries the agency's governance account, so that the registrar's signature covers it: whoever swaps the account
-//! in a bundle breaks the certificate (spec/governance.md 3).
+//! The request carries the agency's governance account, so that the registrar's signature covers it and the account in a bundle cannot be
+//! swapped (spec/governance.md 3).
 
 use althing_crypto::verify_signed;
 use althing_types::genesis::Cryptography;

@@ -83,7 +83,7 @@ impl Contents<'_> {
         extension(true, &KeyUsage(self.key_usages()))
     }
 
-    /// On which side of TLS it stands; authorities on none.
+    /// The TLS roles of the certificate; an authority has none.
     fn side(&self) -> der::Result<Option<Extension>> {
         let sides = self.extended_usages();
         let is_given = !sides.is_empty();

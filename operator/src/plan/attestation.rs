@@ -20,8 +20,8 @@ pub struct AttestationRecord {
     pub facts: B256,
     /// r and s, 128 hex digits.
     pub signature: String,
-    /// Of the facts of an agency, what its nodes had said: it is told again while they are silent. It is written with the signature, so
-    /// that no fault between two writes can part them.
+    /// The last trust report of an agency's nodes, reused while they do not answer. It is written together with the signature, so that a
+    /// crash cannot separate them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<AgencyTrust>,
 }

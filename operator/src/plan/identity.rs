@@ -83,7 +83,7 @@ impl IdentityKind {
         }
     }
 
-    /// Whether a lost key can be made anew: nobody has recorded it, and certificates over it are issued at any time.
+    /// Whether a lost key can be generated again: it is recorded nowhere, and its certificate can be reissued at any time.
     pub const fn is_replaceable(self) -> bool {
         matches!(self, Self::Sdk | Self::Admin)
     }
@@ -95,7 +95,7 @@ impl IdentityKind {
         }
     }
 
-    /// The kind of its keys in a consortium of this edition. Clients speak standard TLS in both.
+    /// The kind of its keys in a consortium of this edition. Clients use standard TLS in both.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
             Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener => Cryptography::Standard,

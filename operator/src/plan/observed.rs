@@ -96,7 +96,7 @@ pub struct PodProblem {
     pub message: String,
 }
 
-/// The kinds of trouble around a process.
+/// The causes that keep a pod from running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PodProblemKind {
     /// The image is not there or may not be pulled.
@@ -123,7 +123,7 @@ pub struct ObservedIdentity {
     pub certificate: Option<String>,
     /// Its certificate signing request in PEM.
     pub request: Option<String>,
-    /// The chain certificates that lie beside the certificate for whoever uses it, in PEM.
+    /// The chain certificates stored beside the certificate, in PEM.
     pub trusted: Option<String>,
     /// Of an agency's key: the record of what it signed for others ([`crate::plan::Attestations`]).
     pub attestations: Option<String>,
@@ -156,7 +156,6 @@ impl KeyState {
 pub struct ObservedProcess {
     /// The settings with which the process was started.
     pub process: Process,
-    /// Where it stands.
     pub state: ProcessState,
 }
 
@@ -172,5 +171,5 @@ pub enum ProcessState {
     Ready,
 }
 
-/// Where every own node of one namespace stands on its network.
+/// The endpoints of the own nodes.
 pub type Placement = BTreeMap<NodeName, Endpoint>;

@@ -111,7 +111,7 @@ pub struct Endpoint {
     pub folders: Folders,
     /// The names its certificate holds besides the node's own.
     pub dns_names: Vec<String>,
-    /// How RPC clients are spoken to.
+    /// The transport security of the RPC port.
     pub rpc_security: RpcSecurity,
     /// Where its log goes.
     pub log: LogTarget,
@@ -177,7 +177,7 @@ impl Folders {
     }
 }
 
-/// How RPC clients are spoken to.
+/// The transport security of the RPC port.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum RpcSecurity {

@@ -70,8 +70,8 @@ pub struct GroupReport {
 }
 
 impl GroupReport {
-    /// Whether the node takes part in the group as it should: in sync, and ready, which is to say connected to a quorum. One
-    /// that has just started and heard of nobody knows of no newer block either.
+    /// Whether the node is in sync and ready, which includes a connection to a quorum. `in_sync` alone is also true of a node that has just
+    /// started and has no peers.
     pub const fn takes_part(&self) -> bool {
         self.in_sync && self.not_ready.is_none() && self.halted.is_none()
     }

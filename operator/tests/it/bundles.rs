@@ -387,7 +387,7 @@ fn with_group(fixture: &Fixture, change: impl FnOnce(&mut Value)) -> Vec<Value> 
     documents
 }
 
-/// A scene in which agency-a's group-1 has node-0 as its only sealer.
+/// A fixture in which agency-a's group-1 has node-0 as its only sealer.
 fn small_fixture() -> Fixture {
     let mut fixture = fixture();
     let group: Group = serde_json::from_value(with_group(&fixture, |_| {}).pop().unwrap()).unwrap();
@@ -511,7 +511,7 @@ fn an_agency_says_what_its_nodes_trust_when_all_of_them_say_it() {
     let Fixture { mut exporter, plan, .. } = fixture();
     let all = sample();
     let said = trust_of(&plan, "agency-a").unwrap();
-    // A node that restarts is silent for a while, and what was said stands.
+    // While a restarting node does not answer, the last report is kept.
     let report = exporter.observed.tls.get_mut("node-0").unwrap().certificates.take();
     let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), Some(said.clone()));
@@ -529,7 +529,7 @@ fn an_agency_says_what_its_nodes_trust_when_all_of_them_say_it() {
 }
 
 #[test]
-fn who_may_write_a_record_puts_no_words_into_an_agency_s_mouth() {
+fn forged_record_is_not_signed_by_the_agency() {
     let Fixture { mut exporter, plan, .. } = fixture();
     let said = trust_of(&plan, "agency-a").unwrap().certificates;
     exporter.observed.tls.clear();
@@ -547,7 +547,7 @@ fn operator_does_not_sign_again_when_killed_before_status() {
     let Fixture { mut exporter, plan, .. } = fixture();
     let said = trust_of(&plan, "agency-a").unwrap();
     let signed = facts(&plan, &agency()).attestation;
-    // No node has been heard since the start, and the status was never written.
+    // No node has reported since the start, and the status was never written.
     exporter.observed.tls.clear();
     for status in &mut exporter.observed.statuses {
         (status.facts.attestation, status.facts.trust) = (None, None);

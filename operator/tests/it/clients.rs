@@ -323,7 +323,7 @@ fn client_authority_renewal_reissues_nothing_and_keeps_trust() {
 }
 
 #[test]
-fn a_node_s_status_tells_the_first_end_of_its_certificates() {
+fn node_status_reports_the_earliest_expiry() {
     let mut fixture = Fixture::running(Cryptography::Sm, true);
     let own = Identity::Node(node("node-0"));
     fixture.edge.observed.identities.get_mut(&own).unwrap().certificate = None;

@@ -1,4 +1,4 @@
-//! Planning inputs specific to a cluster: containers, reports and process troubles.
+//! Planning inputs specific to a cluster: containers, reports and pod problems.
 
 use althing_operator::manifest::Manifests;
 use althing_operator::name::GroupName;
@@ -299,7 +299,7 @@ fn group_names_the_agency_when_it_is_missing() {
 }
 
 #[test]
-fn who_does_not_answer_is_not_counted_as_live() {
+fn unresponsive_node_is_not_counted_as_live() {
     let (all, mut edge) = running_in_cluster();
     edge.observed.reports.remove(&node("node-1"));
     let risk = |edge: &mut MemoryEdge| group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
@@ -366,7 +366,7 @@ fn halted_group_takes_precedence_as_restart_reason() {
 }
 
 #[test]
-fn an_only_own_sealer_that_reaches_nobody_makes_no_group_ready() {
+fn group_is_not_ready_when_its_only_own_sealer_is_isolated() {
     let (all, mut edge) = running_in_cluster();
     edge.observed.queries_nodes = true;
     let own = edge.observed.processes[&node("node-0")].process.node_id;
@@ -390,7 +390,7 @@ fn an_only_own_sealer_that_reaches_nobody_makes_no_group_ready() {
 }
 
 #[test]
-fn a_node_that_is_held_is_given_no_turn_and_takes_nobody_s() {
+fn held_node_neither_gets_nor_blocks_a_turn() {
     let (all, mut edge) = running_in_cluster();
     let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
     for name in ["node-0", "node-3"] {

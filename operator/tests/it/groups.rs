@@ -1,4 +1,4 @@
-//! Groups as running nodes see them: joined without a restart, told by the chain, never left by silence.
+//! Groups of running nodes: joined without a restart, read from the chain, never left because a manifest is missing.
 
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::GroupName;
@@ -60,7 +60,7 @@ fn a_group_is_joined_without_a_restart_and_the_record_says_so() {
 }
 
 #[test]
-fn where_the_record_cannot_change_a_nodes_own_word_counts() {
+fn node_report_counts_when_the_record_cannot_change() {
     let (all, mut edge) = running_in_cluster();
     let more = with_group_3(&all, &[]);
     let before = edge.observed.processes.clone();
@@ -276,7 +276,7 @@ fn a_group_that_halted_on_a_node_is_said_with_its_reason() {
 }
 
 #[test]
-fn the_chain_says_who_seals_and_how_many_may_fail() {
+fn chain_determines_sealers_and_tolerated_faults() {
     let (all, mut edge) = running_in_cluster();
     let risk = |plan: &NamespacePlan| condition(plan, "Group/group-1", ConditionType::QuorumAtRisk).status;
     let plan = edge.plan(&all, "trade", now());

@@ -137,7 +137,7 @@ fn plan_creates_nothing_that_conflicts_with_backup_after_loss() {
 }
 
 #[test]
-fn no_list_of_a_manifest_keeps_out_who_seals_with_the_node() {
+fn deny_and_allow_lists_exempt_sealers_of_shared_groups() {
     let (all, mut edge) = running();
     let id = |name: &str| edge.observed.processes[&node(name)].process.node_id;
     let (sealers, free) = ([id("node-0"), id("node-1"), id("node-2"), id("node-3")], id("node-5"));

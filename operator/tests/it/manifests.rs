@@ -170,7 +170,7 @@ fn an_object_given_twice_names_the_first_place() {
 }
 
 #[test]
-fn every_mistake_is_told_at_once() {
+fn every_mistake_is_reported_at_once() {
     let text = format!("{NODE}  imagee: x\n---\n{}", GROUP.replace("groupId: 1", "groupId: 0"));
     check(&text, &["document 1, Node/node-0", "document 2, Group/group-1"]);
 }

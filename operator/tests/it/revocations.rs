@@ -105,7 +105,7 @@ fn revoked_sealer_stays_connected_until_voted_out() {
         assert!(why.contains(part), "{part}: {why}");
     }
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
-    // The statuses tell of the new sealers before the files do.
+    // The statuses list the new sealers before the files do.
     fixture.converge();
     let plan = fixture.converge();
     assert!(fixture.blacklist("node-0").contains(&id.to_string()));
@@ -113,7 +113,7 @@ fn revoked_sealer_stays_connected_until_voted_out() {
 }
 
 #[test]
-fn who_was_cut_off_stays_cut_off_when_no_chain_can_be_asked() {
+fn node_stays_cut_off_when_no_chain_is_reported() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
     let id = fixture.id("node-2");

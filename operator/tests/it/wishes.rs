@@ -50,7 +50,7 @@ impl Fixture {
         }
     }
 
-    /// Own nodes tell of the chain from now on.
+    /// Own nodes report the chain from now on.
     fn publish_reports(&mut self) {
         let view = ChainView {
             now: self.now,

@@ -32,7 +32,7 @@ impl Folder {
         path
     }
 
-    /// Writes a copy whose signature has another last bit: still in form, and nobody's.
+    /// Writes a copy with the last bit of the signature flipped: well-formed, but invalid.
     pub(crate) fn change(&self, from: &Path, to: &Path) {
         let text = fs::read_to_string(from).unwrap();
         let (_, block) = x509_parser::pem::parse_x509_pem(text.as_bytes()).unwrap();

@@ -1,4 +1,4 @@
-//! The two programs, and how they are asked. Each answers with what it said when it refuses.
+//! Runs the two programs. A refusal returns the program's output.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -64,7 +64,7 @@ impl BackoffKey {
     pub(super) fn of_act(act: &Act) -> Self {
         let call = match &act.call {
             Call::Vote { ballot, .. } => CallKey::Vote {
-                subject: ballot.wish.subject(),
+                subject: ballot.request.subject(),
                 number: ballot.number,
             },
             Call::Withdraw { subject, .. } => CallKey::Withdraw(subject.clone()),

@@ -1,4 +1,4 @@
-//! Somebody else's agency: public facts, accepted when its key stands behind them.
+//! An external agency: public facts, accepted when its key has signed them.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +24,8 @@ pub(super) struct ExternalForm<'a> {
     pub(super) governance_account: Option<Address>,
 }
 
-/// Somebody else's agency: its certificate is checked, or its request is answered when it was admitted. The registrar goes on answering
-/// an admitted request beside the certificate: what it issues anew is told until the agency has taken it home.
+/// Verifies an external agency's certificate, or signs its admitted request. The registrar keeps signing an admitted request even beside a
+/// certificate, so that renewals appear in the status for the agency to import.
 pub(super) fn external(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -62,7 +62,7 @@ pub(super) fn external(
     Ok(facts)
 }
 
-/// The facts of an agency, when its own key stands behind them.
+/// The facts of an agency, if its own key has signed them.
 fn accepted(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -103,7 +103,7 @@ fn accepted(
     })
 }
 
-/// Everything that the agency's key has to stand behind.
+/// Verifies every signature of the agency's key in its manifest.
 fn check_attested(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -148,7 +148,7 @@ pub(super) fn in_force(
 ) -> Outcome<AgencyFacts> {
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let certificate = known.and_then(known_certificate);
-    // The chain key signed the account in the certificate; a status is open to whoever may write it.
+    // The account in the certificate is signed by the chain key; the one in the status is not signed at all.
     let account = certificate.as_ref().and_then(|it| it.facts.governance_account);
     let account = account.or_else(|| known?.governance_account);
     let (Some(certificate), Some(governance_account)) = (certificate, account) else {

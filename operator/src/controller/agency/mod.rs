@@ -1,4 +1,4 @@
-//! Agency: its keys, its certificate, its voice.
+//! Agency: its keys, its certificate and its governance account.
 
 mod clients;
 mod external;

@@ -1,4 +1,4 @@
-//! An agency's keys, its certificate by whoever keeps the chain key, and its applications' and administrators' certificates.
+//! An agency's keys, its certificate from the registrar, and its applications' and administrators' certificates.
 
 use std::collections::BTreeMap;
 
@@ -328,7 +328,7 @@ fn certificate_from_elsewhere(
     {
         return Ok(kept.clone());
     }
-    // The same certificate, whatever stands around it in either text.
+    // Compared by fingerprint, because the text around a PEM block may differ.
     if kept.is_none_or(|kept| kept.facts.fingerprint != answer.facts.fingerprint) {
         orders.kept.push(Step::KeepCertificate {
             subject: identity,

@@ -1,4 +1,4 @@
-//! Consortium: the chain certificates, how one gives way to the next, and who is no longer trusted.
+//! Consortium: the chain certificates, their rollover, and revocations.
 
 pub mod plan;
 mod rollover;

@@ -27,7 +27,7 @@ use crate::plan::report::CertificateReport;
 use crate::plan::{Identity, ProcessState};
 use crate::status::{ObjectRef, Reason};
 
-/// Where a consortium's chain certificates stand.
+/// The state of a consortium's chain certificates.
 #[derive(Debug)]
 pub(super) struct Rollover {
     /// Every certificate that is trusted, each once, the issuing one first.
@@ -55,6 +55,7 @@ pub(super) fn rollover(
         }
         _ => (desired_issuer, None),
     };
+    // `false` sorts first, and callers take the first certificate as the issuer.
     trusted.sort_by_key(|certificate| certificate.facts.fingerprint != issuing.facts.fingerprint);
     let untrusting = (consortium.registrar.is_none() && trusted.len() > 1).then(|| members.untrusting(&trusted));
     Ok(Rollover {
@@ -145,7 +146,7 @@ struct Member<'a> {
 }
 
 impl<'a> Members<'a> {
-    /// `chains` are all certificates that are or were trusted: who is under none of them says nothing.
+    /// `chains` are all certificates that are or were trusted. The bundle of an agency under none of them is ignored.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
         let tls = |node: &NodeName| ctx.observed.tls.get(node);
         let mut all = Self {
@@ -244,7 +245,7 @@ impl<'a> Members<'a> {
         Ok((deduplicate(wanted.iter().chain(kept)), Some(text)))
     }
 
-    /// Which of two signs: the wished one as soon as everybody trusts it; until then the last one, and who is waited for.
+    /// Returns the desired issuer once every node trusts it; until then the last one, with the nodes that are missing.
     fn choose_issuer(
         &self,
         last: &Certificate,
@@ -313,8 +314,8 @@ impl<'a> Members<'a> {
         own.chain(external_nodes).collect()
     }
 
-    /// Where the chain keys are elsewhere, or a person brings them, nothing remembers a certificate that was taken out of the spec: as
-    /// long as that would make strangers of nodes that are connected now, everything stays as it is.
+    /// Without managed keys, a certificate that was removed from the spec is stored nowhere. The whole consortium is therefore held while
+    /// the removal would disconnect nodes.
     fn refuse_disconnection(&self, wanted: &[Certificate]) -> Outcome<()> {
         let is_connected = |member: &Member<'_>| {
             !member.running.is_empty()

@@ -212,7 +212,7 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
     }
 }
 
-/// Own lists are the registrar's word; anybody else's must carry its signature.
+/// A list needs the registrar's signature, except in the registrar's own namespace.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
     // Each name is written into every node's config.ini.
     if let Some(name) = list.agencies.iter().find(|name| !is_plain_value(name)) {

@@ -14,8 +14,8 @@ use crate::status::{Obstacle, Reason};
 
 type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
 
-/// A signed hash of another agency of the group that is not this namespace's. Before any own node runs the group it is held;
-/// after that block 0 holds, and the difference is only told.
+/// Finds another agency's signed genesis hash that differs from ours. It stalls a group that no own node runs yet; afterwards block 0
+/// applies, and the difference is only reported.
 pub(super) fn conflicting_hash(
     ctx: &Context<'_>,
     group: &ValidatedGroup,

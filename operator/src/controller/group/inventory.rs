@@ -55,8 +55,8 @@ pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<Gro
     written.collect()
 }
 
-/// A group that the node runs, that is not among the declared ones (spec/safety.md 11) and that nobody has ended here, in words. A record that is
-/// missing ends nothing: a store that was put back may have lost it.
+/// Names a group that the node runs and that is neither declared (spec/safety.md 11) nor ended. A missing record does not end a group: a
+/// restore of etcd may have lost it.
 pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet<GroupId>) -> Option<String> {
     let run = groups_run(ctx, node);
     let mut undeclared = run.into_iter().filter(|id| !declared.contains(id)).peekable();

@@ -1,4 +1,4 @@
-//! Group: its genesis, once, and who takes part.
+//! Group: its genesis, its settings and its members.
 
 mod confirm;
 pub(crate) mod inventory;

@@ -18,7 +18,7 @@ use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 use crate::status::{ObjectRef, Obstacle, Reason};
 
-/// How far ahead of this clock the clock of whoever wrote a genesis may be.
+/// The tolerated lead of a genesis timestamp over this clock.
 const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// A group whose genesis is known.
@@ -54,6 +54,7 @@ pub struct GroupDependencies<'a> {
 
 /// Plans one group's genesis.
 pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<GroupFacts> {
+    // No `?` yet: a recorded group must go on when its manifest no longer renders, as after a founder is deleted.
     let rendered = render(&group, known, ctx);
     let recorded = ctx
         .observed
@@ -213,8 +214,8 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
     genesis::make(&group.genesis, &inputs)
 }
 
-/// Without the entries of Nodes that are to be free and have no manifest, where the chain has no member that is unknown here: whoever has left
-/// the group may be deleted.
+/// Drops the `Free` entries of deleted Nodes, provided that every member on the chain is a known Node. An unknown member could be the
+/// deleted one.
 fn without_deleted_nodes(
     ctx: &Context<'_>,
     name: &GroupName,

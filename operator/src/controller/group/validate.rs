@@ -35,7 +35,7 @@ pub struct ValidatedGroup {
     pub recovery: Option<Recovery>,
     /// Settings of `group.N.ini`.
     pub config: GroupConfig,
-    /// Until when the group may stand still.
+    /// The end of the announced pause.
     pub pause_until: Option<Timestamp>,
 }
 
@@ -152,6 +152,7 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
 /// share an id, and a number if their consortia differ.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
     let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
+    // The names are swapped on purpose: a record wins, and then the smaller name.
     let wins = |other: &GroupName| (recorded(other), name) > (recorded(name), other);
     let mut preceding = ctx
         .manifests

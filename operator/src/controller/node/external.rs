@@ -1,4 +1,4 @@
-//! Somebody else's node: public facts, accepted when its agency's key stands behind them.
+//! An external node: public facts, accepted when its agency's key has signed them.
 
 use std::collections::BTreeMap;
 
@@ -68,6 +68,7 @@ fn check(
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
+    // A Node's status is deleted with it. The Agency's status keeps the sequence, against the replay of an old manifest.
     let of_agency = ctx.facts(&ObjectRef::Agency(node.agency.clone()));
     let newest = of_agency.and_then(|facts| facts.node_sequences.get(node.name.as_str()));
     match external.attestation.as_ref().zip(newest) {

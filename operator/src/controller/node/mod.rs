@@ -1,4 +1,4 @@
-//! Node: its identity and its certificate. Its files are [`crate::node_files`]' business.
+//! Node: its identity, its certificate and its partial configuration. [`crate::node_files`] renders its files.
 
 mod config;
 pub mod external;

@@ -34,7 +34,6 @@ pub struct OwnNode {
     pub agency_certificate: Certificate,
     /// The identity presented to clients, if it differs from the node's certificate ([`crate::clients`]).
     pub listener: Option<Listener>,
-    /// Where it stands.
     pub endpoint: Endpoint,
     pub spec: OwnNodeSpec,
 }

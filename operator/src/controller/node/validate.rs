@@ -43,7 +43,7 @@ pub enum NodeForm {
 /// A local node's manifest settings, except the ports, which are part of the edge's placement.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OwnNodeSpec {
-    /// Where others dial it, instead of where it stands.
+    /// The address for other agencies, if it differs from the endpoint.
     pub advertise: Option<PeerAddress>,
     /// The part of `config.ini` that the manifest determines; [`crate::node_files`] completes it.
     pub config: NodeConfig,

@@ -21,7 +21,7 @@ pub(super) struct ClockSnapshot {
 }
 
 impl ClockSnapshot {
-    /// None where the system does not tell.
+    /// `None` if `/proc` cannot be read.
     pub(super) fn take(now: Timestamp) -> Option<Self> {
         let uptime = fs::read_to_string("/proc/uptime").ok()?;
         Some(Self {

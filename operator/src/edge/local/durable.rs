@@ -19,7 +19,7 @@ pub(super) const READ_MAX: u64 = 4 * 1024 * 1024;
 pub(super) enum Mode {
     /// The owner only: 0600.
     Private,
-    /// Everybody: 0644.
+    /// All users: 0644.
     Public,
 }
 
@@ -169,8 +169,7 @@ pub(super) fn entries(folder: &Path) -> Result<Vec<String>, LocalError> {
     Ok(names)
 }
 
-/// Removes what an interrupted run left behind below a folder. Only for who holds the lock. The nodes' own data and logs
-/// are not entered.
+/// Removes the temporary files of an interrupted run. The caller must hold the lock. The nodes' data and log folders are skipped.
 pub(super) fn remove_temporaries(folder: &Path) -> Result<(), LocalError> {
     let listed = match fs::read_dir(folder) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(()),

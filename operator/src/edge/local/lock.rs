@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_run_is_told_who_works_there() {
+    fn second_run_reports_the_holder_of_the_lock() {
         let folder = tempfile::tempdir().unwrap();
         let layout = Layout::new(folder.path());
         let lock = Lock::take(&layout).unwrap();

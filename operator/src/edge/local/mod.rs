@@ -154,7 +154,7 @@ impl LocalEdge {
         &self.supervisor.layout
     }
 
-    /// Takes in what own nodes of a namespace said: the next observation has it. This edge asks nobody itself.
+    /// Stores node reports for the next observation, because this edge makes no RPC calls itself.
     pub fn set_reports(&mut self, namespace: &Namespace, reports: LocalReports) {
         self.reports.insert(namespace.clone(), reports);
     }

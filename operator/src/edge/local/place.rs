@@ -13,7 +13,7 @@ use crate::manifest::Manifests;
 use crate::name::{Namespace, NodeName};
 use crate::plan::{Endpoint, Placement, Ports};
 
-/// The endpoints of a namespace's own nodes. New places are made durable before anybody hears of them.
+/// The endpoints of a namespace's own nodes. New allocations are on disk before they are returned.
 pub(super) fn place(
     layout: &Layout,
     first: Ports,

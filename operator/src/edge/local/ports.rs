@@ -30,8 +30,8 @@ pub(super) struct PortRequest(pub [Option<u16>; 4]);
 pub(super) type PortRequests = BTreeMap<(Namespace, NodeName), PortRequest>;
 
 impl PortAllocation {
-    /// Gives every node without a step the lowest one whose ports nobody else has. With an offset, ports that `is_in_use` are passed over too:
-    /// the RPC ports of one offset are the metrics ports of another.
+    /// Gives every new node the lowest step whose ports are unallocated. With an offset, ports that `is_in_use` are skipped too: the RPC
+    /// ports of one offset are the metrics ports of another.
     pub(super) fn allocate(
         &mut self,
         requests: &PortRequests,

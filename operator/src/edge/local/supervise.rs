@@ -116,7 +116,7 @@ impl Supervisor {
         )
     }
 
-    /// Waits until the node listens, or has ended, or patience ends: a slow start is not an error.
+    /// Waits until the node listens or exits, or until the timeout: a slow start is not an error.
     fn watch(&self, process: &Process, mut child: Child, children: &mut Children) -> Result<(), LocalError> {
         let started = Instant::now();
         let output = self.layout.output(&process.namespace, &process.node);

@@ -294,7 +294,7 @@ fn a_killed_node_is_seen_as_stopped_and_started_again() {
 }
 
 #[test]
-fn a_process_nobody_recorded_is_found_by_its_folder() {
+fn unrecorded_process_is_found_by_its_folder() {
     let fixture = Fixture::new();
     let process = fixture.process();
     let mut edge = fixture.edge();
@@ -331,7 +331,7 @@ fn a_taken_port_is_found_before_the_start() {
 }
 
 #[test]
-fn a_node_that_ends_at_once_is_reported_with_its_last_words() {
+fn early_exit_is_reported_with_the_last_log_lines() {
     let fixture = Fixture::new();
     let mut edge = fixture.edge();
     let text = FileContent::Text("[metrics]\nlisten_port=none\n".to_owned());

@@ -25,7 +25,6 @@ pub struct LocalNode {
     pub process: Process,
     /// Its pid while it is alive.
     pub pid: Option<u32>,
-    /// Where it stands.
     pub state: ProcessState,
     /// The folder it runs in.
     pub folder: PathBuf,

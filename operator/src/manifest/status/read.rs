@@ -1,4 +1,4 @@
-//! The status of a kind → [`ObjectStatus`]. Tolerant: a status is open to whoever may write it.
+//! The status of a kind → [`ObjectStatus`]. Invalid values are skipped, because others may have write access to a status.
 
 use std::str::FromStr;
 

@@ -44,7 +44,7 @@ impl StatusContext<'_> {
             let signed = self.signed.groups.get(name);
             facts.attestations.extend(signed.cloned().unwrap_or_default());
             facts.wishes = self.signed.wishes.get(name).cloned().unwrap_or_default();
-            // Only a chain that this manifest speaks of has an agreement.
+            // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             if let Some(chain) = chain {
                 // Asked after the reports, of the node with the most blocks: what it says is the newest.
@@ -178,7 +178,7 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Nodes are asked with their agency's credentials, so the silence of those whose Agency is gone proves nothing.
+    /// Nodes are queried with their agency's credentials, so a missing report proves nothing when the Agency is gone.
     fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Obstacle {
         let manifests = self.ctx.manifests;
         let missing_agency = |sealer: &Sealer| {
@@ -260,8 +260,8 @@ fn down(snapshot: &GroupSnapshot) -> impl Iterator<Item = &Sealer> {
     snapshot.sealers.iter().filter(|sealer| !is_up(snapshot, sealer))
 }
 
-/// The silent sealers with another sign of life, if the group has its quorum only with them. The report of a node that misses its quorum
-/// outweighs such signs.
+/// The unresponsive sealers with another sign of life, if the group has its quorum only with them. The report of a node that misses its
+/// quorum outweighs such signs.
 fn unresponsive_quorum(snapshot: &GroupSnapshot) -> Option<String> {
     let unresponsive: Vec<_> = down(snapshot).filter(|sealer| sealer.may_be_live).collect();
     let is_short = (up(snapshot) + 1..=up(snapshot) + unresponsive.len()).contains(&snapshot.quorum());
@@ -278,7 +278,7 @@ fn join_sorted(mut names: Vec<String>) -> String {
     names.join(", ")
 }
 
-/// A sealer by its name here; one that no manifest speaks of by its nodeID, which is what a vote against it needs.
+/// A sealer's name; without a manifest its full nodeID, which a vote to remove it needs.
 fn name_of(sealer: &Sealer) -> String {
     match (&sealer.node, &sealer.id) {
         (Some(node), _) => node.to_string(),

@@ -1,4 +1,4 @@
-//! Findings → statuses: what every object came to, said once.
+//! Outcomes → the status of every object.
 
 mod group;
 mod node;

@@ -92,7 +92,7 @@ impl StatusContext<'_> {
         }
     }
 
-    /// The first of: what its manifest lacks, what stands around its process, a group that has halted, a step under way.
+    /// Reports the first of: a fault of the manifest, a problem of the pod, a halted group, a step in progress.
     fn node_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Progress {
         if node.is_err() {
             return progress(node);
@@ -113,7 +113,7 @@ impl StatusContext<'_> {
             Some(it) if it.kind == ObstructionKind::PodRefused => {
                 return Progress::Reconciling(Obstacle::new(Reason::PodRefused, it.message.clone()));
             }
-            // The trouble of its present pod may have been corrected in the manifest.
+            // The problem of its present pod may have been corrected in the manifest.
             Some(it) if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) => {
                 return Progress::Reconciling(Obstacle::new(Reason::Unschedulable, it.message.clone()));
             }
@@ -234,7 +234,7 @@ fn waiting(disruption: &Disruption) -> Option<(&'static str, String)> {
     }
 }
 
-/// A trouble ends by itself when its cause does.
+/// Never `Stalled`: a pod problem ends by itself when its cause does.
 fn problem_progress(problem: &PodProblem) -> Progress {
     let (reason, what, next) = match problem.kind {
         PodProblemKind::ImageCannotBePulled => (

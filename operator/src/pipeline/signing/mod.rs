@@ -97,7 +97,7 @@ impl Outcomes {
         signed
     }
 
-    /// An agency speaks about a group in which it has a seat or a node, or is to have one.
+    /// An agency attests a group in which it has a seat or a node, or is to have one.
     fn takes_part(&self, ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts) -> bool {
         let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
             return false;

@@ -55,7 +55,7 @@ pub(super) fn sign(
     }
 }
 
-/// Whether it votes itself: as the chain says, else the genesis. Without a committee anybody acts, and nobody needs to ask.
+/// Whether the agency can vote itself, according to the chain or else the genesis. Without a committee every account can.
 fn is_seated(ctx: &Context<'_>, agency: &AgencyFacts, group: &GroupFacts, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
         return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
@@ -77,8 +77,9 @@ fn open_requests(
         let entry = entries.iter().find(|entry| entry.field == field);
         entry.is_some_and(|entry| {
             chain.is_none_or(|state| {
-                let subject = entry.wish.subject();
-                entry.number_on(state) >= state.next_number(&subject) && state.target_value(&subject) != entry.wish.to()
+                let subject = entry.request.subject();
+                entry.number_on(state) >= state.next_number(&subject)
+                    && state.target_value(&subject) != entry.request.to()
             })
         })
     };

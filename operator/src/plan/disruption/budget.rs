@@ -42,7 +42,7 @@ impl<'a> Budget<'a> {
         groups.filter(move |(_, group)| reason != DisruptionReason::GroupHalted || group.in_sync.contains(node))
     }
 
-    /// A group that tolerates no fault stands still while one of its sealers is away: only when its owner said so.
+    /// A group that tolerates no fault makes no block while a sealer is down, so it requires an announced pause.
     fn announced_pause_only(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let DisruptionRequest { node, now, .. } = request;
         let tolerates_nothing = |group: &GroupSnapshot| group.sealers.len() == group.quorum();
@@ -71,6 +71,7 @@ impl<'a> Budget<'a> {
                 return None;
             }
             let others = group.members.iter().filter(|other| *other != node);
+            // A Service or a drain counts an unready node as down, and a node without a current answer may be down.
             let mut late = others.filter(|other| {
                 !group.in_sync.contains(*other) || self.snapshot.unanswered.contains(*other) || self.awaits_readiness(other)
             });
@@ -87,9 +88,8 @@ impl<'a> Budget<'a> {
         })
     }
 
-    /// Whether it takes part in all its groups again and only has not been seen ready yet: it votes, but nobody who goes by
-    /// readiness (clients behind a Service, a drain) counts on it, and two such nodes at once are one too many for them. A
-    /// node that lacks something in one group is that group's business, and holds up no other.
+    /// Whether the node is in sync in all its groups but not yet ready. It votes, but Services and drains count it as down, so a second
+    /// disruption would be one too many for them. A node that lags in one group blocks only that group.
     fn awaits_readiness(&self, node: &'a NodeName) -> bool {
         let found = self.snapshot.nodes.get(node);
         let runs = found.is_some_and(|found| found.state == ProcessState::Running);
@@ -108,8 +108,8 @@ impl<'a> Budget<'a> {
         }
     }
 
-    /// A container nobody runs well yet goes to one node first, whatever its groups. A node that stands still follows as soon as the first
-    /// one runs: perhaps it only lacks the other.
+    /// A container with which no node is ready yet goes to one node first, across all groups. A stalled node follows as soon as the first
+    /// one runs, because the first may need it for a quorum.
     fn new_image_proven_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
         let node = request.node;
         let found = self.snapshot.nodes.get(node)?;

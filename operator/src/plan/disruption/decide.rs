@@ -15,8 +15,8 @@ pub struct Candidate {
 
 /// Asks for the candidates in turn. At most one node that runs is allowed; nodes proven stopped are allowed besides.
 ///
-/// Changes go before drains: a machine may stay cordoned for days, and nobody knows whether it will ever be drained. A change that could
-/// go now but for an eviction that is allowed takes the turn, so that the eviction is allowed no more and the change goes next.
+/// Changes go before drains, because a machine may stay cordoned for days without being drained. A change that is blocked only by an
+/// allowed eviction reserves the turn: this plan revokes the eviction, and the next one allows the change.
 pub fn decide(
     snapshot: &NamespaceSnapshot,
     mut candidates: Vec<Candidate>,
@@ -61,7 +61,7 @@ impl Turn {
         if let Some(obstruction) = obstruction.filter(|it| prevents(it, *reason) && (is_drain || !is_stopped)) {
             return blocked(Rule::SuccessorFirst, obstruction.message.clone());
         }
-        // A node proven stopped disturbs nobody by being replaced or moved.
+        // A node that is proven stopped contributes to no quorum, so it needs no turn.
         if is_stopped {
             return Verdict::Allowed;
         }
@@ -71,6 +71,7 @@ impl Turn {
             )
         };
         match self {
+            // A node can be a candidate twice, for a change and for a drain; one turn covers both.
             Self::Granted(granted, _) if granted == node => return Verdict::Allowed,
             Self::Granted(other, DisruptionReason::MachineDrained) => {
                 return blocked(Rule::OneAtATime, may_be_evicted(other));
@@ -84,7 +85,7 @@ impl Turn {
             }
             Self::Reserved(_) | Self::Free => {}
         }
-        // A node that does not run loses nothing by an eviction, and takes nobody's turn.
+        // An eviction that an earlier plan allowed can happen at any moment, so it occupies the turn while its node runs.
         let runs = |other: &NodeName| {
             snapshot
                 .nodes
@@ -114,8 +115,7 @@ impl Turn {
     }
 }
 
-/// A drain moves the node to another machine, so that only a lost volume or a refused pod stands against it. A node
-/// whose manifest is gone is not to come back.
+/// A drain moves the node to another machine, so only a lost volume or a refused pod prevents it. A removed node needs no successor.
 const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
@@ -127,8 +127,8 @@ const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
     }
 }
 
-/// The place in the queue: changes, then drains; among them who seals nowhere, then sealers, then leaders; among these those that stand
-/// still already, then those whose turn is open already; then by name.
+/// The sort key: changes before drains; then non-sealers, sealers, leaders; then nodes out of sync first, evictable ones first, and by
+/// name.
 fn queue_position(snapshot: &NamespaceSnapshot, candidate: &Candidate) -> (bool, u8, bool, bool, NodeName) {
     let node = &candidate.node;
     let mut groups = snapshot.groups.values().filter(|group| group.involves(node));

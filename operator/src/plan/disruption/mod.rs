@@ -1,9 +1,9 @@
 //! Quorum first (spec/safety.md 4): which node is disturbed next, and what makes the others wait.
 //!
 //! ```text
-//! observed, manifests ─▶ take_snapshot ─▶ NamespaceSnapshot ─┐
-//!                    candidates, in turn ─┼─▶ decide ─▶ at most one node that runs, and every node proven stopped
-//!          Leases (budget, then the chain) ─┘            what waits says which Rule blocks it and what would unblock it
+//! observed, manifests ─▶ NamespaceSnapshot ─┐
+//!                      candidates, in turn ─┼─▶ decide ─▶ at most one running node, and every node proven stopped;
+//!          Leases (budget, then the chain) ─┘             for each other candidate, the blocking Rule and the remedy
 //! ```
 //!
 //! One budget covers every reason: changes, drains and removals stand in one queue. Between agencies the same question is
@@ -51,7 +51,7 @@ pub enum DisruptionReason {
     RestartRequested,
     /// A group has halted on it, by a cause that may be gone.
     GroupHalted,
-    /// Its machine is to be emptied: whoever drains it may evict the node while the plan allows it.
+    /// Its machine is drained: the node may be evicted while the plan allows it.
     MachineDrained,
     /// No manifest names it any more.
     Removed,
@@ -112,7 +112,6 @@ impl DisruptionReason {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Verdict {
-    /// Nothing stands against it.
     Allowed,
     /// A rule blocks it.
     Blocked {

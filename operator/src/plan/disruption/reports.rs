@@ -1,7 +1,7 @@
-//! Observed → [`NamespaceSnapshot`]: who seals, who is live, who leads.
+//! Observations → [`NamespaceSnapshot`]: the sealers of each group, their liveness and the leader.
 //!
-//! Of own nodes their own word counts, else whether their process is ready. Of other agencies' sealers counts whom own nodes
-//! that are in sync heard of. Everybody else is down.
+//! An own node is live by its own report, else by the readiness of its process. Another agency's sealer is live if an own node that is in
+//! sync reports it so. All others count as down.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,12 +26,11 @@ pub struct DeclaredGroup {
     pub members: BTreeSet<NodeName>,
     /// The hash of its genesis, once known.
     pub genesis_hash: Option<B256>,
-    /// Until when it may stand still.
+    /// The end of the announced pause.
     pub pause_until: Option<Timestamp>,
 }
 
-/// Sees where everything stands. `own` are the nodes this namespace runs by its manifests, `ids` the identities of all nodes
-/// it knows, `wanted` what is wanted of each.
+/// `own` are the nodes that this namespace's manifests run, `ids` the identities of all known nodes, `wanted` their desired states.
 pub fn take_snapshot(
     observed: &Observed,
     own: &BTreeSet<NodeName>,
@@ -78,7 +77,7 @@ struct ReportIndex<'a> {
     names: BTreeMap<NodeId, &'a NodeName>,
 }
 
-/// One own node's word about one group.
+/// One own node's report on one group.
 struct MemberReport<'a> {
     node: &'a NodeName,
     report: &'a GroupReport,
@@ -109,7 +108,7 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
-    /// The word of a node that runs.
+    /// The report of a running node. That of a stopped node is stale.
     fn report(&self, node: &NodeName) -> Option<&'a NodeReport> {
         let runs = |node| {
             self.observed
@@ -165,6 +164,7 @@ impl<'a> ReportIndex<'a> {
             self.reports_of(group.id)
                 .filter(|member| Self::is_same_chain(group, member.report))
         };
+        // A participating node outranks a higher one that is halted or cut off.
         let newest = reports_of()
             .filter(|member| !member.report.sealers.is_empty())
             .max_by_key(|member| (member.report.takes_part(), member.report.height, member.report.view));
@@ -172,6 +172,7 @@ impl<'a> ReportIndex<'a> {
             .filter(|member| member.report.takes_part())
             .flat_map(|member| member.report.live.iter().copied())
             .collect();
+        // A node that runs the group is a member even if no manifest lists it any more.
         let running = self.observed.processes.iter().filter(|(_, found)| {
             found.state != ProcessState::Stopped && found.process.groups.iter().any(|it| it.id == group.id)
         });
@@ -276,7 +277,7 @@ impl<'a> ReportIndex<'a> {
         declared.cloned()
     }
 
-    /// Sealers of whom it is not said yet whether they are live.
+    /// Marks the own sealers; the caller fills in liveness.
     fn identify_sealers(&self, sealers: impl Iterator<Item = (Option<NodeName>, Option<NodeId>)>) -> Vec<Sealer> {
         let identify = |(node, id): (Option<NodeName>, Option<NodeId>)| Sealer {
             is_own: id.is_some_and(|id| self.own_ids.contains_key(&id))

@@ -1,4 +1,4 @@
-//! The rules by name, and who is asked.
+//! The disruption rules, and the interface that grants leases.
 
 use std::fmt;
 
@@ -85,7 +85,7 @@ pub enum LeaseDecision {
     Granted,
     /// It may not.
     Refused {
-        /// Which rule stands against it.
+        /// The blocking rule.
         rule: Rule,
         /// The finding and its remedy.
         why: String,

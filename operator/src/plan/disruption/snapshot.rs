@@ -1,4 +1,4 @@
-//! Where the nodes and groups of a namespace stand, as far as a verdict asks.
+//! The state of a namespace's nodes and groups that the disruption rules read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,11 +48,11 @@ pub struct DesiredNode {
 pub struct GroupSnapshot {
     /// Its number.
     pub id: GroupId,
-    /// Its sealers: as the chain has them when a node told, else those known last, else those of its genesis.
+    /// As reported by a node, else those of the last status, else those of the genesis.
     pub sealers: Vec<Sealer>,
-    /// The observers that told so themselves.
+    /// The own nodes that report themselves as observers.
     pub observers: Vec<NodeId>,
-    /// Whether a node that is in sync told the sealers.
+    /// Whether `sealers` comes from a node that is in sync.
     pub is_reported: bool,
     /// The current leader, if it is a node of this namespace.
     pub leader: Option<NodeName>,
@@ -64,11 +64,11 @@ pub struct GroupSnapshot {
     pub genesis_mismatches: BTreeMap<NodeName, B256>,
     /// The reports of local nodes that run the group without participating. Set only while no local node participates.
     pub non_participants: Option<NonParticipants>,
-    /// Until when its owner announced that it may stand still.
+    /// The end of the announced pause.
     pub pause_until: Option<Timestamp>,
 }
 
-/// The word of own nodes that do not take part in a group.
+/// The reports of own nodes that do not take part in a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NonParticipants {
     /// The sealers that they see connected and in sync, themselves included where they are.
@@ -93,7 +93,7 @@ pub struct Sealer {
 }
 
 impl NamespaceSnapshot {
-    /// Another node that runs this container, or is to, while nobody runs it well.
+    /// Another node that runs this container or is about to; `None` once any node is ready with it.
     pub fn first_to_run(&self, container: &Container, node: &NodeName) -> Option<&NodeName> {
         let is_it = |found: &Option<Container>| found.as_ref() == Some(container);
         let running = self.nodes.iter().filter(|(_, found)| is_it(&found.container));

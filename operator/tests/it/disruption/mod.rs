@@ -1,4 +1,4 @@
-//! The disruption rules (spec/safety.md 4) over small scenes and over whole histories.
+//! The disruption rules (spec/safety.md 4) in single cases and over whole histories.
 
 mod histories;
 mod world;
@@ -42,7 +42,7 @@ fn rollout_replaces_one_node_at_a_time_and_leader_last() {
 }
 
 #[test]
-fn who_votes_again_and_is_not_ready_yet_makes_the_next_wait() {
+fn voting_node_blocks_the_next_until_it_is_ready() {
     let mut world = World::rolling(4);
     world.carry_out(&world.decide());
     world.members[1].in_sync = true;
@@ -82,7 +82,7 @@ fn running(snapshot: &mut NamespaceSnapshot, i: usize) {
 }
 
 #[test]
-fn who_seals_nowhere_goes_first() {
+fn non_sealer_goes_first() {
     let mut world = World::rolling(4);
     world.members.push(world.members[0].clone());
     world.members.push(world.members[0].clone());

@@ -21,7 +21,7 @@ pub(super) type Passed = BTreeMap<(Subject, u64), (Value, bool)>;
 /// The change that an entry requests in the state `state`. If it passed under every number since its own but is not in effect, it lapsed
 /// each time and is requested as the next change.
 pub(super) fn intent(entry: &Entry, passed: &Passed, state: &Governance) -> Intent {
-    let (subject, wanted) = (entry.wish.subject(), (entry.wish.to(), entry.force));
+    let (subject, wanted) = (entry.request.subject(), (entry.request.to(), entry.force));
     let next = state.next_number(&subject);
     let has_passed = |number| passed.get(&(subject.clone(), number)) == Some(&wanted);
     let has_lapsed =
@@ -47,7 +47,7 @@ pub(super) struct Agency {
 
 impl Agency {
     pub(super) fn entry(&self, subject: &Subject) -> Option<&Entry> {
-        self.manifest.iter().find(|entry| entry.wish.subject() == *subject)
+        self.manifest.iter().find(|entry| entry.request.subject() == *subject)
     }
 
     pub(super) fn needs_person(&self, entry: &Entry) -> bool {
@@ -109,11 +109,11 @@ impl Agency {
                     let vote = state.vote_of(&subject, &self.account).cloned().unwrap();
                     prop_assert!(is_next, "{act}: {entry:?}");
                     prop_assert!(
-                        (vote.to, vote.force) != (entry.wish.to(), entry.force),
+                        (vote.to, vote.force) != (entry.request.to(), entry.force),
                         "{act}: {entry:?}"
                     );
                 }
-                Call::Advance(_) => prop_assert_eq!(state.target_value(&subject), entry.wish.to(), "{}", act),
+                Call::Advance(_) => prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", act),
                 Call::AskLease { .. } | Call::ReturnLease { .. } => {}
             }
             let outcome = act.call.simulate(&mut simulated, now, self.account);
@@ -126,15 +126,15 @@ impl Agency {
     pub(super) fn has_acted(&mut self, refused: &[Subject], passed: &Passed) {
         let state = &self.seen.governance;
         let is_declared = |entry: &&Entry| {
-            let subject = entry.wish.subject();
+            let subject = entry.request.subject();
             let is_next = intent(entry, passed, state).0 == state.next_number(&subject);
             // A manifest withdraws a manual vote only if it declares the current value.
-            let is_its_own = !self.seat.is_manual || state.target_value(&subject) == entry.wish.to();
+            let is_its_own = !self.seat.is_manual || state.target_value(&subject) == entry.request.to();
             is_next && is_its_own && !refused.contains(&subject)
         };
         let declared = self.manifest.iter().filter(is_declared);
         self.intents = declared
-            .map(|entry| (entry.wish.subject(), intent(entry, passed, state)))
+            .map(|entry| (entry.request.subject(), intent(entry, passed, state)))
             .collect();
     }
 }

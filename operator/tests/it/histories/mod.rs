@@ -33,7 +33,7 @@ enum DeclaredValue {
 }
 
 impl DeclaredValue {
-    fn wish(self) -> ChangeRequest {
+    fn request(self) -> ChangeRequest {
         match self {
             Self::Role(number, role) => ChangeRequest::Role(node(number), role),
             Self::Config(key, value) => ChangeRequest::Config(key.to_owned(), value.to_owned()),

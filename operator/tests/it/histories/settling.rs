@@ -28,15 +28,15 @@ impl World {
         let mut by_wish = BTreeMap::<_, Expected>::new();
         for (who, agency) in self.agencies.iter().enumerate() {
             for entry in &agency.manifest {
-                let subject = entry.wish.subject();
+                let subject = entry.request.subject();
                 let intent = intent(entry, &self.passed, &self.chain);
                 let is_next = intent.0 == self.chain.next_number(&subject);
                 let is_willing = agency.seat.approves || !agency.needs_person(entry);
-                if !is_next || !is_willing || self.chain.target_value(&subject) == entry.wish.to() {
+                if !is_next || !is_willing || self.chain.target_value(&subject) == entry.request.to() {
                     continue;
                 }
                 let ballot = Ballot {
-                    request: entry.wish.clone(),
+                    request: entry.request.clone(),
                     number: intent.0,
                     force: entry.force,
                 };
@@ -108,13 +108,13 @@ impl World {
             }
             let (view, account) = (self.newest(), agency.account);
             let mine = agency.manifest.iter().filter(|entry| {
-                let subject = entry.wish.subject();
+                let subject = entry.request.subject();
                 let vote = view.governance.vote_of(&subject, &account);
-                let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&entry.wish.to(), entry.force));
+                let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&entry.request.to(), entry.force));
                 let number = intent(entry, &self.passed, &view.governance).0;
                 agency.needs_person(entry) && number == view.governance.next_number(&subject) && !has_voted
             });
-            let words: Vec<_> = mine.map(|entry| (entry.wish.clone(), entry.force)).collect();
+            let words: Vec<_> = mine.map(|entry| (entry.request.clone(), entry.force)).collect();
             for open in open(&view, &agency.manifest) {
                 if words.contains(&(open.ballot.request.clone(), open.ballot.force)) {
                     taken += usize::from(self.by_hand(who, open.ballot.clone())?);
@@ -178,7 +178,7 @@ impl World {
             let subject = Subject::Node(pending.node);
             let entries = self.agencies.iter().filter_map(|agency| agency.entry(&subject));
             let is_declared = entries.clone().any(|entry| {
-                entry.number < self.chain.next_number(&subject) && entry.wish.to() == Value::Role(pending.to)
+                entry.number < self.chain.next_number(&subject) && entry.request.to() == Value::Role(pending.to)
             });
             prop_assert!(!is_declared || pending.blocked_by.is_some(), "{pending:?}");
         }

@@ -83,15 +83,15 @@ impl World {
             } => {
                 let all = self.agencies.iter_mut().enumerate();
                 for (_, agency) in all.filter(|(index, _)| who.contains(index)) {
-                    let wish = want.wish();
-                    let number = agency.seen.governance.next_number(&wish.subject());
+                    let request = want.request();
+                    let number = agency.seen.governance.next_number(&request.subject());
                     let mut manifest = agency.manifest.clone();
-                    manifest.retain(|entry| entry.wish.subject() != wish.subject());
+                    manifest.retain(|entry| entry.request.subject() != request.subject());
                     manifest.push(Entry {
                         field: format!("{want:?}"),
                         number: number.saturating_add_signed(*ahead).max(1),
                         force: *force && matches!(want, DeclaredValue::Role(..)),
-                        wish,
+                        request,
                     });
                     agency.commit(manifest);
                 }
@@ -103,8 +103,11 @@ impl World {
             }
             Step::Prune { who, want } => {
                 let agency = &mut self.agencies[who % count];
-                let subject = want.wish().subject();
-                let kept = agency.manifest.iter().filter(|entry| entry.wish.subject() != subject);
+                let subject = want.request().subject();
+                let kept = agency
+                    .manifest
+                    .iter()
+                    .filter(|entry| entry.request.subject() != subject);
                 agency.commit(kept.cloned().collect());
             }
             Step::PruneAll { who } => self.agencies[who % count].commit(vec![]),
@@ -130,7 +133,7 @@ impl World {
         self.call(who, &Call::Vote { ballot, seen })
     }
 
-    /// A leader has kept a signed copy of every vote, and now puts them into a block: what was said once is not said again.
+    /// A leader replays a signed copy of every vote: none may count a second time.
     fn replay_votes(&self) -> Checked {
         for (who, vote) in &self.taken {
             let taken = vote.simulate(&mut self.chain.clone(), self.now, self.agencies[*who].account);
@@ -205,7 +208,7 @@ impl World {
             Call::Vote { ballot, .. } if is_taken => {
                 self.taken.push((who, what.clone()));
                 let intent = (ballot.number, ballot.request.to(), ballot.force);
-                // A vote stands above what was meant before: a person's, and one of who sees an old chain.
+                // A manual vote, or one cast on a stale view, overrides the earlier intent.
                 self.agencies[who].intents.remove(&ballot.request.subject());
                 self.agencies[who].voted.insert(ballot.request.subject(), intent);
                 Some(ballot)

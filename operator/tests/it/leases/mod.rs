@@ -1,4 +1,4 @@
-//! Leases between operators (spec/governance.md 2): small scenes, then whole histories.
+//! Leases between operators (spec/governance.md 2): single cases, then whole histories.
 
 mod histories;
 mod world;
@@ -200,7 +200,7 @@ fn leases_are_taken_one_by_one_in_group_order() {
 }
 
 #[test]
-fn who_lacks_a_lower_group_keeps_no_lease_in_a_higher_one() {
+fn higher_lease_is_released_when_a_lower_one_is_missing() {
     let mut world = World::new(&[0, 0, 1, 1], &[&[0, 1, 2, 3], &[0, 1, 2, 3]]);
     world.members[0].outdated = true;
     for _ in 0..2 {

@@ -94,7 +94,7 @@ impl Fixture {
         }
     }
 
-    /// A running node reads its files, and every other node hears what it says from now on.
+    /// A running node reloads its files, and its peers receive its new report.
     pub(super) fn reload(&mut self, node: &NodeName) {
         let taken = LoadedCertificates {
             trusted: blocks(&self.file(node, &identity_file("ca.crt"))),
@@ -239,7 +239,7 @@ impl Fixture {
         });
     }
 
-    /// A registrar and nothing else: no own node hears anybody.
+    /// A registrar without nodes, so without peer reports.
     pub(super) fn without_own_nodes() -> Self {
         let mut fixture = Self::new();
         fixture.all = changed(&fixture.all, "trade", |namespace| {
@@ -254,7 +254,7 @@ impl Fixture {
         fixture
     }
 
-    /// Every own node hears this from agency E's node.
+    /// Every own node receives this report from agency E's node.
     pub(super) fn set_peer_report_of_e(&mut self, trusted: &[&str], shown: &str) {
         let group_report = LoadedCertificates {
             trusted: trusted.iter().map(|&pem| pem.to_owned()).collect(),

@@ -1,4 +1,4 @@
-//! A chain certificate gives way to the next, and no node is a stranger to another on the way (spec/governance.md 4).
+//! The rollover of a chain certificate disconnects no node (spec/governance.md 4).
 
 mod fixture;
 
@@ -66,7 +66,7 @@ fn both_changes_in_one_do_the_same_more_slowly() {
 }
 
 #[test]
-fn who_is_silent_blocks_each_step_until_it_follows() {
+fn missing_report_blocks_each_step() {
     let mut fixture = Fixture::new();
     fixture.agency_e(1);
     fixture.keys(&[1, 2]);
@@ -276,7 +276,7 @@ fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     let next_key = fixture.edge.keys.remove(&chain_key(2)).unwrap();
     bought(&mut fixture, "bought-2026", None);
     assert_eq!(waits_for(&fixture.settle()), None);
-    // The Secret changes without a word about the old certificate, under which everybody lives.
+    // The Secret changes, and the spec does not list the old certificate, which all nodes still use.
     let first = fixture.edge.observed.identities.insert(chain_key(1), next).unwrap();
     let first_key = fixture.edge.keys.insert(chain_key(1), next_key).unwrap();
     bought(&mut fixture, "bought-2036", None);
@@ -312,7 +312,7 @@ proptest! {
     /// Nodes take their files up in any order and as late as they like, and the spec changes whenever it does: `reload` looks at
     /// every pair of nodes after every event.
     #[test]
-    fn no_node_is_ever_a_stranger_to_another(
+    fn no_node_ever_refuses_another(
         events in proptest::collection::vec(0_usize..12, 0..60),
         changes in (0_usize..30, 0_usize..60),
     ) {
@@ -362,7 +362,7 @@ fn outside_certificate_waits_until_all_trust_its_issuer() {
         said.contains("used when all trust that one: node-0 has not loaded it"),
         "{said}"
     );
-    // This fails as soon as one node is a stranger to another.
+    // This fails as soon as one node refuses another.
     fixture.settle();
     assert!(
         fixture

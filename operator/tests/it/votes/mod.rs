@@ -182,7 +182,7 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
     let risk = status(&plan).condition(ConditionType::QuorumAtRisk).unwrap();
     assert!(risk.message.starts_with("0 of 3 sealers"), "{risk:?}");
     assert_eq!((in_sync(&plan).0, stages(&plan)), (ConditionStatus::True, vec![]));
-    // The nodes were asked before the block, the chain after it: one status tells one story.
+    // The nodes were queried before the block and the chain after it; the status must still be consistent.
     let facts = &status(&plan).facts;
     assert_eq!(
         (facts.sealers.len(), facts.observers.clone()),
@@ -325,7 +325,7 @@ fn a_number_that_comes_too_early_votes_for_nothing() {
 }
 
 #[test]
-fn who_decides_and_what_is_forced_is_for_people_alone() {
+fn committee_and_forced_changes_need_manual_approval() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"committee": [{"agency": "agency-d", "weight": 1, "change": 1}]}));
     let plan = fixture.plan();
@@ -351,7 +351,7 @@ fn what_the_chain_would_refuse_is_not_sent_but_said() {
 }
 
 #[test]
-fn another_chain_under_the_same_number_moves_nobody_to_vote() {
+fn another_chain_under_the_same_number_causes_no_vote() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 1));
     let document = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();

@@ -1,4 +1,4 @@
-//! Whether a port is free, and who has it.
+//! Finds whether a port is free, and the process that holds it.
 
 use std::collections::BTreeSet;
 use std::fs;

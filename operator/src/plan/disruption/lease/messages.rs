@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::{LeaseContext, SharedGroup};
 use crate::name::{AgencyName, GroupName, NodeName};
 
-/// No own node tells what holds on the chain.
+/// No own node reports the chain's state.
 pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
         "other agencies seal in group {group} as well, and no own node that is in sync there reports whether {node} has its lease; \

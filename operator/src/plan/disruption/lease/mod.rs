@@ -3,14 +3,14 @@
 //! ```text
 //! Budget ─ refuses ─▶ its rule
 //!   └ grants ─▶ each group shared with other agencies, ascending ─┬─ own lease, granted, long enough ─▶ the next group
-//!                                                                 └─ else: an act that requested, or who is waited for
+//!                                                                 └─ else: an act that requests it, or the reason to wait
 //! leases that nothing needs any more ─▶ marked ─▶ returned, while their node is in sync
 //! ```
 //!
-//! Invariants. A node that votes in a group with other agencies' sealers is disturbed only under an own lease there. Leases are
-//! taken in ascending order of the groups, and who lacks a lower one keeps no higher one, so that no circle of nodes waits for
-//! each other. A lease is given back in two steps, marked first, and never while its node is away: a transaction that is still on
-//! its way when the wish comes back takes no lease from under a node (ADR 0015). The same view of the chain gives the same acts.
+//! Invariants. A node that votes in a group with other agencies' sealers is disrupted only under an own lease there. Leases are acquired in
+//! ascending order of the groups, and a node that lacks a lower one keeps no higher one, which prevents deadlock. A lease is marked before
+//! it is returned, and never returned while its node is down, so that a late transaction cannot take it from a disrupted node (ADR 0015).
+//! The same view of the chain gives the same acts.
 
 mod messages;
 mod release;
@@ -31,9 +31,8 @@ use crate::transaction::ChainTarget;
 /// The inputs of lease decisions, other than the clock.
 #[derive(Clone, Debug)]
 pub struct LeaseContext<'a> {
-    /// Where everything stands.
     pub snapshot: &'a NamespaceSnapshot,
-    /// The groups of which an own node told what holds.
+    /// The groups with a chain view.
     pub chains: BTreeMap<GroupName, GroupChain<'a>>,
     /// The own nodes that run or ran.
     pub nodes: BTreeMap<NodeName, LeaseNode>,
@@ -137,7 +136,6 @@ impl SharedGroup<'_> {
 }
 
 impl<'a> ChainLeases<'a> {
-    /// Leases on this ground.
     pub const fn new(context: &'a LeaseContext<'a>) -> Self {
         Self {
             context,
@@ -155,6 +153,7 @@ impl<'a> ChainLeases<'a> {
     fn shared(&self, node: &NodeName) -> Result<Vec<SharedGroup<'a>>, String> {
         let groups = self.context.snapshot.groups.iter();
         let mut groups: Vec<_> = groups.filter(|(_, group)| needs_lease(group, node)).collect();
+        // All operators acquire leases in this order, which prevents deadlock. Names may differ between namespaces; numbers cannot.
         groups.sort_by_key(|(_, group)| group.id);
         let shared = groups.into_iter().map(|(name, group)| {
             let chain = self.context.chains.get(name).copied();
@@ -182,7 +181,7 @@ impl<'a> ChainLeases<'a> {
         seated.min_by_key(|voter| voter.agency != *agency)
     }
 
-    /// Whether the lease of a group is the node's; else an act that asks is planned where that helps, and what is waited for is said.
+    /// Succeeds if the node holds the group's lease. Otherwise plans a request where one helps, and returns the reason to wait.
     fn acquire(
         &mut self,
         shared: SharedGroup<'a>,
@@ -214,6 +213,7 @@ impl<'a> ChainLeases<'a> {
             LeaseState::Own(lease) | LeaseState::Returning(lease) => (self.context.holder(lease), Some(lease)),
             LeaseState::Free => (Some(shared.voter), None),
         };
+        // A group has one lease, and an earlier candidate of this plan has requested it.
         if let Some(act) = self.acts.get(shared.name) {
             return Err(LeaseWait::blocked(messages::requested_for_another(
                 shared.name,
@@ -248,6 +248,7 @@ impl<'a> ChainLeases<'a> {
 
     fn acquire_all(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Result<(), LeaseWait> {
         for shared in self.shared(node).map_err(LeaseWait::blocked)? {
+            // The first missing lease ends the loop, so leases of higher groups are not `needed` and can be released.
             self.needed.insert((shared.name.clone(), node.clone()));
             self.acquire(shared, node, reason, now)?;
         }
@@ -257,6 +258,7 @@ impl<'a> ChainLeases<'a> {
 
 impl Leases for ChainLeases<'_> {
     fn request(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> LeaseDecision {
+        // The local rules go first: a lease that cannot be used would only block the other agencies.
         match Budget::new(self.context.snapshot).request(node, reason, now) {
             LeaseDecision::Granted => {}
             refused @ LeaseDecision::Refused { .. } => return refused,

@@ -65,7 +65,7 @@ fn own_lease<'a>(context: &'a LeaseContext<'a>, chain: GroupChain<'a>) -> Option
     })
 }
 
-/// Whether the node is there and takes part in the group, and nobody may take it away at this moment.
+/// Whether the node is ready, in sync in the group, and not evictable.
 fn has_recovered(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName) -> bool {
     let snapshot = context.snapshot;
     let is_ready = snapshot

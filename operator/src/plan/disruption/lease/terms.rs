@@ -19,15 +19,16 @@ const STEPS_OF_A_PAUSE: u64 = LEASE_MS_MAX / STEP_MS;
 pub(super) struct LeaseTerms {
     /// The end to ask for, milliseconds since 1970.
     pub(super) until_ms: u64,
-    /// Whether the group is to stand still.
+    /// Whether the lease covers an announced pause.
     pub(super) pause: bool,
     /// The earliest end that is enough.
     enough_ms: u64,
 }
 
 impl LeaseTerms {
-    /// As the chain stands, and the pause that is announced and not over.
+    /// `paused_until` is the end of an announced pause that is not over yet.
     pub(super) fn of(view: &ChainView, paused_until: Option<Timestamp>) -> Self {
+        // Block time, not this machine's clock: the chain expires leases by it.
         let now = view.now.unix_ms;
         let end = |steps: u64| (now / STEP_MS + steps) * STEP_MS;
         let enough_ms = now + LEFT_MS_MIN;

@@ -74,7 +74,7 @@ pub(super) struct Operator {
     seen: Vec<usize>,
     /// Drains that it let go, as whoever drains sees it.
     pub(super) evictable: BTreeSet<usize>,
-    /// No own node tells it what holds.
+    /// No own node reports the chain's state.
     pub(super) lacks_chain_view: bool,
 }
 
