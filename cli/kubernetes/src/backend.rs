@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use althing_cli::vote::NamespaceIndex;
-use althing_kubernetes::ask::{Admin, ask_through};
 use althing_kubernetes::lower::LiveFacts;
+use althing_kubernetes::node_client::{AdminCredentials, request_over};
 use althing_kubernetes::{names, placement, secrets};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, NodeName};
@@ -115,7 +115,7 @@ impl ClusterBackend {
 
     async fn find_endpoints(&self) -> anyhow::Result<BTreeMap<NodeName, RpcEndpoint>> {
         // The settings do not affect the ports.
-        let settings = placement::Settings::default();
+        let settings = althing_kubernetes::settings::Settings::default();
         let mut endpoints = BTreeMap::new();
         for (node, endpoint) in placement::placement(&self.snapshot.manifests, &settings, &LiveFacts::default()) {
             if !self.snapshot.pods.get(&node).is_some_and(|pod| pod.is_running) {
@@ -158,7 +158,7 @@ impl ClusterBackend {
         request: &Value,
     ) -> anyhow::Result<Value> {
         let identity = Identity::Admin(agency.clone());
-        let admin = Admin {
+        let admin = AdminCredentials {
             chain: self
                 .certificate_file(&identity, names::certificate_file(&identity))
                 .await?,
@@ -172,13 +172,13 @@ impl ClusterBackend {
         node: &NodeName,
         path: &str,
         request: &Value,
-        admin: Option<&Admin>,
+        admin: Option<&AdminCredentials>,
         timeout: Duration,
     ) -> anyhow::Result<Value> {
         let endpoint = self.endpoints.get(node).context("it does not run")?;
         let host = format!("{}.{}.svc", names::node(node), self.namespace());
         let (forwarder, stream) = tunnel(&self.api::<Pod>(), &names::pod(node), endpoint.port).await?;
-        let response = ask_through(stream, &endpoint.trust, admin, &host, path, request);
+        let response = request_over(stream, &endpoint.trust, admin, &host, path, request);
         let answer = tokio::time::timeout(timeout, response).await;
         forwarder.abort();
         let answer = answer.map_err(|_| anyhow!("no answer within {} s", timeout.as_secs()));
@@ -257,11 +257,11 @@ mod tests {
     async fn ask(
         trust: &str,
         issuer: &CertifiedIssuer<'static, KeyPair>,
-        admin: Option<&Admin>,
+        admin: Option<&AdminCredentials>,
     ) -> Result<Value, String> {
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
         let request = json!({});
-        let response = ask_through(ours, trust, admin, HOST, "/", &request);
+        let response = request_over(ours, trust, admin, HOST, "/", &request);
         let (answer, ()) = tokio::join!(response, serve(theirs, issuer));
         answer.map_err(|error| error.to_string())
     }
@@ -271,7 +271,7 @@ mod tests {
         let issuer = chain();
         let (chain_text, key) = issue(&issuer, "admin");
         let identity = Identity::Admin(AgencyName::new("agency-a").unwrap());
-        let admin = Admin {
+        let admin = AdminCredentials {
             chain: chain_text,
             key: PrivateKey::from_pem(identity.purpose(), &key).unwrap(),
         };

@@ -17,14 +17,14 @@ use tokio_util::sync::CancellationToken;
 
 /// The state served on the admin port.
 #[derive(Clone, Debug)]
-pub struct Admin {
+pub struct AdminServer {
     /// Everything counted.
     pub registry: Arc<Registry>,
     /// Watches without a first list; unset while this replica waits for the Lease.
     pub outstanding: Arc<OnceCell<Arc<AtomicUsize>>>,
 }
 
-impl Admin {
+impl AdminServer {
     /// Serves until `stop`.
     pub async fn serve(self, address: SocketAddr, stop: CancellationToken) -> anyhow::Result<SocketAddr> {
         let listener = TcpListener::bind(address).await;
@@ -49,7 +49,7 @@ impl Admin {
 
 /// A replica that waits for the Lease is ready: it is ready to take over. One that leads is ready once every watch has had its
 /// first list, which also proves that the definitions are established and the Roles suffice.
-async fn ready(State(admin): State<Admin>) -> Response {
+async fn ready(State(admin): State<AdminServer>) -> Response {
     let outstanding = admin.outstanding.get().map_or(0, |count| count.load(Ordering::Acquire));
     match outstanding {
         0 => (StatusCode::OK, "ready\n".to_owned()).into_response(),
@@ -61,7 +61,7 @@ async fn ready(State(admin): State<Admin>) -> Response {
     }
 }
 
-async fn metrics(State(admin): State<Admin>) -> Response {
+async fn metrics(State(admin): State<AdminServer>) -> Response {
     let mut text = String::new();
     match prometheus_client::encoding::text::encode(&mut text, &admin.registry) {
         Ok(()) => {

@@ -133,20 +133,20 @@ impl Child {
 
 /// Whether a child is deleted with its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum Retention {
     /// It goes with its owner: the owner is referenced as controller.
-    Goes,
+    Owned,
     /// It stays: keys and certificates outlive manifests, so no owner is referenced.
-    Stays,
+    Unowned,
     /// It stays and cannot be made again: the API server refuses its deletion until a person allows it.
-    Kept,
+    Protected,
     /// It goes with its owner, and is refused to everybody else as if it were kept.
-    KeptUntilOwnerGoes,
+    OwnedAndProtected,
 }
 
 /// The metadata shared by all children of one owner.
 #[derive(Clone, Debug)]
-pub struct Family<'a> {
+pub struct ChildBuilder<'a> {
     pub namespace: &'a Namespace,
     pub owner: Owner,
     /// The consortium that the owner's manifest names, whether it is there yet or not.
@@ -155,7 +155,7 @@ pub struct Family<'a> {
     pub template: Template,
 }
 
-impl<'a> Family<'a> {
+impl<'a> ChildBuilder<'a> {
     /// The family of an object; none when the object is not there.
     pub fn of(manifests: &'a NamespaceManifests, object: &ObjectRef) -> Option<Self> {
         Some(Self {
@@ -182,12 +182,12 @@ impl<'a> Family<'a> {
     }
 
     /// `metadata` of a child of this owner.
-    pub fn metadata(&self, name: &str, fate: Fate, annotations: &BTreeMap<String, String>) -> Value {
+    pub fn metadata(&self, name: &str, retention: Retention, annotations: &BTreeMap<String, String>) -> Value {
         let (mut labels, mut inherited) = self.inherited();
         labels.extend(names::labels(&self.owner.object, self.consortium.as_ref()));
         inherited.extend(annotations.clone());
         let annotations = inherited;
-        if matches!(fate, Fate::Kept | Fate::KeptUntilOwnerGoes) {
+        if matches!(retention, Retention::Protected | Retention::OwnedAndProtected) {
             labels.insert(names::label::KEEP.to_owned(), "true".to_owned());
         }
         let mut metadata = json!({
@@ -199,7 +199,7 @@ impl<'a> Family<'a> {
             if !annotations.is_empty() {
                 fields.insert("annotations".to_owned(), json!(annotations));
             }
-            if matches!(fate, Fate::Goes | Fate::KeptUntilOwnerGoes) {
+            if matches!(retention, Retention::Owned | Retention::OwnedAndProtected) {
                 fields.insert("ownerReferences".to_owned(), json!([self.reference()]));
             }
         }
@@ -220,8 +220,8 @@ impl<'a> Family<'a> {
     }
 
     /// A child without annotations. `content` holds the fields beside `metadata`: `spec`, `data` and the like.
-    pub fn child(&self, kind: ChildKind, name: String, fate: Fate, content: Map<String, Value>) -> Child {
-        self.annotated(kind, name, fate, &BTreeMap::new(), content)
+    pub fn child(&self, kind: ChildKind, name: String, retention: Retention, content: Map<String, Value>) -> Child {
+        self.annotated(kind, name, retention, &BTreeMap::new(), content)
     }
 
     /// A child with annotations.
@@ -229,14 +229,14 @@ impl<'a> Family<'a> {
         &self,
         kind: ChildKind,
         name: String,
-        fate: Fate,
+        retention: Retention,
         annotations: &BTreeMap<String, String>,
         content: Map<String, Value>,
     ) -> Child {
         let mut body = Map::from_iter([
             ("apiVersion".to_owned(), json!(kind.api_version())),
             ("kind".to_owned(), json!(kind.kind())),
-            ("metadata".to_owned(), self.metadata(&name, fate, annotations)),
+            ("metadata".to_owned(), self.metadata(&name, retention, annotations)),
         ]);
         body.extend(content);
         Child {

@@ -13,7 +13,7 @@ use crate::names::MANAGER;
 /// Characters of an event's note; Kubernetes allows 1,024 bytes.
 const NOTE_BYTES_MAX: usize = 1000;
 /// How long the API server may take to answer.
-const PATIENCE: Duration = Duration::from_secs(5);
+const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Publishes events.
 #[derive(Clone)]
@@ -40,7 +40,13 @@ impl Events {
 
     /// Tells what has changed between two statuses of an object. An event that cannot be written is logged and forgotten:
     /// the status says the same.
-    pub async fn tell(&self, namespace: &str, uid: &str, before: Option<&ObjectStatus>, after: &ObjectStatus) {
+    pub async fn publish_transitions(
+        &self,
+        namespace: &str,
+        uid: &str,
+        before: Option<&ObjectStatus>,
+        after: &ObjectStatus,
+    ) {
         let reference = reference(namespace, uid, &after.object);
         for event in transitions(before, after) {
             self.publish(&event, &reference, &after.object).await;
@@ -51,19 +57,26 @@ impl Events {
     async fn publish(&self, event: &Event, reference: &ObjectReference, object: &ObjectRef) {
         // A recorder counts events of one reason as repetitions and keeps the first note, which may name another node.
         let recorder = Recorder::new(self.client.clone(), self.reporter.clone());
-        match tokio::time::timeout(PATIENCE, recorder.publish(event, reference)).await {
+        match tokio::time::timeout(TIMEOUT, recorder.publish(event, reference)).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => warn!(%object, "an event is lost: {error}"),
-            Err(_) => warn!(%object, "an event is lost: no answer within {} s", PATIENCE.as_secs()),
+            Err(_) => warn!(%object, "an event is lost: no answer within {} s", TIMEOUT.as_secs()),
         }
     }
 
     /// Tells that the object's namespace is not reconciled.
-    pub async fn not_reconciled(&self, namespace: &str, uid: &str, object: &ObjectRef, reason: &str, why: &str) {
+    pub async fn publish_not_reconciled(
+        &self,
+        namespace: &str,
+        uid: &str,
+        object: &ObjectRef,
+        reason: &str,
+        why: &str,
+    ) {
         let event = Event {
             type_: EventType::Warning,
             reason: reason.to_owned(),
-            note: Some(shortened(why)),
+            note: Some(truncate(why)),
             action: "Reconcile".to_owned(),
             secondary: None,
         };
@@ -71,11 +84,11 @@ impl Events {
     }
 
     /// Tells that a node is being restarted.
-    pub async fn restarting(&self, namespace: &str, uid: &str, object: &ObjectRef, why: String) {
+    pub async fn publish_restart(&self, namespace: &str, uid: &str, object: &ObjectRef, why: String) {
         let event = Event {
             type_: EventType::Normal,
             reason: "Restarting".to_owned(),
-            note: Some(shortened(&why)),
+            note: Some(truncate(&why)),
             action: "Restart".to_owned(),
             secondary: None,
         };
@@ -95,7 +108,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are told. Ready and Stalled tell what Reconciling would repeat.
-const TOLD: [ConditionType; 8] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 8] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::InSync,
@@ -113,33 +126,33 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
         match old {
             // The voters are read after the removal is seen.
             Some(old) if condition.kind == ConditionType::VotedOut => old.message != condition.message,
-            Some(old) => old.status != condition.status || (is_bad(condition) && old.reason != condition.reason),
+            Some(old) => old.status != condition.status || (is_abnormal(condition) && old.reason != condition.reason),
             // Of a new object only what is wrong with it is news, and that it is ready.
             None => {
-                (is_bad(condition) && condition.reason != Reason::Progressing)
+                (is_abnormal(condition) && condition.reason != Reason::Progressing)
                     || (condition.kind == ConditionType::Ready && condition.status == ConditionStatus::True)
             }
         }
     };
-    let told = after
+    let published = after
         .conditions
         .iter()
-        .filter(|condition| TOLD.contains(&condition.kind))
+        .filter(|condition| PUBLISHED_CONDITIONS.contains(&condition.kind))
         .filter(changed);
     // A stalled object is told as stalled, not as unready too.
     let is_stalled = after.is(ConditionType::Stalled);
     // A node that becomes ready and in sync at once gets one event.
     let became_ready = after.is(ConditionType::Ready) && !before.is_some_and(|it| it.is(ConditionType::Ready));
-    let told = told.filter(|condition| match condition.kind {
+    let published = published.filter(|condition| match condition.kind {
         ConditionType::InSync => !(became_ready && condition.status == ConditionStatus::True),
         ConditionType::Ready => !is_stalled,
         ConditionType::Stalled => is_stalled,
         _ => true,
     });
-    told.map(event).collect()
+    published.map(event).collect()
 }
 
-fn is_bad(condition: &Condition) -> bool {
+fn is_abnormal(condition: &Condition) -> bool {
     match condition.kind {
         ConditionType::Stalled
         | ConditionType::QuorumAtRisk
@@ -153,14 +166,14 @@ fn is_bad(condition: &Condition) -> bool {
 
 fn event(condition: &Condition) -> Event {
     let is_usual = matches!(condition.kind, ConditionType::Ready | ConditionType::RestartPending);
-    let type_ = match is_bad(condition) && !is_usual {
+    let type_ = match is_abnormal(condition) && !is_usual {
         true => EventType::Warning,
         false => EventType::Normal,
     };
     Event {
         type_,
         reason: condition.reason.as_str().to_owned(),
-        note: Some(shortened(&format!(
+        note: Some(truncate(&format!(
             "{:?}={:?}: {}",
             condition.kind, condition.status, condition.message
         ))),
@@ -170,7 +183,7 @@ fn event(condition: &Condition) -> Event {
 }
 
 /// At most as many bytes of a text as an event may hold.
-pub(crate) fn shortened(text: &str) -> String {
+pub(crate) fn truncate(text: &str) -> String {
     let mut end = text.len().min(NOTE_BYTES_MAX);
     while !text.is_char_boundary(end) {
         end -= 1;
@@ -194,7 +207,7 @@ mod tests {
         }
     }
 
-    fn told(before: Option<&Progress>, after: &Progress) -> Vec<String> {
+    fn published(before: Option<&Progress>, after: &Progress) -> Vec<String> {
         let before = before.map(status);
         transitions(before.as_ref(), &status(after))
             .into_iter()
@@ -226,12 +239,12 @@ mod tests {
     fn a_transition_is_told_once_and_what_stays_is_not() {
         let waiting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
         let wrong = Progress::Stalled(Obstacle::new(Reason::KeyMissing, "x"));
-        assert_eq!(told(None, &waiting), ["ReferenceMissing"]);
+        assert_eq!(published(None, &waiting), ["ReferenceMissing"]);
         let starting = Progress::Reconciling(Obstacle::new(Reason::Progressing, "x"));
-        assert!(told(None, &starting).is_empty());
-        assert!(told(Some(&waiting), &waiting).is_empty());
-        assert_eq!(told(Some(&waiting), &Progress::Ready), ["Done"]);
-        assert!(told(Some(&Progress::Ready), &Progress::Ready).is_empty());
-        assert_eq!(told(Some(&Progress::Ready), &wrong), ["KeyMissing"]);
+        assert!(published(None, &starting).is_empty());
+        assert!(published(Some(&waiting), &waiting).is_empty());
+        assert_eq!(published(Some(&waiting), &Progress::Ready), ["Done"]);
+        assert!(published(Some(&Progress::Ready), &Progress::Ready).is_empty());
+        assert_eq!(published(Some(&Progress::Ready), &wrong), ["KeyMissing"]);
     }
 }

@@ -10,12 +10,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-use crate::events::shortened;
+use crate::events::truncate;
 
 /// The highest [`cost`] of one text.
 pub(crate) const COST_MAX: usize = 8 << 20;
 /// Texts of a higher cost are parsed without blocking other tasks.
-const QUICK: usize = 512 << 10;
+const INLINE_COST_MAX: usize = 512 << 10;
 
 /// Estimates the bytes that a text takes as a `serde_json::Value`. Marks inside strings count too: records hold JSON there.
 pub(crate) fn cost(text: &str) -> usize {
@@ -37,9 +37,9 @@ pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, 
             limit >> 10
         ));
     }
-    let parse = || serde_json::from_str(text).map_err(|error| shortened(&error.to_string()));
+    let parse = || serde_json::from_str(text).map_err(|error| truncate(&error.to_string()));
     let has_workers = || Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread);
-    match cost > QUICK && has_workers() {
+    match cost > INLINE_COST_MAX && has_workers() {
         true => tokio::task::block_in_place(parse),
         false => parse(),
     }
@@ -67,13 +67,13 @@ impl<K: DeserializeOwned> Unparsed<K> {
 }
 
 #[derive(Deserialize)]
-struct Head {
-    metadata: Names,
+struct ObjectHeader {
+    metadata: ObjectIdentity,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-struct Names {
+struct ObjectIdentity {
     name: Option<String>,
     namespace: Option<String>,
     uid: Option<String>,
@@ -83,7 +83,7 @@ struct Names {
 impl<'de, K> Deserialize<'de> for Unparsed<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = Box::<RawValue>::deserialize(deserializer)?;
-        let names = serde_json::from_str::<Head>(text.get())
+        let names = serde_json::from_str::<ObjectHeader>(text.get())
             .map_err(D::Error::custom)?
             .metadata;
         let metadata = ObjectMeta {

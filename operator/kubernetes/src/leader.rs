@@ -21,18 +21,18 @@ const DURATION_SECONDS: u64 = 15;
 const GRACE_SECONDS: u64 = 10;
 
 /// Below the five minutes by which certificates are dated back.
-const CLOCKS_APART_MAX: SignedDuration = SignedDuration::from_mins(4);
+const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(4);
 
 /// How often a leader looks whether the Lease is there.
-const GLANCE: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a Lease that could not be read is left alone.
-const AGAIN: Duration = Duration::from_secs(1);
+const RETRY: Duration = Duration::from_secs(1);
 
 /// Whether this replica may act.
 #[derive(Clone)]
 pub enum Leadership {
     /// There is no election: this is the only replica.
-    Alone,
+    NoElection,
     /// The Lease is held, as far as this replica knows.
     Elected {
         /// For asking the API server.
@@ -51,7 +51,7 @@ pub enum Leadership {
 impl std::fmt::Debug for Leadership {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Alone => f.write_str("Alone"),
+            Self::NoElection => f.write_str("Alone"),
             Self::Elected { identity, .. } => write!(f, "Elected({identity})"),
         }
     }
@@ -60,16 +60,16 @@ impl std::fmt::Debug for Leadership {
 impl Leadership {
     /// Waits for the Lease. An API server that does not answer yet, or not yet allows it, is asked again: a process that ended
     /// instead would only be started again later and later.
-    pub async fn win(client: &Client, namespace: &str, identity: &str) -> anyhow::Result<Self> {
+    pub async fn acquire(client: &Client, namespace: &str, identity: &str) -> anyhow::Result<Self> {
         let (held, renewal) = loop {
             let manager = match manager(client, namespace, identity).await {
                 Ok(manager) => manager,
                 Err(error) => {
                     warn!(
                         "Lease {LEASE} in namespace {namespace} cannot be read yet, asking again: {}",
-                        told(&error)
+                        describe_error(&error)
                     );
-                    tokio::time::sleep(AGAIN).await;
+                    tokio::time::sleep(RETRY).await;
                     continue;
                 }
             };
@@ -77,7 +77,7 @@ impl Leadership {
             info!(%identity, "waiting for the Lease");
             let has_won = tokio::select! {
                 won = held.wait_for(|held| *held) => won.map(|_| true).context("the election has ended")?,
-                () = outlast_future_lease(Api::namespaced(client.clone(), namespace)) => false,
+                () = release_future_lease(Api::namespaced(client.clone(), namespace)) => false,
             };
             match has_won {
                 true => break (held, task.abort_handle()),
@@ -85,7 +85,7 @@ impl Leadership {
             }
         };
         info!(%identity, "this replica leads");
-        tokio::spawn(keep(
+        tokio::spawn(monitor_lease(
             client.clone(),
             namespace.to_owned(),
             identity.to_owned(),
@@ -104,7 +104,7 @@ impl Leadership {
     /// Returns when the Lease is lost; without an election, never.
     pub async fn lost(&self) {
         match self {
-            Self::Alone => std::future::pending().await,
+            Self::NoElection => std::future::pending().await,
             Self::Elected { held, .. } => {
                 let mut held = held.clone();
                 // An ended election counts as lost as well.
@@ -181,15 +181,15 @@ impl Leadership {
 
 /// Returns when a Lease that was renewed by a clock far ahead is so no more. The election would sleep until that date, so it has to begin anew.
 /// Such a Lease is released once it has stayed unchanged for its duration.
-async fn outlast_future_lease(api: Api<Lease>) {
+async fn release_future_lease(api: Api<Lease>) {
     let duration = Duration::from_secs(DURATION_SECONDS);
     let mut seen = None;
     loop {
-        tokio::time::sleep(if seen.is_some() { duration } else { GLANCE }).await;
+        tokio::time::sleep(if seen.is_some() { duration } else { CHECK_INTERVAL }).await;
         let Ok(found) = api.get_opt(LEASE).await else { continue };
         let is_ahead = |lease: &Lease| {
             let renewed = lease.spec.as_ref().and_then(|spec| spec.renew_time.as_ref());
-            renewed.is_some_and(|at| at.0.duration_since(Timestamp::now()) > CLOCKS_APART_MAX)
+            renewed.is_some_and(|at| at.0.duration_since(Timestamp::now()) > CLOCK_SKEW_MAX)
         };
         match found.filter(is_ahead) {
             None if seen.is_some() => return,
@@ -217,7 +217,7 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
     let nearest = stamps
         .map(|time| time.0)
         .min_by_key(|time| now.duration_since(*time).abs());
-    match nearest.filter(|time| now.duration_since(*time).abs() > CLOCKS_APART_MAX) {
+    match nearest.filter(|time| now.duration_since(*time).abs() > CLOCK_SKEW_MAX) {
         Some(time) => bail!(
             "the operator's clock is {} minutes from the API server's; set the clock that is wrong",
             now.duration_since(time).as_mins().abs()
@@ -229,16 +229,22 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
 /// Makes the Lease again when somebody deletes it while this replica leads: whoever renews it only knows how to change one.
 ///
 /// Ends the election when the right to the Lease is gone, which the renewal only logs. An unreachable API server accepts no write either.
-async fn keep(client: Client, namespace: String, identity: String, held: watch::Receiver<bool>, renewal: AbortHandle) {
+async fn monitor_lease(
+    client: Client,
+    namespace: String,
+    identity: String,
+    held: watch::Receiver<bool>,
+    renewal: AbortHandle,
+) {
     let api: Api<Lease> = Api::namespaced(client, &namespace);
     let mut refusals = 0;
     while *held.borrow() {
-        tokio::time::sleep(GLANCE).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let found = api.get_metadata_opt(LEASE).await;
         let is_refused = matches!(&found, Err(kube::Error::Api(status)) if status.is_forbidden());
         refusals = if is_refused { refusals + 1 } else { 0 };
         // An API server that is starting refuses for a moment too.
-        if GLANCE * refusals >= Duration::from_secs(DURATION_SECONDS) {
+        if CHECK_INTERVAL * refusals >= Duration::from_secs(DURATION_SECONDS) {
             warn!("Lease {LEASE} may no longer be read; install the operator's Role in {namespace} again");
             return renewal.abort();
         }
@@ -277,7 +283,7 @@ async fn manager(client: &Client, namespace: &str, identity: &str) -> Result<Lea
 }
 
 /// The API server's own sentence where it has one: the library's repeats it thrice.
-fn told(error: &LeaseManagerError) -> String {
+fn describe_error(error: &LeaseManagerError) -> String {
     match error {
         LeaseManagerError::KubeError(kube::Error::Api(status)) => status.message.clone(),
         other => other.to_string(),

@@ -1,9 +1,9 @@
 //! The Kubernetes edge: a plan becomes objects of the API server.
 //!
 //! ```text
-//! watch ─▶ world ─▶ observe ─▶ plan_namespace ─▶ lower ─▶ diff ─▶ apply ─▶ status
+//! watch ─▶ cache ─▶ observe ─▶ plan_namespace ─▶ lower ─▶ diff ─▶ apply ─▶ status
 //!  io       │        pure       althing-operator   pure     pure     io       io
-//! nodes ─▶ ask ────────┘                                             └─▶ back into the world
+//! nodes ─▶ node_client ┘                                             └─▶ back into the cache
 //! ```
 //!
 //! One driver works through namespaces, because a namespace is a trust domain: everything a decision needs (whose seat, which
@@ -11,7 +11,7 @@
 
 pub mod admin;
 pub mod apply;
-pub mod ask;
+pub mod cache;
 pub mod child;
 pub mod cli;
 pub mod diff;
@@ -23,13 +23,18 @@ pub mod lower;
 pub mod mark;
 pub mod metrics;
 pub mod names;
+pub mod node_client;
 pub mod observe;
 pub mod placement;
 mod program;
+pub mod queue;
 mod response;
 mod run;
+pub mod secret_cache;
 pub mod secrets;
-pub mod world;
+pub mod settings;
+#[cfg(test)]
+mod testing;
 
 pub use program::main;
 pub use run::run;

@@ -4,9 +4,9 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::child::{Child, ChildKind, Family, Fate};
+use crate::cache::{Item, Kind, NamespaceObjects};
+use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::lower::admitted_operator;
-use crate::world::{Item, Kind, Shelf};
 
 /// The ConfigMap's name. The dot keeps it apart from the names of children.
 pub const NAME: &str = "althing.operator";
@@ -25,14 +25,14 @@ pub fn handover_command(namespace: &str, holder: &str) -> String {
 }
 
 /// The mark of the operator that runs in `holder`. It outlives the Consortium, as nodes and keys do.
-pub(crate) fn render(consortium: &Family<'_>, holder: &str) -> Child {
+pub(crate) fn render(consortium: &ChildBuilder<'_>, holder: &str) -> Child {
     let content = Map::from_iter([("data".to_owned(), json!({KEY: holder}))]);
-    consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Fate::Stays, content)
+    consortium.child(ChildKind::ConfigMap, NAME.to_owned(), Retention::Unowned, content)
 }
 
 /// The mark as the watch shows it. One that a person made without labels is not watched.
-pub(crate) fn watched(shelf: &Shelf) -> Option<Value> {
-    match &shelf.get(&(KIND, NAME.to_owned()))?.item {
+pub(crate) fn watched(objects: &NamespaceObjects) -> Option<Value> {
+    match &objects.get(&(KIND, NAME.to_owned()))?.item {
         Item::Child(_, text, _) => text.parse().ok(),
         _ => None,
     }
@@ -50,8 +50,8 @@ pub(crate) fn holder(mark: &Value) -> String {
 }
 
 /// The operator that the first NetworkPolicy of a node admits. It counts as the holder while the mark cannot be created.
-pub(crate) fn last_writer(shelf: &Shelf) -> Option<String> {
-    shelf.values().find_map(|entry| match &entry.item {
+pub(crate) fn last_writer(objects: &NamespaceObjects) -> Option<String> {
+    objects.values().find_map(|entry| match &entry.item {
         Item::Child(ChildKind::NetworkPolicy, text, _) => admitted_operator(&text.parse().ok()?),
         _ => None,
     })

@@ -14,8 +14,8 @@ use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::Registry;
 
 use crate::apply::WriteError;
+use crate::cache::Kind;
 use crate::child::ChildKind;
-use crate::world::Kind;
 
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct ObjectLabels {
@@ -111,12 +111,12 @@ pub struct Metrics {
     writes: Counter,
     seconds: Histogram,
     leader: Gauge,
-    shown: Mutex<HashMap<String, Shown>>,
+    exported: Mutex<HashMap<String, ExportedSeries>>,
 }
 
 /// The label sets a namespace has at present, so that those of objects that are gone are taken away.
 #[derive(Debug, Default)]
-struct Shown {
+struct ExportedSeries {
     expiry: Vec<ObjectLabels>,
     conditions: Vec<ConditionLabels>,
     quorum: Vec<GroupLabels>,
@@ -140,7 +140,7 @@ impl Metrics {
             writes: Counter::default(),
             seconds: Histogram::new(exponential_buckets(0.001, 2.0, 16)),
             leader: Gauge::default(),
-            shown: Mutex::default(),
+            exported: Mutex::default(),
         };
         registry.register(
             "certificate_not_after_seconds",
@@ -197,12 +197,12 @@ impl Metrics {
     }
 
     /// This replica leads, or not.
-    pub fn leads(&self, leads: bool) {
-        self.leader.set(i64::from(leads));
+    pub fn set_leader(&self, is_leader: bool) {
+        self.leader.set(i64::from(is_leader));
     }
 
     /// A look at a namespace has ended.
-    pub fn reconciled(&self, seconds: f64) {
+    pub fn record_duration(&self, seconds: f64) {
         self.seconds.observe(seconds);
     }
 
@@ -218,19 +218,19 @@ impl Metrics {
     }
 
     /// A write succeeded.
-    pub fn wrote(&self) {
+    pub fn count_write(&self) {
         self.writes.inc();
     }
 
     /// A write failed.
-    pub fn failed(&self, failure: Failure<'_>) {
+    pub fn count_failure(&self, failure: Failure<'_>) {
         self.errors.get_or_create(&failure.labels()).inc();
     }
 
     /// Shows what a plan says of a namespace, and nothing else of it.
-    pub fn show(&self, plan: &NamespacePlan, observed: &Observed) {
+    pub fn export(&self, plan: &NamespacePlan, observed: &Observed) {
         let namespace = plan.namespace.as_str();
-        let mut now = Shown::default();
+        let mut now = ExportedSeries::default();
         for status in &plan.statuses {
             let (kind, name) = (status.object.kind(), status.object.name());
             if let Some(end) = status.facts.certificate_not_after {
@@ -294,9 +294,9 @@ impl Metrics {
         self.replace(namespace, None);
     }
 
-    fn replace(&self, namespace: &str, now: Option<Shown>) {
-        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
-        let before = shown.remove(namespace).unwrap_or_default();
+    fn replace(&self, namespace: &str, now: Option<ExportedSeries>) {
+        let mut exported = self.exported.lock().unwrap_or_else(PoisonError::into_inner);
+        let before = exported.remove(namespace).unwrap_or_default();
         let kept = now.unwrap_or_default();
         for old in before.expiry.iter().filter(|old| !kept.expiry.contains(old)) {
             self.expiry.remove(old);
@@ -314,7 +314,7 @@ impl Metrics {
         for old in before.running.iter().filter(|old| !kept.running.contains(old)) {
             self.running.remove(old);
         }
-        shown.insert(namespace.to_owned(), kept);
+        exported.insert(namespace.to_owned(), kept);
     }
 }
 

@@ -75,7 +75,7 @@ pub mod annotation {
 /// The key under which a key Secret holds the PKCS#8 PEM.
 pub const KEY_FILE: &str = "key.pem";
 /// The key of a pair that was bought, in a Secret of type `kubernetes.io/tls`.
-pub const BOUGHT_KEY_FILE: &str = "tls.key";
+pub const PROVIDED_KEY_FILE: &str = "tls.key";
 /// The key under which a certificate Secret holds the trusted chain certificates.
 pub const TRUST_FILE: &str = "ca.crt";
 /// The key under which the certificate Secrets of a node and of its listener hold the certificate.
@@ -209,7 +209,7 @@ pub const fn certificate_file(identity: &Identity) -> &'static str {
 /// A certificate and its key as a node's pod sees them: of which identity, and where in its folder. In their Secrets the files have the
 /// same keys in both editions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mounted {
+pub struct MountedIdentity {
     pub identity: Identity,
     pub certificate: &'static str,
     /// The file name of the trusted certificates.
@@ -217,7 +217,7 @@ pub struct Mounted {
     pub key: &'static str,
 }
 
-impl Mounted {
+impl MountedIdentity {
     /// The identities mounted in a node's pod: the node's, and its listener's if that is separate.
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
@@ -386,7 +386,7 @@ mod tests {
                 ],
             ),
         ] {
-            let mounted = Mounted::of_node(&one_node(edition), &NodeName::new("node-0").unwrap());
+            let mounted = MountedIdentity::of_node(&one_node(edition), &NodeName::new("node-0").unwrap());
             let seen = mounted
                 .iter()
                 .map(|it| (it.identity.to_string(), it.certificate, it.trust, it.key));

@@ -1,36 +1,20 @@
 //! Where nodes stand in a cluster: every node alike, behind names of its own.
 
-use std::collections::BTreeMap;
-
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Node, Template};
 use althing_operator::controller::template;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{GroupName, Namespace, NodeName};
+use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
 use althing_operator::status::ObjectRef;
 use serde_json::json;
 
-use crate::lower::{LiveFacts, default_resources};
+use crate::lower::{LiveFacts, default_resources, group_names};
 use crate::names;
+use crate::settings::Settings;
 
 /// All addresses of a pod.
 const EVERY_ADDRESS: &str = "0.0.0.0";
-/// With a node's own names, its chain of certificates then stays within the 16 KiB that statuses and peers accept.
-pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
-
-/// The operator's startup settings that affect children.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Settings {
-    /// The image of nodes whose manifest names none, when they are made.
-    pub node_image: String,
-    /// The images that nodes may run; all when empty.
-    pub allowed_images: Vec<String>,
-    /// The DNS domain of the cluster, such as `cluster.local`.
-    pub cluster_domain: String,
-    /// The namespace in which the operator runs.
-    pub operator_namespace: String,
-}
 
 /// The endpoints of the own nodes of a namespace. Pure: nothing is chosen that could move later.
 pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveFacts) -> Placement {
@@ -59,40 +43,14 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
     placed.collect()
 }
 
-/// The names of the groups' Services that the certificates of nodes hold. Services that exist come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
-pub(crate) fn group_names<'a>(
-    manifests: &'a NamespaceManifests,
-    settings: &Settings,
-    live: &LiveFacts,
-) -> BTreeMap<&'a GroupName, Vec<String>> {
-    let mut groups: Vec<_> = manifests.groups.iter().collect();
-    groups.sort_by_key(|(name, _)| !live.group_services.contains(*name));
-    let mut room = GROUP_NAMES_BYTES;
-    let named = groups.into_iter().filter_map(|(name, group)| {
-        let mut all = group.spec.service()?.dns_names.clone();
-        all.extend(forms(&names::group_service(name), &manifests.namespace, settings));
-        room = room.checked_sub(all.iter().map(String::len).sum())?;
-        Some((name, all))
-    });
-    named.collect()
-}
-
-fn forms(service: &str, namespace: &Namespace, settings: &Settings) -> [String; 4] {
-    [
-        service.to_owned(),
-        format!("{service}.{namespace}"),
-        format!("{service}.{namespace}.svc"),
-        format!("{service}.{namespace}.svc.{}", settings.cluster_domain),
-    ]
-}
-
 fn endpoint(
     namespace: &Namespace,
     name: &NodeName,
     node: &Node,
     (settings, container): (&Settings, Container),
 ) -> Endpoint {
-    let services = [names::node(name), names::p2p_service(name)].map(|service| forms(&service, namespace, settings));
+    let services =
+        [names::node(name), names::p2p_service(name)].map(|service| settings.service_names(&service, namespace));
     let domain = &settings.cluster_domain;
     let more_names = node.spec.rpc.iter().flat_map(|rpc| rpc.dns_names.clone());
     Endpoint {
@@ -113,7 +71,7 @@ fn endpoint(
 pub(crate) fn ports(node: &Node) -> Ports {
     let spec = &node.spec;
     // The schema holds ports to 1 to 65535 already.
-    let port = |wished: Option<i32>, first| wished.and_then(|number| u16::try_from(number).ok()).unwrap_or(first);
+    let port = |requested: Option<i32>, first| requested.and_then(|number| u16::try_from(number).ok()).unwrap_or(first);
     let first = Ports::FIRST;
     Ports {
         p2p: port(spec.p2p.as_ref().and_then(|p2p| p2p.port), first.p2p),
@@ -126,6 +84,7 @@ pub(crate) fn ports(node: &Node) -> Ports {
 #[cfg(test)]
 mod tests {
     use althing_crds::v1alpha1::{ExternalNode, GroupService, NodeRpc, NodeSpec};
+    use althing_operator::name::GroupName;
 
     use super::*;
 

@@ -14,22 +14,23 @@ use tokio_util::sync::CancellationToken;
 use tower::util::MapResponseLayer;
 use tracing::{info, warn};
 
-use crate::admin::Admin;
+use crate::admin::AdminServer;
 use crate::apply::Writer;
-use crate::ask::{Clients, Reports};
+use crate::cache::{self, MemoryBudget, ObjectCache, StoreRestored, WatchOptions};
 use crate::cli::RunArguments;
-use crate::driver::{self, Context, Queue};
+use crate::driver::{self, Context};
 use crate::events::Events;
 use crate::leader::Leadership;
 use crate::metrics::Metrics;
-use crate::placement::Settings;
-use crate::secrets::Secrets;
-use crate::world::{self, Budget, Extent, StorePutBack, World};
+use crate::node_client::{ReportCache, TlsConfigCache};
+use crate::queue::Queue;
+use crate::secret_cache::SecretCache;
+use crate::settings::Settings;
 
 /// How long what is under way may take to finish after SIGTERM.
 const GRACE: Duration = Duration::from_secs(20);
 /// How much longer than a quiet watch the API server may be silent.
-const BEYOND_WATCH: Duration = Duration::from_secs(10);
+const READ_TIMEOUT_MARGIN: Duration = Duration::from_secs(10);
 
 /// Runs the operator.
 pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
@@ -40,7 +41,7 @@ pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
     let mut registry = Registry::default();
     let metrics = Metrics::register(&mut registry);
     let outstanding = Arc::new(OnceCell::new());
-    let admin = Admin {
+    let admin = AdminServer {
         registry: Arc::new(registry),
         outstanding: Arc::clone(&outstanding),
     };
@@ -49,13 +50,13 @@ pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
     let work = work(arguments, client, metrics, outstanding, stop.clone());
     tokio::pin!(work);
     tokio::select! {
-        ended = &mut work => return ended,
+        watch_exit = &mut work => return watch_exit,
         _ = terminate.recv() => info!("SIGTERM: stopping"),
         _ = interrupt.recv() => info!("SIGINT: stopping"),
     }
     stop.cancel();
     match tokio::time::timeout(GRACE, work).await {
-        Ok(ended) => ended,
+        Ok(watch_exit) => watch_exit,
         Err(_) => bail!(
             "what was under way did not finish within {} s; it is repeated at the next start",
             GRACE.as_secs()
@@ -71,7 +72,7 @@ async fn client(watch_seconds: u32) -> anyhow::Result<Client> {
     config.default_retry = false;
     config.connect_timeout = Some(Duration::from_secs(10));
     // The list that begins a watch has no time limit of its own: without this, one that is never answered is waited for forever.
-    config.read_timeout = Some(Duration::from_secs(u64::from(watch_seconds)) + BEYOND_WATCH);
+    config.read_timeout = Some(Duration::from_secs(u64::from(watch_seconds)) + READ_TIMEOUT_MARGIN);
     config.reset_reader_on_write = true;
     let builder = ClientBuilder::try_from(config).context("make a client of the API server")?;
     let bound = MapResponseLayer::new(|response: hyper::Response<Box<DynBody>>| response.map(crate::response::bounded));
@@ -86,22 +87,24 @@ async fn work(
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
     let leadership = match arguments.leader_election {
-        false => Leadership::Alone,
+        false => Leadership::NoElection,
         true => tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            won = Leadership::win(&client, &arguments.pod_namespace, &arguments.pod_name) => won?,
+            won = Leadership::acquire(&client, &arguments.pod_namespace, &arguments.pod_name) => won?,
         },
     };
-    metrics.leads(true);
-    let world = Arc::new(World::with_budget(Budget(usize::from(arguments.namespace_mib) << 20)));
+    metrics.set_leader(true);
+    let cache = Arc::new(ObjectCache::with_budget(MemoryBudget(
+        usize::from(arguments.namespace_mib) << 20,
+    )));
     let queue = Arc::new(Queue::with_slow_max(arguments.concurrency));
     let context = Arc::new(Context {
-        world: Arc::clone(&world),
+        cache: Arc::clone(&cache),
         queue: Arc::clone(&queue),
-        writer: Writer::new(client.clone(), Arc::clone(&world)),
-        secrets: Secrets::default(),
-        reports: Reports::default(),
-        clients: Clients::default(),
+        writer: Writer::new(client.clone(), Arc::clone(&cache)),
+        secrets: SecretCache::default(),
+        reports: ReportCache::default(),
+        clients: TlsConfigCache::default(),
         events: Events::new(client.clone(), &arguments.pod_name),
         metrics,
         settings: Settings {
@@ -111,35 +114,35 @@ async fn work(
             operator_namespace: arguments.pod_namespace.clone(),
         },
         leadership: leadership.clone(),
-        backoffs: driver::Backoffs::default(),
-        ceded: driver::Ceded::default(),
+        retry_states: driver::RetryStates::default(),
+        foreign: driver::ForeignNamespaces::default(),
     });
-    let mut watching = world::start(
+    let mut watches = cache::start(
         &client,
         &arguments.namespaces(),
-        &Extent {
+        &WatchOptions {
             machines: arguments.watch_machines,
             seconds: arguments.watch_seconds,
         },
-        &world,
+        &cache,
         &queue,
     );
-    let _ = outstanding.set(watching.outstanding());
-    let listed = watching.listed();
+    let _ = outstanding.set(watches.outstanding());
+    let listed = watches.listed();
     tokio::select! {
         () = stop.cancelled() => return leadership.resign().await,
         () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process ends"),
         () = listed => info!("every watch has had its first list"),
-        ended = ended(&mut watching.tasks) => return ended,
+        watch_exit = watch_exit(&mut watches.tasks) => return watch_exit,
     }
-    let asking = tokio::spawn(driver::ask_in_rounds(Arc::clone(&context), stop.clone()));
+    let polling = tokio::spawn(driver::poll_nodes(Arc::clone(&context), stop.clone()));
     let driving = driver::drive(context, arguments.concurrency, stop.clone());
     tokio::select! {
         () = driving => {}
         () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process ends"),
-        ended = ended(&mut watching.tasks) => return ended,
+        watch_exit = watch_exit(&mut watches.tasks) => return watch_exit,
     }
-    let _ = asking.await;
+    let _ = polling.await;
     if let Err(error) = leadership.resign().await {
         warn!("the Lease is left to expire: {error:#}");
     }
@@ -147,9 +150,9 @@ async fn work(
 }
 
 /// Returns when a watch has ended: whatever this process remembers is of a store that is no more.
-async fn ended(watches: &mut JoinSet<StorePutBack>) -> anyhow::Result<()> {
+async fn watch_exit(watches: &mut JoinSet<StoreRestored>) -> anyhow::Result<()> {
     match watches.join_next().await {
-        Some(Ok(put_back)) => bail!("{put_back}; this process ends, so that nothing later is remembered"),
+        Some(Ok(restored)) => bail!("{restored}; this process ends, so that nothing later is remembered"),
         other => bail!("a watch has ended: {other:?}"),
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_kubernetes::names::{self, annotation, label};
-use althing_kubernetes::secrets::key_places;
+use althing_kubernetes::secrets::key_locations;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::Identity;
 use anyhow::{anyhow, ensure};
@@ -56,12 +56,12 @@ impl Item {
 
     /// Whether the live object holds another key or genesis. Certificates, signatures and the keys of clients change, and the live ones are the newer.
     pub(super) fn conflicts_with(&self, live: &Self) -> bool {
-        let mut fixed = [names::KEY_FILE, names::BOUGHT_KEY_FILE, names::GENESIS_FILE].into_iter();
+        let mut fixed = [names::KEY_FILE, names::PROVIDED_KEY_FILE, names::GENESIS_FILE].into_iter();
         self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
     pub(super) fn is_irreplaceable(&self) -> bool {
-        self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::BOUGHT_KEY_FILE)
+        self.metadata.labels.contains_key(label::KEEP) || self.data.contains_key(names::PROVIDED_KEY_FILE)
     }
 
     /// Other ConfigMaps follow from manifests.
@@ -81,7 +81,7 @@ impl Archive {
     pub(super) fn of(manifests: &NamespaceManifests, mut items: Vec<Item>) -> anyhow::Result<Self> {
         items.retain(Item::is_kept);
         let mut ranks = BTreeMap::new();
-        for (identity, place) in key_places(manifests) {
+        for (identity, place) in key_locations(manifests) {
             let exists = items
                 .iter()
                 .any(|item| item.kind == Kind::Secret && item.metadata.name == place.secret);

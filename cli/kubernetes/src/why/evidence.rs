@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_kubernetes::names;
-use althing_kubernetes::secrets::key_places;
+use althing_kubernetes::secrets::key_locations;
 use althing_operator::status::ObjectRef;
 use futures::future::join_all;
 use kube::Client;
@@ -28,7 +28,7 @@ pub(crate) struct RelatedObjects {
 /// Fetches the related objects by their names.
 pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &Subject) -> RelatedObjects {
     let namespace = snapshot.manifests.namespace.as_str();
-    let secrets = key_places(&snapshot.manifests);
+    let secrets = key_locations(&snapshot.manifests);
     let own = secrets
         .into_iter()
         .filter(|(identity, _)| names::owner_of(identity) == *subject);

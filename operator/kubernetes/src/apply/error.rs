@@ -80,7 +80,7 @@ impl WriteError {
     }
 
     /// Whether people should see it on the object: a conflict is over with the next look.
-    pub const fn is_for_people(&self) -> bool {
+    pub const fn is_user_visible(&self) -> bool {
         !matches!(self, Self::Conflict { .. })
     }
 
@@ -88,7 +88,7 @@ impl WriteError {
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         let what = what.to_owned();
         match error {
-            kube::Error::Api(status) if status.is_forbidden() && is_of_rights(&status.message) => Self::Forbidden {
+            kube::Error::Api(status) if status.is_forbidden() && is_rbac_denial(&status.message) => Self::Forbidden {
                 what,
                 why: status.message.clone(),
             },
@@ -116,7 +116,7 @@ impl WriteError {
 
 /// Whether a refusal is about the operator's rights, in the words of Kubernetes' authorizers. Admission, quota, limits, volumes that cannot
 /// grow and Pod Security answer 403 as well: that is about the object.
-fn is_of_rights(message: &str) -> bool {
+fn is_rbac_denial(message: &str) -> bool {
     message.contains(" cannot ") && message.contains(" resource \"")
 }
 
@@ -127,14 +127,14 @@ mod tests {
     #[test]
     fn only_an_authorizer_speaks_of_rights() {
         let lacking = "services is forbidden: User \"system:serviceaccount:a:b\" cannot create resource \"services\" in API group \"\" in the namespace \"trade\"";
-        assert!(is_of_rights(lacking));
+        assert!(is_rbac_denial(lacking));
         for message in [
             "persistentvolumeclaims \"node-4-data\" is forbidden: only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc must support resize",
             "persistentvolumeclaims \"node-4-data\" is forbidden: maximum storage usage per PersistentVolumeClaim is 5Gi, but request is 10Gi",
             "pods \"node-0-0\" is forbidden: exceeded quota: none, requested: pods=1, used: pods=0, limited: pods=0",
             "statefulsets.apps \"node-0\" is forbidden: ValidatingAdmissionPolicy 'images' with binding 'images' denied request: images come from our registry",
         ] {
-            assert!(!is_of_rights(message), "{message}");
+            assert!(!is_rbac_denial(message), "{message}");
         }
     }
 }

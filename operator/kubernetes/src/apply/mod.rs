@@ -9,12 +9,12 @@
 //!
 //! Invariant: nothing is written that is there already, so that an operator at rest is silent.
 
-mod authority;
 mod error;
+mod signer;
 mod steps;
 mod writer;
 
 pub use error::WriteError;
 pub(crate) use steps::adopt_key;
-pub use steps::{StepFailure, Steps, object_of};
-pub use writer::{Made, Target, Writer};
+pub use steps::{StepExecutor, StepFailure, object_of};
+pub use writer::{CreateOutcome, Target, Writer};

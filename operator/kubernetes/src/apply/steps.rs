@@ -17,18 +17,18 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use serde_json::{Map, json};
 
-use super::authority::{Authority, new_key};
-use super::writer::within;
-use super::{Made, Target, WriteError, Writer};
-use crate::child::{ChildKind, Family, Fate};
+use super::signer::{Signer, new_key};
+use super::writer::with_timeout;
+use super::{CreateOutcome, Target, WriteError, Writer};
+use crate::cache::{Entry, Kind};
+use crate::child::{ChildBuilder, ChildKind, Retention};
 use crate::diff::LiveChildren;
-use crate::lower::Lowering;
+use crate::lower::LoweringContext;
 use crate::names;
-use crate::secrets::KeyPlace;
-use crate::world::{Entry, Kind};
+use crate::secrets::KeyLocation;
 
 /// Writes on their way at the same time.
-const SIDE_BY_SIDE: usize = 16;
+const CONCURRENCY: usize = 16;
 
 /// A step that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub struct StepFailure {
 
 /// Carries steps out in one namespace.
 #[derive(Debug)]
-pub struct Steps<'a> {
+pub struct StepExecutor<'a> {
     pub writer: &'a Writer,
     pub namespace: &'a str,
     /// The children that are there.
@@ -49,22 +49,22 @@ pub struct Steps<'a> {
     /// The observations on which the plan is based.
     pub observed: &'a Observed,
     /// Where keys are.
-    pub places: &'a BTreeMap<Identity, KeyPlace>,
+    pub locations: &'a BTreeMap<Identity, KeyLocation>,
     /// Gives the objects created here the same metadata as lowered ones.
-    pub lowering: &'a Lowering<'a>,
+    pub lowering: &'a LoweringContext<'a>,
 }
 
-impl Steps<'_> {
+impl StepExecutor<'_> {
     /// Carries out those steps that are written one by one; the others are lowered to children. Returns how many were carried
     /// out, and the failures.
-    pub async fn carry_out(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
-        let authority = Authority::new(self.writer, self.namespace, self.observed, self.places);
+    pub async fn execute_all(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
+        let signer = Signer::new(self.writer, self.namespace, self.observed, self.locations);
         let (mut done, mut failures) = (0, vec![]);
-        for sort in steps.chunk_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other)) {
-            let carried = sort.iter().filter_map(|step| Some((object_of(step)?, step)));
-            let carried = carried.map(|(object, step)| self.told(&authority, object, step));
-            let mut carried = stream::iter(carried.collect::<Vec<_>>()).buffer_unordered(SIDE_BY_SIDE);
-            while let Some((object, step, result)) = carried.next().await {
+        for batch in steps.chunk_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other)) {
+            let results = batch.iter().filter_map(|step| Some((object_of(step)?, step)));
+            let results = results.map(|(object, step)| self.execute_tagged(&signer, object, step));
+            let mut results = stream::iter(results.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
+            while let Some((object, step, result)) = results.next().await {
                 match result {
                     Ok(()) => done += 1,
                     Err(error) => failures.push(StepFailure {
@@ -82,29 +82,29 @@ impl Steps<'_> {
         (done, failures)
     }
 
-    async fn told<'s>(
+    async fn execute_tagged<'s>(
         &self,
-        authority: &Authority<'_>,
+        signer: &Signer<'_>,
         object: ObjectRef,
         step: &'s Step,
     ) -> (ObjectRef, &'s Step, Result<(), WriteError>) {
-        (object, step, self.one(authority, step).await)
+        (object, step, self.execute(signer, step).await)
     }
 
-    async fn one(&self, authority: &Authority<'_>, step: &Step) -> Result<(), WriteError> {
+    async fn execute(&self, signer: &Signer<'_>, step: &Step) -> Result<(), WriteError> {
         match step {
             Step::MakeKey(order) => self.make_key(order).await,
-            Step::MakeRequest(order) => self.make_request(authority, order).await,
-            Step::IssueCertificate(order) => self.issue(authority, order).await,
-            Step::KeepCertificate { subject, certificate } => self.keep(subject, certificate).await,
-            Step::Attest(order) => self.attest(authority, order).await,
+            Step::MakeRequest(order) => self.make_request(signer, order).await,
+            Step::IssueCertificate(order) => self.issue(signer, order).await,
+            Step::KeepCertificate { subject, certificate } => self.store_certificate(subject, certificate).await,
+            Step::Attest(order) => self.attest(signer, order).await,
             Step::RecordGenesis(record) => self.record(record).await,
             _ => Ok(()),
         }
     }
 
-    fn family(&self, object: &ObjectRef) -> Result<Family<'_>, WriteError> {
-        self.lowering.family(object).ok_or_else(|| WriteError::Missing {
+    fn builder(&self, object: &ObjectRef) -> Result<ChildBuilder<'_>, WriteError> {
+        self.lowering.builder(object).ok_or_else(|| WriteError::Missing {
             what: format!("write for {object}"),
             why: "it is gone".to_owned(),
         })
@@ -117,7 +117,7 @@ impl Steps<'_> {
             what: format!("make the key of {}", order.identity),
             why,
         })?;
-        let family = self.family(&names::owner_of(&order.identity))?;
+        let builder = self.builder(&names::owner_of(&order.identity))?;
         let content = Map::from_iter([
             ("type".to_owned(), json!("Opaque")),
             ("immutable".to_owned(), json!(true)),
@@ -126,38 +126,39 @@ impl Steps<'_> {
                 json!({ names::KEY_FILE: STANDARD.encode(pem.as_bytes()) }),
             ),
         ]);
-        let fate = match order.identity.kind().is_replaceable() {
-            true => Fate::Stays,
-            false => Fate::Kept,
+        let retention = match order.identity.kind().is_replaceable() {
+            true => Retention::Unowned,
+            false => Retention::Protected,
         };
-        let key = family.child(ChildKind::Secret, name, fate, content);
+        let key = builder.child(ChildKind::Secret, name, retention, content);
         self.writer
             .create(self.namespace, &Target::of(Kind::Secret), &key.body)
             .await
             .map(drop)
     }
 
-    async fn make_request(&self, authority: &Authority<'_>, order: &RequestOrder) -> Result<(), WriteError> {
-        let request = authority.request(order).await?;
+    async fn make_request(&self, signer: &Signer<'_>, order: &RequestOrder) -> Result<(), WriteError> {
+        let request = signer.request(order).await?;
         let certificate = self
             .found(&order.identity)
             .and_then(|found| found.certificate.as_deref());
-        self.public(&order.identity, certificate, Some(&request)).await
+        self.write_certificate_secret(&order.identity, certificate, Some(&request))
+            .await
     }
 
-    async fn issue(&self, authority: &Authority<'_>, order: &CertificateOrder) -> Result<(), WriteError> {
-        let certificate = authority.issue(order).await?;
-        self.keep(&order.subject, &certificate).await
+    async fn issue(&self, signer: &Signer<'_>, order: &CertificateOrder) -> Result<(), WriteError> {
+        let certificate = signer.issue(order).await?;
+        self.store_certificate(&order.subject, &certificate).await
     }
 
-    async fn keep(&self, subject: &Identity, certificate: &str) -> Result<(), WriteError> {
+    async fn store_certificate(&self, subject: &Identity, certificate: &str) -> Result<(), WriteError> {
         let request = self.found(subject).and_then(|found| found.request.as_deref());
-        self.public(subject, Some(certificate), request).await
+        self.write_certificate_secret(subject, Some(certificate), request).await
     }
 
     /// Signs and writes the record, in the form in which it is lowered ever after.
-    async fn attest(&self, authority: &Authority<'_>, order: &AttestationOrder) -> Result<(), WriteError> {
-        let record = authority.attest(order).await?;
+    async fn attest(&self, signer: &Signer<'_>, order: &AttestationOrder) -> Result<(), WriteError> {
+        let record = signer.attest(order).await?;
         let Some(child) = self.lowering.attestations(&order.signer, &record) else {
             return Ok(());
         };
@@ -170,7 +171,7 @@ impl Steps<'_> {
     }
 
     /// Writes the Secret beside a key, in the form in which it is lowered ever after.
-    async fn public(
+    async fn write_certificate_secret(
         &self,
         identity: &Identity,
         certificate: Option<&str>,
@@ -190,8 +191,8 @@ impl Steps<'_> {
         };
         let target = Target::of(Kind::Child(ChildKind::ConfigMap));
         match self.writer.create(self.namespace, &target, &child.body).await? {
-            Made::New => Ok(()),
-            Made::Existed => self.compare_record(&record.group, &record.document).await,
+            CreateOutcome::Created => Ok(()),
+            CreateOutcome::AlreadyExists => self.compare_record(&record.group, &record.document).await,
         }
     }
 
@@ -199,7 +200,7 @@ impl Steps<'_> {
         let name = names::genesis(group);
         let what = format!("record the genesis of {group}");
         let api: Api<ConfigMap> = Api::namespaced(self.writer.client().clone(), self.namespace);
-        let found = within(&what, api.get_opt(&name)).await?;
+        let found = with_timeout(&what, api.get_opt(&name)).await?;
         let found = found.map_err(|error| WriteError::of(&what, &error))?;
         let text = found
             .and_then(|found| found.data)

@@ -13,14 +13,14 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::WriteError;
+use crate::cache::{Entry, Item, Kind, ObjectCache, ObservedPod, ObservedStatefulSet, SecretMetadata};
 use crate::child::{Child, ChildKind};
-use crate::diff::{LiveChild, Standing, remedy, standing};
+use crate::diff::{LiveChild, Ownership, ownership, remedy};
 use crate::json::{self, Unparsed};
 use crate::names::MANAGER;
-use crate::world::{Entry, Item, Kind, PodFacts, SecretFacts, StatefulSetFacts, World};
 
 /// How long one call may take.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A kind of object in one namespace.
 #[derive(Clone, Debug)]
@@ -63,18 +63,18 @@ impl Target {
 
 /// The outcome of a POST.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Made {
+pub enum CreateOutcome {
     /// It was made.
-    New,
+    Created,
     /// Something of that name was there already, and stays.
-    Existed,
+    AlreadyExists,
 }
 
 /// All writes to the API server go through this type.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
-    world: Arc<World>,
+    cache: Arc<ObjectCache>,
 }
 
 impl std::fmt::Debug for Writer {
@@ -85,8 +85,8 @@ impl std::fmt::Debug for Writer {
 
 impl Writer {
     /// A writer that tells this world.
-    pub const fn new(client: Client, world: Arc<World>) -> Self {
-        Self { client, world }
+    pub const fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
+        Self { client, cache }
     }
 
     /// The client, for reading.
@@ -98,19 +98,19 @@ impl Writer {
         Api::namespaced_with(self.client.clone(), namespace, &target.resource)
     }
 
-    fn learn(&self, namespace: &str, target: &Target, object: &Unparsed<DynamicObject>) {
+    fn put_written(&self, namespace: &str, target: &Target, object: &Unparsed<DynamicObject>) {
         if let Some(entry) = object.parse().ok().and_then(|object| entry_of(target.kind, object)) {
-            self.world.learn(namespace, entry);
+            self.cache.put_written(namespace, entry);
         }
     }
 
     /// Makes an object unless one of its name is there.
-    pub async fn create(&self, namespace: &str, target: &Target, body: &Value) -> Result<Made, WriteError> {
-        let Some(made) = self.post(namespace, target, body, PostParams::default()).await? else {
-            return Ok(Made::Existed);
+    pub async fn create(&self, namespace: &str, target: &Target, body: &Value) -> Result<CreateOutcome, WriteError> {
+        let Some(created) = self.post(namespace, target, body, PostParams::default()).await? else {
+            return Ok(CreateOutcome::AlreadyExists);
         };
-        self.learn(namespace, target, &made);
-        Ok(Made::New)
+        self.put_written(namespace, target, &created);
+        Ok(CreateOutcome::Created)
     }
 
     /// Asks whether a pod would be admitted, and stores nothing. Admission runs before the name is looked up, so that a name in use is no refusal.
@@ -142,8 +142,8 @@ impl Writer {
             ..parameters
         };
         let api = self.api(namespace, target);
-        match within(&what, api.create(&parameters, &object)).await? {
-            Ok(made) => Ok(Some(made)),
+        match with_timeout(&what, api.create(&parameters, &object)).await? {
+            Ok(created) => Ok(Some(created)),
             Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
         }
@@ -154,8 +154,8 @@ impl Writer {
         let what = describe("apply", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let applied = within(&what, api.patch(name, &parameters, &Patch::Apply(body))).await?;
-        self.learn(
+        let applied = with_timeout(&what, api.patch(name, &parameters, &Patch::Apply(body))).await?;
+        self.put_written(
             namespace,
             target,
             &applied.map_err(|error| WriteError::of(&what, &error))?,
@@ -167,22 +167,22 @@ impl Writer {
     /// server is asked, because an object that is not the operator's is never written over.
     pub async fn child(&self, namespace: &str, child: &Child, known: Option<&LiveChild>) -> Result<(), WriteError> {
         let target = Target::of(Kind::from(child.kind));
-        let asked = match known {
+        let fetched = match known {
             Some(_) => None,
             None => self.metadata(namespace, &target, child).await?,
         };
         let what = || format!("{} {}", child.kind, child.name);
         match known
-            .or(asked.as_ref())
-            .map_or(Standing::Ours, |live| standing(child, live))
+            .or(fetched.as_ref())
+            .map_or(Ownership::Owned, |live| ownership(child, live))
         {
-            Standing::Ours => self.apply(namespace, &target, &child.name, &child.body).await,
-            Standing::Taken(by) => Err(WriteError::NameTaken {
+            Ownership::Owned => self.apply(namespace, &target, &child.name, &child.body).await,
+            Ownership::Foreign(by) => Err(WriteError::NameTaken {
                 what: what(),
                 by,
                 remedy: remedy(child),
             }),
-            Standing::Leaving => Err(WriteError::Conflict {
+            Ownership::Terminating => Err(WriteError::Conflict {
                 what: what(),
                 why: "it is being deleted".to_owned(),
             }),
@@ -205,8 +205,8 @@ impl Writer {
             ..PatchParams::default()
         };
         let api = self.api(namespace, target);
-        let merged = within(&what, api.patch(name, &parameters, &Patch::Merge(patch))).await?;
-        self.learn(
+        let merged = with_timeout(&what, api.patch(name, &parameters, &Patch::Merge(patch))).await?;
+        self.put_written(
             namespace,
             target,
             &merged.map_err(|error| WriteError::of(&what, &error))?,
@@ -219,8 +219,8 @@ impl Writer {
         let what = describe("write the status of", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let written = within(&what, api.patch_status(name, &parameters, &Patch::Apply(body))).await?;
-        self.learn(
+        let written = with_timeout(&what, api.patch_status(name, &parameters, &Patch::Apply(body))).await?;
+        self.put_written(
             namespace,
             target,
             &written.map_err(|error| WriteError::of(&what, &error))?,
@@ -243,16 +243,16 @@ impl Writer {
             resource_version: Some(resource_version.to_owned()),
         });
         let api = self.api(namespace, target);
-        match within(&what, api.delete(name, &parameters)).await? {
+        match with_timeout(&what, api.delete(name, &parameters)).await? {
             Ok(answer) => {
                 // Record at once that the object is terminating: the watch may report it late.
-                if let Some(leaving) = answer.left() {
-                    self.learn(namespace, target, &leaving);
+                if let Some(terminating) = answer.left() {
+                    self.put_written(namespace, target, &terminating);
                 }
                 Ok(())
             }
             Err(kube::Error::Api(status)) if status.is_not_found() => {
-                self.world.remove(namespace, target.kind, name, Some(uid));
+                self.cache.remove(namespace, target.kind, name, Some(uid));
                 Ok(())
             }
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -276,7 +276,7 @@ impl Writer {
             false => request.get(name, &GetParams::default()),
         };
         let request = request.map_err(|error| WriteError::of(&what, &kube::Error::BuildRequest(error)))?;
-        match within(&what, self.client.request_text(request)).await? {
+        match with_timeout(&what, self.client.request_text(request)).await? {
             Ok(text) => json::parse(&text, json::COST_MAX).map_err(|why| WriteError::Refused { what, why }),
             Err(kube::Error::Api(status)) if status.is_not_found() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -287,7 +287,7 @@ impl Writer {
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
         let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
-        let pod = within(&what, api.get(name))
+        let pod = with_timeout(&what, api.get(name))
             .await?
             .map_err(|error| WriteError::of(&what, &error))?;
         pod.parse().map_err(|why| WriteError::Refused { what, why })
@@ -297,7 +297,7 @@ impl Writer {
     pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
         let what = "list ResourceQuotas";
         let api: Api<ResourceQuota> = Api::namespaced(self.client.clone(), namespace);
-        let listed = within(what, api.list(&ListParams::default())).await?;
+        let listed = with_timeout(what, api.list(&ListParams::default())).await?;
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
@@ -316,12 +316,15 @@ fn describe(verb: &str, target: &Target, body: &Value) -> String {
 }
 
 /// A call that is given up when it takes too long.
-pub(super) async fn within<T>(what: &(impl Display + ?Sized), call: impl Future<Output = T>) -> Result<T, WriteError> {
-    tokio::time::timeout(PATIENCE, call)
+pub(super) async fn with_timeout<T>(
+    what: &(impl Display + ?Sized),
+    call: impl Future<Output = T>,
+) -> Result<T, WriteError> {
+    tokio::time::timeout(TIMEOUT, call)
         .await
         .map_err(|_| WriteError::TimedOut {
             what: what.to_string(),
-            after: PATIENCE,
+            after: TIMEOUT,
         })
 }
 
@@ -339,14 +342,14 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
         Kind::Node => Item::Node(Ok(Box::new(typed(&object)?))),
         Kind::Child(child) => {
             let facts = match child {
-                ChildKind::StatefulSet => Some(StatefulSetFacts::of(&typed(&object)?)),
+                ChildKind::StatefulSet => Some(ObservedStatefulSet::of(&typed(&object)?)),
                 _ => None,
             };
-            return crate::world::child_entry(child, object, facts);
+            return crate::cache::child_entry(child, object, facts);
         }
-        Kind::Secret => Item::Secret(SecretFacts::of(&metadata)),
-        Kind::Pod => Item::Pod(Box::new(PodFacts::of(&typed(&object)?))),
-        Kind::Warning(child) => return crate::world::warning(child, &typed(&object)?),
+        Kind::Secret => Item::Secret(SecretMetadata::of(&metadata)),
+        Kind::Pod => Item::Pod(Box::new(ObservedPod::of(&typed(&object)?))),
+        Kind::Warning(child) => return crate::cache::warning(child, &typed(&object)?),
     };
     Some(Entry::of(&metadata, item))
 }

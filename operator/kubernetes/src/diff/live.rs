@@ -69,7 +69,7 @@ impl LiveChild {
     }
 
     /// Whether it is being deleted.
-    pub fn is_leaving(&self) -> bool {
+    pub fn is_terminating(&self) -> bool {
         self.metadata("deletionTimestamp").is_some_and(|time| !time.is_null())
     }
 

@@ -14,11 +14,11 @@
 //! - No Secret, genesis, StatefulSet or bound claim is ever deleted here: keys and data outlive manifests, and only the plan stops a node.
 
 mod compare;
-mod fixed;
+mod immutable;
+mod incomplete;
 mod live;
 mod ownership;
 mod shape;
-mod withheld;
 
 #[cfg(test)]
 mod tests;
@@ -34,8 +34,8 @@ pub use live::{LiveChild, LiveChildren};
 
 use crate::child::{Child, ChildKind, Owner};
 use crate::names::{annotation, label};
-pub use ownership::{Standing, remedy, standing};
-pub use withheld::Withheld;
+pub use incomplete::IncompleteNode;
+pub use ownership::{Ownership, ownership, remedy};
 
 /// The writes that bring children to their desired state.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -48,17 +48,17 @@ pub struct Writes {
     /// Names that are somebody else's.
     pub taken: Vec<NameTaken>,
     /// Children that are wanted and being deleted at present, with their owners.
-    pub leaving: Vec<(ChildKind, String, ObjectRef)>,
+    pub terminating: Vec<(ChildKind, String, ObjectRef)>,
 }
 
 impl Writes {
     /// Whether everything is as it should be.
-    pub const fn is_at_rest(&self) -> bool {
+    pub const fn is_empty(&self) -> bool {
         self.apply.is_empty()
             && self.delete.is_empty()
             && self.conflicts.is_empty()
             && self.taken.is_empty()
-            && self.leaving.is_empty()
+            && self.terminating.is_empty()
     }
 }
 
@@ -96,7 +96,7 @@ impl Delete {
 }
 
 /// Whether a field of a claim decides which volume it gets: such a field cannot be changed, but a claim without a volume can be made again.
-fn is_of_the_volume(field: &str) -> bool {
+fn selects_volume(field: &str) -> bool {
     field.starts_with("spec.") || field.ends_with(annotation::STORAGE_CLASS)
 }
 
@@ -139,14 +139,14 @@ pub fn writes(children: &[Child], live: &LiveChildren) -> Writes {
     for (at, mut claimants) in claimed {
         let found = live.get(&(at.0, at.1.to_owned()));
         // The owner that has the name keeps it; of newcomers the first by owner gets it.
-        let has_it = |child: &Child| found.is_some_and(|live| standing(child, live) == Standing::Ours);
+        let has_it = |child: &Child| found.is_some_and(|live| ownership(child, live) == Ownership::Owned);
         claimants.sort_by_key(|child| (!has_it(child), &child.owner));
         let mut claimants = claimants.into_iter();
         let Some(first) = claimants.next() else { continue };
         let by = || format!("wanted by {} as well", first.owner.object);
         writes.taken.extend(claimants.map(|child| taken(child, by())));
         wanted.insert(at, first);
-        writes.look_at(first, found);
+        writes.plan_child(first, found);
     }
     writes.withhold_pods();
     writes.prune(children, &wanted, live);
@@ -164,7 +164,7 @@ fn taken(child: &Child, by: String) -> NameTaken {
 }
 
 impl Writes {
-    fn look_at(&mut self, child: &Child, live: Option<&LiveChild>) {
+    fn plan_child(&mut self, child: &Child, live: Option<&LiveChild>) {
         let Some(live) = live else {
             self.apply.push(Apply {
                 child: child.clone(),
@@ -173,30 +173,32 @@ impl Writes {
             });
             return;
         };
-        match ownership::standing(child, live) {
-            Standing::Leaving => self
-                .leaving
-                .push((child.kind, child.name.clone(), child.owner.object.clone())),
-            Standing::Taken(by) => self.taken.push(taken(child, by)),
-            Standing::Ours => self.compare(child, live),
+        match ownership::ownership(child, live) {
+            Ownership::Terminating => {
+                self.terminating
+                    .push((child.kind, child.name.clone(), child.owner.object.clone()))
+            }
+            Ownership::Foreign(by) => self.taken.push(taken(child, by)),
+            Ownership::Owned => self.compare(child, live),
         }
     }
 
     fn compare(&mut self, child: &Child, live: &LiveChild) {
-        let fixed = fixed::conflicts(child, live.body());
+        let immutable = immutable::conflicts(child, live.body());
         let differs = compare::differences(child, live.body());
-        if live.is_empty_claim() && differs.iter().any(|field| is_of_the_volume(field)) {
+        if live.is_empty_claim() && differs.iter().any(|field| selects_volume(field)) {
             self.delete.push(Delete::of(live));
             return;
         }
-        if !fixed.is_empty() {
-            self.conflicts.extend(fixed.into_iter().map(|(field, remedy)| Conflict {
-                kind: child.kind,
-                name: child.name.clone(),
-                owner: child.owner.clone(),
-                field,
-                remedy,
-            }));
+        if !immutable.is_empty() {
+            self.conflicts
+                .extend(immutable.into_iter().map(|(field, remedy)| Conflict {
+                    kind: child.kind,
+                    name: child.name.clone(),
+                    owner: child.owner.clone(),
+                    field,
+                    remedy,
+                }));
             return;
         }
         if !differs.is_empty() {
@@ -224,7 +226,7 @@ impl Writes {
         let unwanted = live.values().filter(|child| {
             may_be_pruned(child.kind)
                 && !wanted.contains_key(&(child.kind, child.name.as_str()))
-                && !child.is_leaving()
+                && !child.is_terminating()
                 && child.label(label::MANAGED_BY) == Some(label::ALTHING)
                 && child.controller_uid().is_some_and(|uid| owners.contains(uid))
         });

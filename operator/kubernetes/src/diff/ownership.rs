@@ -6,33 +6,33 @@ use crate::names::label;
 
 /// How a live object stands to the child that should have its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum Ownership {
     /// It is the child, however somebody edited it.
-    Ours,
+    Owned,
     /// It is being deleted.
-    Leaving,
+    Terminating,
     /// It is somebody else's: who, in words.
-    Taken(String),
+    Foreign(String),
 }
 
 /// Determines ownership by the controller reference. Without one (the child outlives its owner, or the reference was removed), the labels
 /// decide. An object with neither is foreign, even if its content matches.
-pub fn standing(child: &Child, live: &LiveChild) -> Standing {
-    if live.is_leaving() {
-        return Standing::Leaving;
+pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
+    if live.is_terminating() {
+        return Ownership::Terminating;
     }
     let (kind, name) = (child.owner.object.kind(), child.owner.object.name());
     match live.controller() {
-        Some(controller) if controller.uid == child.owner.uid => Standing::Ours,
+        Some(controller) if controller.uid == child.owner.uid => Ownership::Owned,
         // Its owner was deleted and made again: the garbage collector is about to take it.
         Some(controller) if controller.kind == kind && controller.name == name => {
-            Standing::Taken(format!("of an earlier {kind}/{name} and about to be collected"))
+            Ownership::Foreign(format!("of an earlier {kind}/{name} and about to be collected"))
         }
-        Some(controller) => Standing::Taken(format!("controlled by {}/{}", controller.kind, controller.name)),
+        Some(controller) => Ownership::Foreign(format!("controlled by {}/{}", controller.kind, controller.name)),
         None => match (live.label(label::KIND), live.label(label::OWNER)) {
-            (Some(k), Some(n)) if k == kind && n == name => Standing::Ours,
-            (Some(k), Some(n)) => Standing::Taken(format!("labelled as {k}/{n}'s")),
-            _ => Standing::Taken(format!("not labelled as {kind}/{name}'s")),
+            (Some(k), Some(n)) if k == kind && n == name => Ownership::Owned,
+            (Some(k), Some(n)) => Ownership::Foreign(format!("labelled as {k}/{n}'s")),
+            _ => Ownership::Foreign(format!("not labelled as {kind}/{name}'s")),
         },
     }
 }

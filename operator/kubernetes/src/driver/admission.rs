@@ -10,8 +10,8 @@ use futures::future::join_all;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::look::Picture;
 use super::quota;
+use super::snapshot::NamespaceSnapshot;
 use crate::apply::{WriteError, Writer};
 use crate::child::ChildKind;
 use crate::names;
@@ -44,13 +44,13 @@ impl DryRuns {
     }
 
     /// Whether the pod that the node's StatefulSet would make now has passed.
-    pub(super) fn admit(&self, picture: &Picture, node: &NodeName) -> bool {
+    pub(super) fn has_passed(&self, snapshot: &NamespaceSnapshot, node: &NodeName) -> bool {
         let passed = self.0.get(node).filter(|run| run.refusal.is_none());
-        passed.is_some_and(|run| successor(picture, node).as_ref() == Some(&run.pod))
+        passed.is_some_and(|run| successor(snapshot, node).as_ref() == Some(&run.pod))
     }
 
     /// Notes that the present pod may not be deleted. That stands as long as a dry run, and the node takes nobody's turn meanwhile.
-    pub(super) fn refuse(&mut self, node: &NodeName, error: &WriteError) {
+    pub(super) fn record_refused_deletion(&mut self, node: &NodeName, error: &WriteError) {
         if let Some(run) = self.0.get_mut(node) {
             run.refusal = Some(format!(
                 "its pod cannot be replaced until the operator may delete it: {error}"
@@ -63,19 +63,19 @@ impl DryRuns {
     /// time has passed in a request.
     ///
     /// Ages are counted at the start of the look, so that a slow webhook is waited for once and not in every round.
-    pub(super) async fn refresh(&mut self, writer: &Writer, picture: &Picture, look_started: Timestamp) -> bool {
-        let namespace = picture.gathered.manifests.namespace.as_str();
+    pub(super) async fn refresh(&mut self, writer: &Writer, snapshot: &NamespaceSnapshot, started: Timestamp) -> bool {
+        let namespace = snapshot.cached.manifests.namespace.as_str();
         let refused = self.refusals();
         let mut earlier = std::mem::take(&mut self.0);
-        let pods = due(picture, &refused)
+        let pods = due_nodes(snapshot, &refused)
             .into_iter()
-            .filter_map(|node| Some((node.clone(), successor(picture, node)?)));
-        let mut has_asked = false;
+            .filter_map(|node| Some((node.clone(), successor(snapshot, node)?)));
+        let mut has_requested = false;
         let runs = pods.map(|(node, pod)| {
-            let valid = earlier.remove(&node).filter(|run| {
-                run.pod == pod && look_started.duration_since(run.at) < VALIDITY && run.at <= picture.now
-            });
-            has_asked |= valid.is_none();
+            let valid = earlier
+                .remove(&node)
+                .filter(|run| run.pod == pod && started.duration_since(run.at) < VALIDITY && run.at <= snapshot.now);
+            has_requested |= valid.is_none();
             async move {
                 let run = match valid {
                     Some(run) => run,
@@ -89,30 +89,31 @@ impl DryRuns {
             }
         });
         self.0 = join_all(runs).await.into_iter().collect();
-        self.refusals() != refused || has_asked
+        self.refusals() != refused || has_requested
     }
 }
 
 /// The running node that may go now; after a refusal all that wait, since each would be next. A stopped node with an outdated pod, or
 /// on a drained machine, is due too: its kubelet can still start the pod that it has.
-fn due<'a>(picture: &'a Picture, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
-    let is_stopped = |node: &NodeName| Some(picture.sight.observed.processes.get(node)?.state == ProcessState::Stopped);
-    let running = picture.plan.disruptions.iter().filter(|it| {
+fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
+    let is_stopped =
+        |node: &NodeName| Some(snapshot.state.observed.processes.get(node)?.state == ProcessState::Stopped);
+    let running = snapshot.plan.disruptions.iter().filter(|it| {
         (it.verdict == Verdict::Allowed || !refused.is_empty())
             && it.reason != DisruptionReason::Removed
             && is_stopped(&it.node)
                 .is_some_and(|is_stopped| !is_stopped || it.reason == DisruptionReason::MachineDrained)
     });
-    let stopped = picture.plan.desired.processes.iter().filter(|wanted| {
-        let found = picture.sight.observed.processes.get(&wanted.node);
+    let stopped = snapshot.plan.desired.processes.iter().filter(|wanted| {
+        let found = snapshot.state.observed.processes.get(&wanted.node);
         found.is_some_and(|found| found.state == ProcessState::Stopped && found.process.needs_restart(wanted).is_some())
     });
     running.map(|it| &it.node).chain(stopped.map(|it| &it.node)).collect()
 }
 
 /// The pod that the node's StatefulSet would make now. It names its owner, because policies commonly refuse bare pods.
-fn successor(picture: &Picture, node: &NodeName) -> Option<Value> {
-    let set = child(&picture.shelf, ChildKind::StatefulSet, &names::node(node))?;
+fn successor(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
+    let set = child(&snapshot.objects, ChildKind::StatefulSet, &names::node(node))?;
     let template = set.pointer("/spec/template")?;
     let owner = json!({
         "apiVersion": "apps/v1", "kind": "StatefulSet", "controller": true,
@@ -139,7 +140,7 @@ fn successor(picture: &Picture, node: &NodeName) -> Option<Value> {
 
 /// The reason to keep the running pod, with the next step.
 async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Option<String> {
-    Some(match ask(writer, namespace, node, pod).await.transpose()? {
+    Some(match dry_run(writer, namespace, node, pod).await.transpose()? {
         Ok(why) => format!(
             "its next pod would not be admitted: {why}; correct spec.resources, spec.image or spec.template, or the quota or policy that is named"
         ),
@@ -149,7 +150,7 @@ async fn refusal(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value)
 }
 
 /// The reason for which the API server would refuse the pod once its predecessor is gone.
-async fn ask(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Result<Option<String>, WriteError> {
+async fn dry_run(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value) -> Result<Option<String>, WriteError> {
     let why = match writer.dry_run_pod(namespace, pod).await {
         Err(WriteError::Refused { why, .. }) => why,
         other => return other.map(|()| None),

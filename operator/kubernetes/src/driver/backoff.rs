@@ -10,55 +10,55 @@ use jiff::Timestamp;
 use super::backoff_key::BackoffKey;
 
 /// The first pause.
-const FIRST: Duration = Duration::from_secs(1);
+const DELAY_MIN: Duration = Duration::from_secs(1);
 /// The longest pause.
-const LONGEST: Duration = Duration::from_secs(300);
+const DELAY_MAX: Duration = Duration::from_secs(300);
 
 /// The failures of the objects of one namespace.
 #[derive(Clone, Debug, Default)]
-pub struct Backoff(BTreeMap<BackoffKey, Failures>);
+pub struct Backoff(BTreeMap<BackoffKey, BackoffEntry>);
 
 #[derive(Clone, Debug)]
-struct Failures {
+struct BackoffEntry {
     /// The digest of the content that was refused.
     content: B256,
     count: u32,
     until: Timestamp,
-    told: Option<(ObjectRef, Progress)>,
+    status: Option<(ObjectRef, Progress)>,
 }
 
 impl Backoff {
     /// Whether the object may be tried now with this content. A pause belongs to the content that was refused: what was corrected is
     /// tried at once.
-    pub(super) fn is_open(&self, key: &BackoffKey, content: &str, now: Timestamp) -> bool {
-        let failures = self.0.get(key);
-        failures.is_none_or(|failures| now >= failures.until || failures.content != keccak256(content))
+    pub(super) fn is_due(&self, key: &BackoffKey, content: &str, now: Timestamp) -> bool {
+        let entry = self.0.get(key);
+        entry.is_none_or(|entry| now >= entry.until || entry.content != keccak256(content))
     }
 
     /// It failed; and what people are told of it, on which object, until it succeeds.
-    pub(super) fn failed(
+    pub(super) fn record_failure(
         &mut self,
         key: BackoffKey,
         content: &str,
         now: Timestamp,
-        told: Option<(ObjectRef, Progress)>,
+        status: Option<(ObjectRef, Progress)>,
     ) {
         let content = keccak256(content);
-        let before = self.0.get(&key).filter(|failures| failures.content == content);
-        let count = before.map_or(0, |failures| failures.count);
-        let pause = FIRST.saturating_mul(1 << count.min(16)).min(LONGEST);
-        let failures = Failures {
+        let before = self.0.get(&key).filter(|entry| entry.content == content);
+        let count = before.map_or(0, |entry| entry.count);
+        let pause = DELAY_MIN.saturating_mul(1 << count.min(16)).min(DELAY_MAX);
+        let entry = BackoffEntry {
             content,
             count: count.saturating_add(1),
             until: now + pause,
-            told,
+            status,
         };
-        self.0.insert(key, failures);
+        self.0.insert(key, entry);
     }
 
     /// The user-facing status of each failure, by object.
-    pub(super) fn told(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
-        self.0.values().filter_map(|failures| failures.told.as_ref())
+    pub(super) fn statuses(&self) -> impl Iterator<Item = &(ObjectRef, Progress)> {
+        self.0.values().filter_map(|entry| entry.status.as_ref())
     }
 
     /// Whether nothing has failed lately.
@@ -73,7 +73,7 @@ impl Backoff {
 
     /// How long until the first object may be tried again.
     pub(super) fn next(&self, now: Timestamp) -> Option<Duration> {
-        let first = self.0.values().map(|failures| failures.until).min()?;
+        let first = self.0.values().map(|entry| entry.until).min()?;
         Some(Duration::try_from(first.duration_since(now)).unwrap_or_default())
     }
 }
@@ -98,30 +98,30 @@ mod tests {
         let mut backoff = Backoff::default();
         let mut pauses = vec![];
         for _ in 0..11 {
-            backoff.failed(key("x"), "", now, None);
+            backoff.record_failure(key("x"), "", now, None);
             pauses.push(backoff.next(now).unwrap().as_secs());
         }
         assert_eq!(pauses, [1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300]);
-        assert!(!backoff.is_open(&key("x"), "", now) && backoff.is_open(&key("y"), "", now));
+        assert!(!backoff.is_due(&key("x"), "", now) && backoff.is_due(&key("y"), "", now));
         assert!(
-            backoff.is_open(&key("x"), "corrected", now),
+            backoff.is_due(&key("x"), "corrected", now),
             "another content is tried at once"
         );
         backoff.retain(|_| false);
-        assert!(backoff.is_open(&key("x"), "", now) && backoff.next(now).is_none());
+        assert!(backoff.is_due(&key("x"), "", now) && backoff.next(now).is_none());
     }
 
     #[test]
     fn the_reason_of_a_failure_is_told_until_it_is_over() {
-        let told = |text: &str| {
+        let status = |text: &str| {
             let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
             (ObjectRef::Node(NodeName::new("n").unwrap()), progress)
         };
         let mut backoff = Backoff::default();
-        backoff.failed(key("x"), "", Timestamp::UNIX_EPOCH, Some(told("first")));
-        backoff.failed(key("x"), "", Timestamp::UNIX_EPOCH, Some(told("second")));
-        assert_eq!(backoff.told().collect::<Vec<_>>(), [&told("second")]);
+        backoff.record_failure(key("x"), "", Timestamp::UNIX_EPOCH, Some(status("first")));
+        backoff.record_failure(key("x"), "", Timestamp::UNIX_EPOCH, Some(status("second")));
+        assert_eq!(backoff.statuses().collect::<Vec<_>>(), [&status("second")]);
         backoff.retain(|found| *found != key("x"));
-        assert_eq!(backoff.told().count(), 0);
+        assert_eq!(backoff.statuses().count(), 0);
     }
 }

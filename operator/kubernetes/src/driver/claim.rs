@@ -1,44 +1,31 @@
 //! Claims a namespace for this operator, unless another one has its [`mark`] there.
 
-use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
 use serde_json::{Value, json};
 use tracing::warn;
 
-use super::Context;
-use crate::apply::{Made, Target, WriteError};
-use crate::child::{ChildKind, Family};
+use super::context::Context;
+use crate::apply::{CreateOutcome, Target, WriteError};
+use crate::cache::NamespaceObjects;
+use crate::child::{ChildBuilder, ChildKind};
 use crate::diff::metadata_patch;
 use crate::mark::{self, KIND, NAME};
 use crate::metrics::Failure;
-use crate::world::Shelf;
-
-/// The namespaces that had another operator's mark when they were last looked at, each with that operator's namespace.
-#[derive(Debug, Default)]
-pub struct Ceded(Mutex<HashMap<String, String>>);
-
-impl Ceded {
-    pub(super) fn lock(&self) -> MutexGuard<'_, HashMap<String, String>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
 
 /// Returns whether this operator may reconcile the namespace.
 pub(super) async fn claim(
     context: &Context,
-    shelf: &Shelf,
+    objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
 ) -> Result<bool, WriteError> {
     let namespace = manifests.namespace.as_str();
-    let Some(holder) = write_mark(context, shelf, manifests).await? else {
-        context.ceded.lock().remove(namespace);
+    let Some(holder) = write_mark(context, objects, manifests).await? else {
+        context.foreign.lock().remove(namespace);
         return Ok(true);
     };
     context.forget(namespace);
-    let before = context.ceded.lock().insert(namespace.to_owned(), holder.clone());
+    let before = context.foreign.lock().insert(namespace.to_owned(), holder.clone());
     if before.as_ref() != Some(&holder) {
         report(context, manifests, &holder).await;
     }
@@ -48,13 +35,13 @@ pub(super) async fn claim(
 /// Creates the mark, or updates its labels. Returns the namespace of the operator that holds the mark, when that is another one.
 async fn write_mark(
     context: &Context,
-    shelf: &Shelf,
+    objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
 ) -> Result<Option<String>, WriteError> {
     let (namespace, own) = (manifests.namespace.as_str(), &context.settings.operator_namespace);
     let (writer, target) = (&context.writer, Target::of(KIND));
     let other = |found: &Value| Some(mark::holder(found)).filter(|holder| holder != own);
-    let found = match mark::watched(shelf) {
+    let found = match mark::watched(objects) {
         Some(found) => Some(found),
         None => writer.get(namespace, &target, NAME).await?,
     };
@@ -67,7 +54,9 @@ async fn write_mark(
     let wanted = mark::render(&consortium, own).body;
     let written = match &found {
         None => match writer.create(namespace, &target, &wanted).await {
-            Ok(Made::Existed) => return Ok(writer.get(namespace, &target, NAME).await?.as_ref().and_then(other)),
+            Ok(CreateOutcome::AlreadyExists) => {
+                return Ok(writer.get(namespace, &target, NAME).await?.as_ref().and_then(other));
+            }
             made => made.map(drop),
         },
         Some(found) if found["data"].get(mark::REFUSAL).is_some() => {
@@ -84,12 +73,14 @@ async fn write_mark(
         },
     };
     match written {
-        Ok(()) => context.metrics.wrote(),
+        Ok(()) => context.metrics.count_write(),
         // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
         Err(error @ (WriteError::Refused { .. } | WriteError::Forbidden { .. })) => {
             warn!(%namespace, "{error}");
-            context.metrics.failed(Failure::Child(ChildKind::ConfigMap, &error));
-            return Ok(mark::last_writer(shelf).filter(|holder| found.is_none() && holder != own));
+            context
+                .metrics
+                .count_failure(Failure::Child(ChildKind::ConfigMap, &error));
+            return Ok(mark::last_writer(objects).filter(|holder| found.is_none() && holder != own));
         }
         Err(error) => return Err(error),
     }
@@ -104,15 +95,15 @@ async fn report(context: &Context, manifests: &NamespaceManifests, holder: &str)
         mark::handover_command(namespace, own)
     );
     warn!(%namespace, "{text}");
-    if let Some(Family { owner, .. }) = consortium(manifests) {
+    if let Some(ChildBuilder { owner, .. }) = consortium(manifests) {
         context
             .events
-            .not_reconciled(namespace, &owner.uid, &owner.object, "OtherOperator", &text)
+            .publish_not_reconciled(namespace, &owner.uid, &owner.object, "OtherOperator", &text)
             .await;
     }
 }
 
-fn consortium(manifests: &NamespaceManifests) -> Option<Family<'_>> {
+fn consortium(manifests: &NamespaceManifests) -> Option<ChildBuilder<'_>> {
     let first = manifests.consortiums.keys().next()?;
-    Family::of(manifests, &ObjectRef::Consortium(first.clone()))
+    ChildBuilder::of(manifests, &ObjectRef::Consortium(first.clone()))
 }

@@ -1,7 +1,7 @@
 //! State shared by all reconciliations.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
@@ -9,32 +9,33 @@ use serde_json::json;
 use tracing::warn;
 
 use super::admission::DryRuns;
-use super::{Backoff, Ceded, Queue};
+use super::backoff::Backoff;
 use crate::apply::{Target, WriteError, Writer};
-use crate::ask::{Clients, Reports};
-use crate::diff::Withheld;
+use crate::cache::{Kind, NamespaceObjects, ObjectCache};
+use crate::diff::IncompleteNode;
 use crate::events::Events;
 use crate::leader::Leadership;
 use crate::mark;
 use crate::metrics::Metrics;
-use crate::placement::Settings;
-use crate::secrets::Secrets;
-use crate::world::{Kind, Shelf, World};
+use crate::node_client::{ReportCache, TlsConfigCache};
+use crate::queue::Queue;
+use crate::secret_cache::SecretCache;
+use crate::settings::Settings;
 
 /// State shared by all reconciliations.
 #[derive(Debug)]
 pub struct Context {
     /// The cache that the watches fill.
-    pub world: Arc<World>,
+    pub cache: Arc<ObjectCache>,
     /// Namespaces that wait.
     pub queue: Arc<Queue>,
     pub writer: Writer,
     /// The cached public contents of Secrets.
-    pub secrets: Secrets,
+    pub secrets: SecretCache,
     /// The latest reports of the nodes.
-    pub reports: Reports,
+    pub reports: ReportCache,
     /// For asking them.
-    pub clients: Clients,
+    pub clients: TlsConfigCache,
     /// For telling people.
     pub events: Events,
     pub metrics: Metrics,
@@ -43,54 +44,54 @@ pub struct Context {
     /// Whether it may act.
     pub leadership: Leadership,
     /// Recent failures, by namespace.
-    pub backoffs: Backoffs,
+    pub retry_states: RetryStates,
     /// The namespaces that other operators have claimed.
-    pub ceded: Ceded,
+    pub foreign: ForeignNamespaces,
 }
 
 /// The failures of all namespaces.
 #[derive(Debug, Default)]
-pub struct Backoffs(Mutex<HashMap<String, Remembered>>);
+pub struct RetryStates(Mutex<HashMap<String, RetryState>>);
 
 /// The failures of one namespace, which one look leaves to the next.
 #[derive(Debug, Default)]
-pub struct Remembered {
+pub struct RetryState {
     /// Objects and steps that failed.
     pub backoff: Backoff,
     /// Nodes of which something could not be written, and why.
-    pub withheld: BTreeMap<NodeName, Withheld>,
+    pub incomplete: BTreeMap<NodeName, IncompleteNode>,
     /// Pods that were tried against admission.
     pub dry_runs: DryRuns,
 }
 
-impl Backoffs {
+impl RetryStates {
     /// Of one namespace. It is looked at by one task at a time, which puts it back.
-    pub fn take(&self, namespace: &str) -> Remembered {
+    pub fn take(&self, namespace: &str) -> RetryState {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.remove(namespace).unwrap_or_default()
     }
 
     /// Keeps it until the next look.
-    pub fn put(&self, namespace: &str, remembered: Remembered) {
-        if !(remembered.backoff.is_empty() && remembered.withheld.is_empty() && remembered.dry_runs.is_empty()) {
+    pub fn put(&self, namespace: &str, state: RetryState) {
+        if !(state.backoff.is_empty() && state.incomplete.is_empty() && state.dry_runs.is_empty()) {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            all.insert(namespace.to_owned(), remembered);
+            all.insert(namespace.to_owned(), state);
         }
     }
 }
 
 impl Context {
     /// Whether objects of a namespace were dropped. The first time it is logged, and told in an event of its Consortium.
-    pub(super) async fn is_over_budget(&self, namespace: &str, shelf: &Shelf) -> bool {
-        let refusal = self.world.budget.refusal(shelf);
-        let is_news = self.metrics.set_over_budget(namespace, refusal.is_some());
-        if let Some(text) = refusal.as_ref().filter(|_| is_news) {
+    pub(super) async fn is_over_budget(&self, namespace: &str, objects: &NamespaceObjects) -> bool {
+        let refusal = self.cache.budget.refusal(objects);
+        let is_changed = self.metrics.set_over_budget(namespace, refusal.is_some());
+        if let Some(text) = refusal.as_ref().filter(|_| is_changed) {
             warn!(%namespace, "{text}");
-            if let Some(entry) = shelf.values().find(|entry| entry.kind() == Kind::Consortium)
+            if let Some(entry) = objects.values().find(|entry| entry.kind() == Kind::Consortium)
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
             {
                 self.events
-                    .not_reconciled(namespace, &entry.uid, &object, "OverBudget", text)
+                    .publish_not_reconciled(namespace, &entry.uid, &object, "OverBudget", text)
                     .await;
             }
         }
@@ -119,5 +120,15 @@ impl Context {
         self.reports.forget(namespace);
         self.clients.forget(namespace);
         self.metrics.forget(namespace);
+    }
+}
+
+/// The namespaces that had another operator's mark when they were last looked at, each with that operator's namespace.
+#[derive(Debug, Default)]
+pub struct ForeignNamespaces(Mutex<HashMap<String, String>>);
+
+impl ForeignNamespaces {
+    pub(super) fn lock(&self) -> MutexGuard<'_, HashMap<String, String>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -11,57 +11,59 @@ use althing_operator::status::{ObjectRef, Reason};
 use serde_json::{Map, Value, json};
 use tracing::warn;
 
-use super::look::{Look, Picture};
+use super::snapshot::NamespaceSnapshot;
+use super::state::Reconciliation;
 use crate::apply::Target;
+use crate::cache::{Item, Kind};
+use crate::lower::{GROUP_NAMES_BYTES, group_names};
 use crate::metrics::Failure;
 use crate::names;
-use crate::placement::{GROUP_NAMES_BYTES, group_names};
-use crate::world::{Item, Kind};
 
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Stalls the groups whose names do not fit into the certificates of nodes.
-pub(super) fn report_excess(look: &mut Look<'_>, picture: &Picture) {
-    let manifests = &picture.gathered.manifests;
-    let named = group_names(manifests, &look.context.settings, &picture.sight.facts);
+pub(super) fn report_excess(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
+    let manifests = &snapshot.cached.manifests;
+    let named = group_names(manifests, &reconciliation.context.settings, &snapshot.state.facts);
     for (name, group) in &manifests.groups {
         if group.spec.service().is_some() && !named.contains_key(name) {
             let text = format!(
                 "spec.local.service: the certificates of nodes hold at most {GROUP_NAMES_BYTES} bytes of the names of groups; remove the Service of this group or of another"
             );
-            look.failures
-                .stalled(&ObjectRef::Group(name.clone()), Reason::InvalidSpec, text);
+            reconciliation
+                .failures
+                .record_stall(&ObjectRef::Group(name.clone()), Reason::InvalidSpec, text);
         }
     }
 }
 
 /// Patches the pods of nodes that have answered; the others keep their labels.
-pub(super) async fn label(look: &Look<'_>, picture: &Picture) {
-    let (context, namespace) = (look.context, look.namespace.as_str());
-    let observed = &picture.sight.observed;
+pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
+    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
+    let observed = &snapshot.state.observed;
     for node in observed
         .reports
         .keys()
         .filter(|node| !observed.unconfirmed.contains(*node))
     {
-        let Some(patch) = patch(picture, node) else { continue };
+        let Some(patch) = patch(snapshot, node) else { continue };
         let (target, pod) = (Target::of(Kind::Pod), names::pod(node));
         match context.writer.merge(namespace, &target, &pod, &patch).await {
-            Ok(()) => context.metrics.wrote(),
+            Ok(()) => context.metrics.count_write(),
             Err(error) => {
                 warn!(%namespace, %node, "{error}");
-                context.metrics.failed(Failure::Pod(&error));
+                context.metrics.count_failure(Failure::Pod(&error));
                 context.queue.push_after(namespace, RETRY);
             }
         }
     }
 }
 
-fn patch(picture: &Picture, node: &NodeName) -> Option<Value> {
-    let entry = picture.shelf.get(&(Kind::Pod, names::pod(node)))?;
+fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
+    let entry = snapshot.objects.get(&(Kind::Pod, names::pod(node)))?;
     let Item::Pod(pod) = &entry.item else { return None };
-    let report = picture.sight.observed.reports.get(node)?;
-    let wanted = picture.gathered.manifests.groups.iter().filter_map(|(name, group)| {
+    let report = snapshot.state.observed.reports.get(node)?;
+    let wanted = snapshot.cached.manifests.groups.iter().filter_map(|(name, group)| {
         group.spec.service()?;
         let id = group_id(group)?;
         let (report, label) = (report.groups.get(&id)?, names::serves(name));

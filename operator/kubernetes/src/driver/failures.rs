@@ -9,7 +9,7 @@ use althing_operator::status::{
 };
 use jiff::Timestamp;
 
-use super::Backoff;
+use super::backoff::Backoff;
 use crate::apply::WriteError;
 use crate::child::ChildKind;
 
@@ -23,20 +23,20 @@ pub(super) struct Failures {
 
 impl Failures {
     /// Adds earlier failures that are unresolved, so that their reasons stay visible during the back-off.
-    pub(super) fn remember(&mut self, backoff: &Backoff) {
-        for (object, progress) in backoff.told() {
+    pub(super) fn add_unresolved(&mut self, backoff: &Backoff) {
+        for (object, progress) in backoff.statuses() {
             self.failed.entry(object.clone()).or_insert_with(|| progress.clone());
         }
     }
 
     /// Something needs a person.
-    pub(super) fn stalled(&mut self, object: &ObjectRef, reason: Reason, message: String) {
+    pub(super) fn record_stall(&mut self, object: &ObjectRef, reason: Reason, message: String) {
         let progress = Progress::Stalled(Obstacle::new(reason, message));
         self.failed.insert(object.clone(), progress);
     }
 
     /// A child is being deleted, and is not written meanwhile. That matters for those that a pod is made from; a claim has its own message.
-    pub(super) fn leaving(&mut self, owner: &ObjectRef, kind: ChildKind, name: &str) {
+    pub(super) fn record_terminating(&mut self, owner: &ObjectRef, kind: ChildKind, name: &str) {
         let is_of_pod = matches!(kind, ChildKind::StatefulSet | ChildKind::ConfigMap | ChildKind::Secret);
         if is_of_pod && matches!(owner, ObjectRef::Node(_)) {
             let text = format!(
@@ -55,9 +55,9 @@ impl Failures {
     }
 
     /// The nodes of which something is not written as it should be, and why.
-    pub(super) fn withheld(&self, backoff: &Backoff) -> BTreeMap<NodeName, String> {
+    pub(super) fn incomplete(&self, backoff: &Backoff) -> BTreeMap<NodeName, String> {
         let mut all = self.clone();
-        all.remember(backoff);
+        all.add_unresolved(backoff);
         let nodes = all
             .failed
             .into_iter()
@@ -72,7 +72,7 @@ impl Failures {
 
     /// The statuses with what failed: never Ready while something of the object is not written. A plan that has found a
     /// fault of the spec already says more than a failed write.
-    pub(super) fn onto(
+    pub(super) fn apply_to(
         &self,
         statuses: Vec<ObjectStatus>,
         before: &[ObjectStatus],
@@ -80,7 +80,7 @@ impl Failures {
     ) -> Vec<ObjectStatus> {
         let with = |status: ObjectStatus| {
             let mut status = match self.failed.get(&status.object) {
-                Some(progress) if !status.is(ConditionType::Stalled) => overlaid(status, progress, before, now),
+                Some(progress) if !status.is(ConditionType::Stalled) => with_progress(status, progress, before, now),
                 _ => status,
             };
             let notes = self.notes.get(&status.object).into_iter().flatten();
@@ -92,16 +92,16 @@ impl Failures {
 }
 
 /// The user-facing status of a failed write; `None` if the next reconciliation resolves the error.
-pub(super) fn told(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef, Progress)> {
+pub(super) fn failure_status(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef, Progress)> {
     let progress = match error {
-        _ if !error.is_for_people() => return None,
+        _ if !error.is_user_visible() => return None,
         WriteError::NameTaken { .. } => Progress::Stalled(Obstacle::new(Reason::NameTaken, error.to_string())),
         _ => Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, error.to_string())),
     };
     Some((object.clone(), progress))
 }
 
-fn overlaid(status: ObjectStatus, progress: &Progress, before: &[ObjectStatus], now: Timestamp) -> ObjectStatus {
+fn with_progress(status: ObjectStatus, progress: &Progress, before: &[ObjectStatus], now: Timestamp) -> ObjectStatus {
     let replaced = progress_conditions(progress);
     let kept = status
         .conditions
@@ -136,9 +136,9 @@ mod tests {
     fn node_is_withheld_when_its_config_map_is_being_deleted() {
         let owner = ObjectRef::new("Node", "node-0").unwrap();
         let mut failures = Failures::default();
-        failures.leaving(&owner, ChildKind::Service, "node-0");
-        assert!(failures.withheld(&Backoff::default()).is_empty());
-        failures.leaving(&owner, ChildKind::ConfigMap, "node-0-config");
-        assert!(failures.withheld(&Backoff::default())["node-0"].contains("node-0-config"));
+        failures.record_terminating(&owner, ChildKind::Service, "node-0");
+        assert!(failures.incomplete(&Backoff::default()).is_empty());
+        failures.record_terminating(&owner, ChildKind::ConfigMap, "node-0-config");
+        assert!(failures.incomplete(&Backoff::default())["node-0"].contains("node-0-config"));
     }
 }

@@ -9,26 +9,31 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 use tracing::{info, warn};
 
-use super::look::{Look, Picture};
+use super::snapshot::NamespaceSnapshot;
+use super::state::Reconciliation;
 use crate::apply::Target;
+use crate::cache::{Entry, Item, Kind};
 use crate::child::ChildKind;
 use crate::diff::metadata_patch;
-use crate::lower::Lowering;
+use crate::lower::LoweringContext;
 use crate::metrics::Failure;
 use crate::names::{self, label};
-use crate::world::{Entry, Item, Kind};
 
 /// When a change that was not accepted is tried again.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// Patches the keys whose metadata differ; returns how many were changed.
-pub(super) async fn settle(look: &Look<'_>, picture: &Picture, lowering: &Lowering<'_>) -> usize {
-    let (context, namespace) = (look.context, look.namespace.as_str());
+pub(super) async fn patch_metadata(
+    reconciliation: &Reconciliation<'_>,
+    snapshot: &NamespaceSnapshot,
+    lowering: &LoweringContext<'_>,
+) -> usize {
+    let (context, namespace) = (reconciliation.context, reconciliation.namespace.as_str());
     let mut changed = 0;
-    for (identity, place) in &picture.sight.places {
-        let (object, name) = (names::owner_of(identity), &place.secret);
-        let entry = picture.shelf.get(&(Kind::Secret, name.clone()));
-        let entry = entry.filter(|_| !place.is_brought && !picture.gathered.leaving.contains(&object));
+    for (identity, location) in &snapshot.state.locations {
+        let (object, name) = (names::owner_of(identity), &location.secret);
+        let entry = snapshot.objects.get(&(Kind::Secret, name.clone()));
+        let entry = entry.filter(|_| !location.is_provided && !snapshot.cached.terminating.contains(&object));
         let Some(patch) = entry.and_then(|entry| patch(lowering, &object, entry)) else {
             continue;
         };
@@ -39,12 +44,12 @@ pub(super) async fn settle(look: &Look<'_>, picture: &Picture, lowering: &Loweri
         {
             Ok(()) => {
                 info!(%namespace, %object, "patched the key {name}: {patch}");
-                context.metrics.wrote();
+                context.metrics.count_write();
                 changed += 1;
             }
             Err(error) => {
                 warn!(%namespace, %object, "{error}");
-                context.metrics.failed(Failure::Child(ChildKind::Secret, &error));
+                context.metrics.count_failure(Failure::Child(ChildKind::Secret, &error));
                 context.queue.push_after(namespace, RETRY);
             }
         }
@@ -53,18 +58,20 @@ pub(super) async fn settle(look: &Look<'_>, picture: &Picture, lowering: &Loweri
 }
 
 /// A Secret that is not labelled as the object's is left alone.
-fn patch(lowering: &Lowering<'_>, object: &ObjectRef, entry: &Entry) -> Option<Value> {
+fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry) -> Option<Value> {
     let Item::Secret(facts) = &entry.item else { return None };
-    if facts.is_leaving || ObjectRef::new(facts.labels.get(label::KIND)?, facts.labels.get(label::OWNER)?)? != *object {
+    if facts.is_terminating
+        || ObjectRef::new(facts.labels.get(label::KIND)?, facts.labels.get(label::OWNER)?)? != *object
+    {
         return None;
     }
-    let family = lowering.family(object)?;
-    let (labels, annotations) = family.inherited();
+    let builder = lowering.builder(object)?;
+    let (labels, annotations) = builder.inherited();
     let body = |labels, annotations| json!({"metadata": {"labels": labels, "annotations": annotations}});
     let mut patch = metadata_patch(&body(&labels, &annotations), &body(&facts.labels, &facts.annotations));
     if let ObjectRef::Node(node) = object {
-        let is_to_go = lowering.manifests.nodes.get(node)?.spec.deletion_policy == Some(DeletionPolicy::Delete);
-        if let Some(owners) = owners(&facts.owners, node.as_str(), &family.owner.uid, is_to_go) {
+        let should_be_owned = lowering.manifests.nodes.get(node)?.spec.deletion_policy == Some(DeletionPolicy::Delete);
+        if let Some(owners) = owners(&facts.owners, node.as_str(), &builder.owner.uid, should_be_owned) {
             patch.get_or_insert_default()["metadata"]["ownerReferences"] = json!(owners);
         }
     }
@@ -75,13 +82,13 @@ fn patch(lowering: &Lowering<'_>, object: &ObjectRef, entry: &Entry) -> Option<V
 }
 
 /// The owners a key should have; none when it has them. Others' references stay.
-fn owners(found: &[OwnerReference], node: &str, uid: &str, is_to_go: bool) -> Option<Vec<OwnerReference>> {
+fn owners(found: &[OwnerReference], node: &str, uid: &str, should_be_owned: bool) -> Option<Vec<OwnerReference>> {
     let is_owned = found.iter().any(|owner| owner.uid == uid);
-    if is_owned == is_to_go {
+    if is_owned == should_be_owned {
         return None;
     }
     let mut owners: Vec<_> = found.iter().filter(|owner| owner.uid != uid).cloned().collect();
-    if is_to_go {
+    if should_be_owned {
         owners.push(OwnerReference {
             api_version: althing_crds::API_VERSION.to_owned(),
             kind: "Node".to_owned(),

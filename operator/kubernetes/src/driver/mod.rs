@@ -8,21 +8,21 @@ mod context;
 mod endpoints;
 mod failures;
 mod keys;
-mod look;
 mod pods;
-mod queue;
+mod polling;
 mod quota;
-mod rounds;
+mod reconcile;
+mod snapshot;
+mod state;
 mod statuses;
 mod votes;
+mod writes;
 mod written;
 
 pub use backoff::Backoff;
-pub use claim::Ceded;
-pub use context::{Backoffs, Context};
-pub use look::look;
-pub use queue::Queue;
-pub use rounds::ask_in_rounds;
+pub use context::{Context, ForeignNamespaces, RetryStates};
+pub use polling::poll_nodes;
+pub use reconcile::reconcile;
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -51,9 +51,9 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
         tasks.spawn(async move {
             let started = Instant::now();
             // A large namespace computes for seconds between two awaits, while watches and the Lease need the runtime's workers.
-            let mut looking = pin!(look(&context, &namespace));
-            let next = poll_fn(|waker| block_in_place(|| looking.as_mut().poll(waker))).await;
-            context.metrics.reconciled(started.elapsed().as_secs_f64());
+            let mut reconciliation = pin!(reconcile(&context, &namespace));
+            let next = poll_fn(|waker| block_in_place(|| reconciliation.as_mut().poll(waker))).await;
+            context.metrics.record_duration(started.elapsed().as_secs_f64());
             context.queue.charge(&namespace, started.elapsed());
             context.queue.done(&namespace);
             if let Some(delay) = next {

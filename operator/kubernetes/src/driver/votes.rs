@@ -6,61 +6,73 @@ use althing_operator::plan::Identity;
 use tracing::{info, warn};
 
 use super::backoff_key::BackoffKey;
-use super::look::{Look, Picture};
-use super::rounds::{Asking, Doors, doors};
-use crate::ask::{AskError, send};
+use super::polling::{NodeClient, NodeEndpoints, node_endpoints};
+use super::snapshot::NamespaceSnapshot;
+use super::state::Reconciliation;
 use crate::metrics::Failure;
 use crate::names;
+use crate::node_client::{RequestError, send};
 
 /// Brings what the plan has an agency do. It is done when a chain shows it, which the next round of questions tells; until then it is
 /// brought again, which does nothing twice.
-pub(super) async fn cast(look: &mut Look<'_>, picture: &Picture) {
-    if picture.plan.acts.is_empty() {
+pub(super) async fn cast(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
+    if snapshot.plan.acts.is_empty() {
         return;
     }
-    let doors = doors(&picture.gathered.manifests, &picture.shelf);
-    for ((_, agency), acts) in by_account(&picture.plan.acts) {
-        let due = |act: &&Act| look.backoff.is_open(&BackoffKey::of_act(act), "", picture.now);
+    let node_endpoints = node_endpoints(&snapshot.cached.manifests, &snapshot.objects);
+    for ((_, agency), acts) in by_account(&snapshot.plan.acts) {
+        let due = |act: &&Act| {
+            reconciliation
+                .backoff
+                .is_due(&BackoffKey::of_act(act), "", snapshot.now)
+        };
         let Some(first) = acts.first().filter(due) else {
             continue;
         };
-        match bring(look, picture, &doors, &agency, &acts).await {
+        match submit(reconciliation, snapshot, &node_endpoints, &agency, &acts).await {
             Ok(()) => acts
                 .iter()
-                .for_each(|act| info!(namespace = %look.namespace, "sent: {act}")),
+                .for_each(|act| info!(namespace = %reconciliation.namespace, "sent: {act}")),
             Err(error) => {
-                warn!(namespace = %look.namespace, "{first} is not sent yet: {error}");
-                look.context.metrics.failed(Failure::UnsentVote);
-                look.backoff.failed(BackoffKey::of_act(first), "", picture.now, None);
+                warn!(namespace = %reconciliation.namespace, "{first} is not sent yet: {error}");
+                reconciliation.context.metrics.count_failure(Failure::UnsentVote);
+                reconciliation
+                    .backoff
+                    .record_failure(BackoffKey::of_act(first), "", snapshot.now, None);
             }
         }
     }
 }
 
-async fn bring(
-    look: &Look<'_>,
-    picture: &Picture,
-    doors: &Doors,
+async fn submit(
+    reconciliation: &Reconciliation<'_>,
+    snapshot: &NamespaceSnapshot,
+    node_endpoints: &NodeEndpoints,
     agency: &AgencyName,
     acts: &[Act],
-) -> Result<(), AskError> {
-    let refused = |error: &dyn std::fmt::Display| AskError::Answer(error.to_string());
+) -> Result<(), RequestError> {
+    let refused = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
     let Some(group) = acts.first().map(|act| act.chain.group) else {
         return Ok(());
     };
     let identity = Identity::Governance(agency.clone());
     let name = names::key_secret(&identity);
-    let secret = look.context.writer.secret(look.namespace.as_str(), &name).await?;
+    let secret = reconciliation
+        .context
+        .writer
+        .secret(reconciliation.namespace.as_str(), &name)
+        .await?;
     let secret = secret.ok_or_else(|| refused(&format!("Secret {name} is missing; put it back from a backup")))?;
     let key = crate::secrets::private_key(&identity, &secret).map_err(|error| refused(&error))?;
-    let node = best_source(&picture.sight.observed.reports, group).ok_or_else(|| refused(&"no own node is in sync"))?;
-    let asking = Asking {
-        context: look.context,
-        namespace: look.namespace.as_str(),
-        contents: &picture.sight.contents,
-        doors,
+    let node =
+        best_source(&snapshot.state.observed.reports, group).ok_or_else(|| refused(&"no own node is in sync"))?;
+    let client = NodeClient {
+        context: reconciliation.context,
+        namespace: reconciliation.namespace.as_str(),
+        contents: &snapshot.state.contents,
+        node_endpoints,
     };
-    let (tls, door) = asking.entrance(node).await?;
+    let (tls, address) = client.resolve(node).await?;
     let signed = sign_acts(acts, &key).map_err(|error| refused(&format!("Secret {name}: {error}")))?;
-    send(tls, door, group, &signed).await
+    send(tls, address, group, &signed).await
 }

@@ -8,9 +8,9 @@ use crate::child::{Child, ChildKind};
 
 /// The last body that was written of each child.
 #[derive(Debug, Default)]
-pub(super) struct Written(BTreeMap<(ChildKind, String), Value>);
+pub(super) struct WrittenChildren(BTreeMap<(ChildKind, String), Value>);
 
-impl Written {
+impl WrittenChildren {
     pub(super) fn note(&mut self, child: &Child) {
         self.0.insert((child.kind, child.name.clone()), child.body.clone());
     }
@@ -24,14 +24,14 @@ impl Written {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lower::testing::Town;
+    use crate::testing::Fixture;
 
     #[test]
     fn child_counts_as_changed_back_only_when_its_body_is_the_same() {
-        let first = Town::four_agencies().child(ChildKind::ConfigMap, "node-0-config");
+        let first = Fixture::four_agencies().child(ChildKind::ConfigMap, "node-0-config");
         let mut second = first.clone();
         second.body["metadata"]["annotations"]["althing.dev/image"] = "node:2".into();
-        let mut written = Written::default();
+        let mut written = WrittenChildren::default();
         written.note(&first);
         assert!(!written.take(&second));
         written.note(&second);

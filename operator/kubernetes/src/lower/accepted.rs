@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use althing_operator::status::ObjectRef;
 use serde_json::{Map, json};
 
-use super::Lowering;
-use crate::child::{Child, ChildKind, Fate};
+use super::context::LoweringContext;
+use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
-impl Lowering<'_> {
+impl LoweringContext<'_> {
     /// One for each object that has such a record.
     pub(super) fn accepted(&self) -> Vec<Child> {
         let records = self.desired.accepted.iter();
@@ -18,8 +18,8 @@ impl Lowering<'_> {
         let records = records.filter_map(|(object, spec)| {
             let data = BTreeMap::from([(names::SPEC_FILE, spec)]);
             let content = Map::from_iter([("data".to_owned(), json!(data))]);
-            let family = self.family(object)?;
-            Some(family.child(ChildKind::ConfigMap, names::accepted(object), Fate::Goes, content))
+            let builder = self.builder(object)?;
+            Some(builder.child(ChildKind::ConfigMap, names::accepted(object), Retention::Owned, content))
         });
         records.collect()
     }

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use althing_operator::plan::Identity;
 use serde_json::{Map, json};
 
-use super::Lowering;
-use crate::child::{Child, ChildKind, Fate};
+use super::context::LoweringContext;
+use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
-impl Lowering<'_> {
+impl LoweringContext<'_> {
     /// The records, as they were observed.
     pub(super) fn records(&self) -> impl Iterator<Item = Child> {
         let records = self.identities.iter();
@@ -18,10 +18,10 @@ impl Lowering<'_> {
 
     /// The object that keeps what a key signed; none of one that signs nothing for others.
     pub fn attestations(&self, signer: &Identity, record: &str) -> Option<Child> {
-        let family = self.family(&names::owner_of(signer))?;
+        let builder = self.builder(&names::owner_of(signer))?;
         let data = BTreeMap::from([(names::ATTESTATIONS_FILE, record)]);
         let content = Map::from_iter([("data".to_owned(), json!(data))]);
         let name = names::attestations(signer)?;
-        Some(family.child(ChildKind::ConfigMap, name, Fate::Stays, content))
+        Some(builder.child(ChildKind::ConfigMap, name, Retention::Unowned, content))
     }
 }

@@ -10,13 +10,13 @@ use k8s_openapi::api::policy::v1::PodDisruptionBudgetSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::Lowering;
+use super::context::LoweringContext;
 use super::node::spec;
-use crate::child::{Child, ChildKind, Family, Fate};
+use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names;
 
 /// The budget of the node's one pod.
-pub(super) fn budget(lowering: &Lowering<'_>, family: &Family<'_>, node: &NodeName) -> Child {
+pub(super) fn budget(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, node: &NodeName) -> Child {
     let (evictable, unhealthy) = match lowering.open_budgets.contains(node) {
         true => (1, "AlwaysAllow"),
         false => (0, "IfHealthyBudget"),
@@ -30,10 +30,10 @@ pub(super) fn budget(lowering: &Lowering<'_>, family: &Family<'_>, node: &NodeNa
         }),
         ..PodDisruptionBudgetSpec::default()
     };
-    family.child(
+    builder.child(
         ChildKind::PodDisruptionBudget,
         names::node(node),
-        Fate::Goes,
+        Retention::Owned,
         spec(&budget),
     )
 }

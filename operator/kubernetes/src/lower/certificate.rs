@@ -10,10 +10,10 @@ use althing_operator::status::ObjectRef;
 use k8s_openapi::ByteString;
 use serde_json::{Map, json as value};
 
-use super::Lowering;
-use super::node::{NodeParts, json};
-use crate::child::{Child, ChildKind, Family, Fate};
-use crate::names::{self, Mounted};
+use super::context::LoweringContext;
+use super::node::{NodeContext, json};
+use crate::child::{Child, ChildBuilder, ChildKind, Retention};
+use crate::names::{self, MountedIdentity};
 
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
@@ -30,24 +30,24 @@ pub fn leaf(pem: &str) -> &str {
 }
 
 /// A certificate of a node and those it trusts, as the plan rendered them.
-pub(super) fn mounted(node: &NodeParts<'_>, mounted: &Mounted) -> Child {
+pub(super) fn mounted(node: &NodeContext<'_>, mounted: &MountedIdentity) -> Child {
     let files = mounted.public().into_iter();
     let data = files.filter_map(|(key, path)| Some((key, (*node.texts.get(path)?).to_owned())));
     let data = data.collect();
     let name = names::certificate_secret(&mounted.identity).unwrap_or_default();
-    secret(&node.family, name, Fate::Goes, data)
+    secret(&node.builder, name, Retention::Owned, data)
 }
 
-fn secret(family: &Family<'_>, name: String, fate: Fate, data: BTreeMap<&str, String>) -> Child {
+fn secret(builder: &ChildBuilder<'_>, name: String, retention: Retention, data: BTreeMap<&str, String>) -> Child {
     let data: BTreeMap<_, _> = data
         .into_iter()
         .map(|(name, text)| (name, ByteString(text.into_bytes())))
         .collect();
     let content = Map::from_iter([("type".to_owned(), value!("Opaque")), ("data".to_owned(), json(&data))]);
-    family.child(ChildKind::Secret, name, fate, content)
+    builder.child(ChildKind::Secret, name, retention, content)
 }
 
-impl Lowering<'_> {
+impl LoweringContext<'_> {
     /// The certificates of the consortiums and agencies of the namespace, as they were observed.
     pub(super) fn certificates(&self) -> Vec<Child> {
         let observed = self
@@ -67,7 +67,7 @@ impl Lowering<'_> {
     /// elsewhere, and identities whose owner is gone.
     pub fn certificate(&self, identity: &Identity, certificate: Option<&str>, request: Option<&str>) -> Option<Child> {
         let name = names::certificate_secret(identity)?;
-        let family = self.family(&names::owner_of(identity))?;
+        let builder = self.builder(&names::owner_of(identity))?;
         if let Identity::ChainCa(key) = identity {
             let object = self.manifests.consortiums.get(key.consortium())?;
             object.spec.registrar.as_ref()?.managed.as_ref()?;
@@ -78,7 +78,7 @@ impl Lowering<'_> {
             let chain = [Some(leaf), issuer].into_iter().flatten();
             data.insert(names::certificate_file(identity), bundle(chain));
         }
-        let trusted = self.trusted(identity, certificate, &family);
+        let trusted = self.trusted(identity, certificate, &builder);
         // While a consortium is held nothing is known of what it trusts, and clients keep what they have.
         let trusted = trusted.or_else(|| self.identities.get(identity)?.trusted.clone());
         if let Some(trusted) = trusted {
@@ -88,15 +88,15 @@ impl Lowering<'_> {
             data.insert(names::REQUEST_FILE, request.to_owned());
         }
         // The chain certificate is what others have pinned: it stays with its key.
-        let fate = match identity {
-            Identity::ChainCa(_) => Fate::Stays,
-            _ => Fate::Goes,
+        let retention = match identity {
+            Identity::ChainCa(_) => Retention::Unowned,
+            _ => Retention::Owned,
         };
-        Some(secret(&family, name, fate, data))
+        Some(secret(&builder, name, retention, data))
     }
 
     /// The trust anchors for users of a certificate: its client authority if it has one, else the chain certificates.
-    fn trusted(&self, identity: &Identity, certificate: Option<&str>, family: &Family<'_>) -> Option<String> {
+    fn trusted(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
         let authority = match identity {
             Identity::ClientAuthority(_) => return certificate.map(|own| bundle(iter::once(leaf(own)))),
             Identity::ChainCa(_) | Identity::AgencyCa(_) | Identity::Node(_) => None,
@@ -110,7 +110,7 @@ impl Lowering<'_> {
                 Some(bundle(iter::once(leaf(authority))))
             }
             None => {
-                let trusted = self.desired.trust.get(family.consortium.as_ref()?)?;
+                let trusted = self.desired.trust.get(builder.consortium.as_ref()?)?;
                 Some(bundle(trusted.iter().map(|pem| leaf(pem))))
             }
         }

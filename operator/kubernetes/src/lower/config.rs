@@ -3,12 +3,12 @@
 use althing_operator::status::ObjectRef;
 use serde_json::{Map, json};
 
-use super::node::NodeParts;
-use crate::child::{Child, ChildKind, Fate};
+use super::node::NodeContext;
+use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
 /// `config.ini`, `nodes.json`, `node.nodeid`, and `group.N.genesis`, `group.N.ini` and, where there is one, `group.N.recovery` of every group.
-pub(super) fn config_map(node: &NodeParts<'_>) -> Child {
+pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let mut texts = node.texts.clone();
     let elsewhere: Vec<_> = node.mounted.iter().flat_map(|mounted| mounted.public()).collect();
     texts.retain(|path, _| elsewhere.iter().all(|(_, file)| file != path));
@@ -17,13 +17,13 @@ pub(super) fn config_map(node: &NodeParts<'_>) -> Child {
     let accepted = node.lowering.desired.accepted.get(&object);
     let accepted = accepted.map(|spec| (annotation::ACCEPTED.to_owned(), spec.clone()));
     // The StatefulSet's note is not enough: its deletion takes the pod along, which is the only other record.
-    let ran_well = node.lowering.live.images.get(&node.process.node);
-    let ran_well = ran_well.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
-    node.family.annotated(
+    let proven_image = node.lowering.live.images.get(&node.process.node);
+    let proven_image = proven_image.map(|image| (annotation::IMAGE.to_owned(), image.clone()));
+    node.builder.annotated(
         ChildKind::ConfigMap,
         names::config(&node.process.node),
-        Fate::Goes,
-        &accepted.into_iter().chain(ran_well).collect(),
+        Retention::Owned,
+        &accepted.into_iter().chain(proven_image).collect(),
         content,
     )
 }

@@ -55,12 +55,14 @@ impl LiveFacts {
             };
             match child.kind {
                 ChildKind::ConfigMap if child.name == names::config(&node) => {
-                    facts.images.extend(noted_image(child).map(|image| (node, image)));
+                    facts.images.extend(annotated_image(child).map(|image| (node, image)));
                 }
                 ChildKind::StatefulSet if child.name == names::node(&node) => {
                     // A ConfigMap without a note says that no image has run yet; a missing one says nothing.
                     let is_unknown = !live.contains_key(&(ChildKind::ConfigMap, names::config(&node)));
-                    if let Some(image) = noted_image(child).or_else(|| asked_image(child).filter(|_| is_unknown)) {
+                    if let Some(image) =
+                        annotated_image(child).or_else(|| requested_image(child).filter(|_| is_unknown))
+                    {
                         facts.images.entry(node).or_insert(image);
                     }
                 }
@@ -81,12 +83,12 @@ impl LiveFacts {
     }
 }
 
-fn noted_image(child: &LiveChild) -> Option<String> {
+fn annotated_image(child: &LiveChild) -> Option<String> {
     text(child, &["metadata", "annotations", annotation::IMAGE]).filter(|image| !image.is_empty())
 }
 
 /// The image that the operator asked for when it wrote the pod template.
-fn asked_image(set: &LiveChild) -> Option<String> {
+fn requested_image(set: &LiveChild) -> Option<String> {
     let process = text(
         set,
         &["spec", "template", "metadata", "annotations", annotation::PROCESS],

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{GroupService, ServiceType};
+use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::GroupName;
 use althing_operator::plan::Ports;
 use althing_operator::status::ObjectRef;
@@ -12,24 +13,27 @@ use k8s_openapi::api::networking::v1::{
 };
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
+use super::context::LoweringContext;
+use super::facts::LiveFacts;
 use super::node::spec;
 use super::pod::port;
-use super::{Lowering, network, service};
-use crate::child::{Child, ChildKind, Fate};
+use super::{network, service};
+use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
+use crate::settings::Settings;
 
 /// Kubernetes' default, written out so that the comparison with the live Service covers it.
 const AFFINITY_SECONDS: i32 = 3 * 3600;
 
 /// None unless the manifest asks for the Service.
-pub(super) fn children(lowering: &Lowering<'_>, group: &GroupName) -> Option<[Child; 2]> {
+pub(super) fn children(lowering: &LoweringContext<'_>, group: &GroupName) -> Option<[Child; 2]> {
     let wanted = lowering.manifests.groups.get(group)?.spec.service()?;
-    let family = lowering.family(&ObjectRef::Group(group.clone()))?;
+    let builder = lowering.builder(&ObjectRef::Group(group.clone()))?;
     let selector = BTreeMap::from([
         (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
         (names::serves(group), "true".to_owned()),
     ]);
-    let child = |kind, content| family.child(kind, names::group_service(group), Fate::Goes, content);
+    let child = |kind, content| builder.child(kind, names::group_service(group), Retention::Owned, content);
     Some([
         child(ChildKind::Service, spec(&service(wanted, selector.clone()))),
         child(ChildKind::NetworkPolicy, spec(&policy(wanted, selector))),
@@ -85,4 +89,25 @@ fn policy(wanted: &GroupService, selector: BTreeMap<String, String>) -> NetworkP
         }]),
         egress: None,
     }
+}
+
+/// With a node's own names, its chain of certificates then stays within the 16 KiB that statuses and peers accept.
+pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
+
+/// The names of the groups' Services that the certificates of nodes hold. Services that exist come first, and those beyond [`GROUP_NAMES_BYTES`] are missing.
+pub(crate) fn group_names<'a>(
+    manifests: &'a NamespaceManifests,
+    settings: &Settings,
+    live: &LiveFacts,
+) -> BTreeMap<&'a GroupName, Vec<String>> {
+    let mut groups: Vec<_> = manifests.groups.iter().collect();
+    groups.sort_by_key(|(name, _)| !live.group_services.contains(*name));
+    let mut room = GROUP_NAMES_BYTES;
+    let named = groups.into_iter().filter_map(|(name, group)| {
+        let mut all = group.spec.service()?.dns_names.clone();
+        all.extend(settings.service_names(&names::group_service(name), &manifests.namespace));
+        room = room.checked_sub(all.iter().map(String::len).sum())?;
+        Some((name, all))
+    });
+    named.collect()
 }

@@ -2,17 +2,17 @@
 
 use serde_json::{Map, json};
 
-use super::node::NodeParts;
-use crate::child::{Child, ChildKind, Fate};
+use super::node::NodeContext;
+use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
 /// A ServiceAccount of the node's own. Users may add `imagePullSecrets` to it: what is not said here is left alone.
-pub(super) fn service_account(node: &NodeParts<'_>) -> Child {
+pub(super) fn service_account(node: &NodeContext<'_>) -> Child {
     let content = Map::from_iter([("automountServiceAccountToken".to_owned(), json!(false))]);
-    node.family.child(
+    node.builder.child(
         ChildKind::ServiceAccount,
         names::node(&node.process.node),
-        Fate::Goes,
+        Retention::Owned,
         content,
     )
 }

@@ -19,6 +19,7 @@ mod attestations;
 mod budget;
 mod certificate;
 mod config;
+mod context;
 mod facts;
 mod genesis;
 mod group_service;
@@ -32,49 +33,28 @@ mod stateful_set;
 mod volume;
 
 #[cfg(test)]
-pub(crate) mod testing;
-#[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::NodeName;
-use althing_operator::plan::{Desired, Identity, ObservedIdentity};
 use althing_operator::status::ObjectRef;
 
 pub use certificate::leaf;
+pub use context::LoweringContext;
 pub use facts::{LiveFacts, Volume};
+pub(crate) use group_service::{GROUP_NAMES_BYTES, group_names};
 pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 
-use crate::child::{Child, Family};
-use crate::placement::{Settings, group_names};
-use node::NodeParts;
-
-/// Everything the children of one namespace depend on.
-#[derive(Clone, Copy, Debug)]
-pub struct Lowering<'a> {
-    /// The objects of the namespace, as the API server holds them: with uids.
-    pub manifests: &'a NamespaceManifests,
-    /// The plan.
-    pub desired: &'a Desired,
-    /// The observed identities; their certificates and requests are lowered unchanged.
-    pub identities: &'a BTreeMap<Identity, ObservedIdentity>,
-    /// The operator's startup settings.
-    pub settings: &'a Settings,
-    /// Values of existing children that a new rendering preserves.
-    pub live: &'a LiveFacts,
-    /// The nodes that may be evicted now.
-    pub open_budgets: &'a BTreeSet<NodeName>,
-}
+use crate::child::Child;
+use node::NodeContext;
 
 /// The children of a namespace, in the order they are applied.
 ///
 /// Certificates are lowered as observed: lower *before* a round's certificates are issued or after they are observed again,
 /// so that no older one is written over a newer.
-pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
+pub fn lower(lowering: &LoweringContext<'_>) -> Vec<Child> {
     let mut children = lowering.certificates();
     children.extend(lowering.records());
     children.extend(lowering.accepted());
@@ -88,23 +68,32 @@ pub fn lower(lowering: &Lowering<'_>) -> Vec<Child> {
     let mut texts = node::texts(&lowering.desired.files);
     for process in &lowering.desired.processes {
         let texts = texts.remove(&process.node).unwrap_or_default();
-        if let Some(node) = NodeParts::find(lowering, process, texts) {
-            children.extend(node.children());
+        if let Some(node) = NodeContext::find(lowering, process, texts) {
+            children.extend(node_children(&node));
         }
     }
     let planned: BTreeSet<_> = lowering.desired.processes.iter().map(|process| &process.node).collect();
     let held = lowering.live.budgets.iter().filter(|node| !planned.contains(node));
     children.extend(held.filter_map(|node| {
-        let family = lowering.family(&ObjectRef::Node(node.clone()))?;
-        Some(budget::budget(lowering, &family, node))
+        let builder = lowering.builder(&ObjectRef::Node(node.clone()))?;
+        Some(budget::budget(lowering, &builder, node))
     }));
     children.sort_by(|one, other| one.at().cmp(&other.at()));
     children
 }
 
-impl<'a> Lowering<'a> {
-    /// The metadata shared by an object's children; `None` if the object does not exist.
-    pub fn family(&self, object: &ObjectRef) -> Option<Family<'a>> {
-        Family::of(self.manifests, object)
-    }
+fn node_children(node: &NodeContext<'_>) -> Vec<Child> {
+    let mut children = vec![
+        identity::service_account(node),
+        service::p2p(node),
+        service::clients(node),
+        config::config_map(node),
+        volume::claim(node),
+        network::policy(node),
+        budget::budget(node.lowering, &node.builder, &node.process.node),
+        stateful_set::stateful_set(node),
+    ];
+    children.extend(node.mounted.iter().map(|mounted| certificate::mounted(node, mounted)));
+    children.extend(service::external(node));
+    children
 }

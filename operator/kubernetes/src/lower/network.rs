@@ -13,13 +13,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelecto
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
 
-use super::node::{NodeParts, spec};
-use crate::child::{Child, ChildKind, Fate};
+use super::node::{NodeContext, spec};
+use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, label};
 
 /// The node's NetworkPolicy. It covers both the current ports and those after the next restart, by number, which every network plugin
 /// supports.
-pub(super) fn policy(node: &NodeParts<'_>) -> Child {
+pub(super) fn policy(node: &NodeContext<'_>) -> Child {
     let wanted = node.process.ports;
     let running = node.lowering.live.ports.get(&node.process.node).copied();
     let ports = |of: fn(Ports) -> Vec<u16>| {
@@ -53,10 +53,10 @@ pub(super) fn policy(node: &NodeParts<'_>) -> Child {
         egress: Some(vec![NetworkPolicyEgressRule::default()]),
     };
     policy.ingress.get_or_insert_default().extend(elsewhere);
-    node.family.child(
+    node.builder.child(
         ChildKind::NetworkPolicy,
         names::node(&node.process.node),
-        Fate::Goes,
+        Retention::Owned,
         spec(&policy),
     )
 }
@@ -78,7 +78,7 @@ pub(super) fn clients_in(namespaces: &[String]) -> Option<NetworkPolicyPeer> {
 }
 
 /// The pods of operators. Any pod can carry their label, but only the API server sets the label that names a namespace.
-fn operators(node: &NodeParts<'_>) -> NetworkPolicyPeer {
+fn operators(node: &NodeContext<'_>) -> NetworkPolicyPeer {
     NetworkPolicyPeer {
         namespace_selector: Some(named(vec![node.lowering.settings.operator_namespace.clone()])),
         pod_selector: Some(matching(one(label::NAME, label::ALTHING_OPERATOR))),

@@ -9,23 +9,23 @@ use althing_operator::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use super::{Lowering, budget, certificate, config, identity, network, service, stateful_set, volume};
-use crate::child::{Child, Family, Fate};
-use crate::names::Mounted;
+use super::context::LoweringContext;
+use crate::child::{ChildBuilder, Retention};
+use crate::names::MountedIdentity;
 
 /// A node that has a process in the plan.
 #[derive(Debug)]
-pub(super) struct NodeParts<'a> {
+pub(super) struct NodeContext<'a> {
     /// Everything else.
-    pub lowering: &'a Lowering<'a>,
+    pub lowering: &'a LoweringContext<'a>,
     /// The metadata shared by the node's children.
-    pub family: Family<'a>,
+    pub builder: ChildBuilder<'a>,
     pub spec: &'a NodeSpec,
     pub process: &'a Process,
     /// Its public files by path.
     pub texts: Texts<'a>,
     /// Its certificates and keys.
-    pub mounted: Vec<Mounted>,
+    pub mounted: Vec<MountedIdentity>,
 }
 
 /// Public files of one node by their path below the folder of its configuration.
@@ -42,41 +42,24 @@ pub(super) fn texts(files: &[File]) -> BTreeMap<&NodeName, Texts<'_>> {
     texts
 }
 
-impl<'a> NodeParts<'a> {
+impl<'a> NodeContext<'a> {
     /// The parts of a node; none when its manifest has gone since the plan was made.
-    pub(super) fn find(lowering: &'a Lowering<'a>, process: &'a Process, texts: Texts<'a>) -> Option<Self> {
+    pub(super) fn find(lowering: &'a LoweringContext<'a>, process: &'a Process, texts: Texts<'a>) -> Option<Self> {
         Some(Self {
             texts,
-            mounted: Mounted::of_node(lowering.manifests, &process.node),
+            mounted: MountedIdentity::of_node(lowering.manifests, &process.node),
             lowering,
-            family: lowering.family(&ObjectRef::Node(process.node.clone()))?,
+            builder: lowering.builder(&ObjectRef::Node(process.node.clone()))?,
             spec: &lowering.manifests.nodes.get(&process.node)?.spec,
             process,
         })
     }
 
-    /// All children of the node.
-    pub(super) fn children(&self) -> Vec<Child> {
-        let mut children = vec![
-            identity::service_account(self),
-            service::p2p(self),
-            service::clients(self),
-            config::config_map(self),
-            volume::claim(self),
-            network::policy(self),
-            budget::budget(self.lowering, &self.family, &self.process.node),
-            stateful_set::stateful_set(self),
-        ];
-        children.extend(self.mounted.iter().map(|mounted| certificate::mounted(self, mounted)));
-        children.extend(service::external(self));
-        children
-    }
-
     /// Whether the node's data is deleted with its manifest.
-    pub(super) fn fate_of_data(&self) -> Fate {
+    pub(super) fn data_retention(&self) -> Retention {
         match self.spec.deletion_policy.unwrap_or_default() {
-            DeletionPolicy::Retain => Fate::Kept,
-            DeletionPolicy::Delete => Fate::KeptUntilOwnerGoes,
+            DeletionPolicy::Retain => Retention::Protected,
+            DeletionPolicy::Delete => Retention::OwnedAndProtected,
         }
     }
 }

@@ -15,8 +15,8 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::node::{NodeParts, json};
-use crate::names::{self, Mounted, label};
+use super::node::{NodeContext, json};
+use crate::names::{self, MountedIdentity, label};
 
 /// The names of a pod's ports.
 pub(super) mod port {
@@ -37,7 +37,7 @@ const CONFIG_FOLDER: &str = "/etc/althing";
 /// The volume.
 const DATA_FOLDER: &str = "/var/lib/althing";
 /// Readable by owner and group only. The files belong to root; the pod reads them through `fsGroup`.
-const GROUP_READS: i32 = 0o440;
+const FILE_MODE: i32 = 0o440;
 /// Time for the last block to be committed and the databases to be closed.
 const GRACE_SECONDS: i64 = 60;
 
@@ -52,8 +52,8 @@ pub const CONTAINER: &str = "node";
 const CONFIG_VOLUME: &str = "config";
 const DATA_VOLUME: &str = "data";
 
-pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
-    let template = &node.family.template;
+pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
+    let template = &node.builder.template;
     PodSpec {
         node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
         // The manifest's types are Kubernetes' own with bounds.
@@ -85,10 +85,10 @@ pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
             ..PodSecurityContext::default()
         }),
         affinity: node
-            .family
+            .builder
             .consortium
             .as_ref()
-            .map(|consortium| spread(consortium.as_str(), &sealed(node))),
+            .map(|consortium| anti_affinity(consortium.as_str(), &sealer_labels(node))),
         containers: vec![container(node, image)],
         volumes: Some(volumes(node)),
         ..PodSpec::default()
@@ -96,7 +96,7 @@ pub(super) fn pod(node: &NodeParts<'_>, image: &str) -> PodSpec {
 }
 
 /// Whether a port of the node takes rights that its user does not have. Some runtimes refuse the setting that lifts that.
-fn has_low_port(node: &NodeParts<'_>) -> bool {
+fn has_low_port(node: &NodeContext<'_>) -> bool {
     let ports = node.process.ports;
     [ports.p2p, ports.channel, ports.rpc, ports.metrics]
         .iter()
@@ -105,17 +105,17 @@ fn has_low_port(node: &NodeParts<'_>) -> bool {
 
 /// Labels for the groups in which manifests make the node a sealer. They count when a pod is placed; a change of them restarts no pod,
 /// so a running pod keeps those that it was made with.
-pub(super) fn sealed(node: &NodeParts<'_>) -> BTreeMap<String, String> {
+pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> {
     let name = node.process.node.as_str();
     let groups = node.lowering.manifests.groups.iter();
-    let sealed = groups.filter(|(_, group)| {
+    let sealer_labels = groups.filter(|(_, group)| {
         let mut members = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
         match members.find(|member| member.node == name) {
             Some(member) => member.role == MemberRole::Sealer,
             None => group.spec.genesis.sealers.iter().any(|sealer| sealer == name),
         }
     });
-    sealed
+    sealer_labels
         .take(SPREAD_GROUPS_MAX)
         .map(|(group, _)| (format!("{}{group}", label::SEALS), "true".to_owned()))
         .collect()
@@ -123,8 +123,8 @@ pub(super) fn sealed(node: &NodeParts<'_>) -> BTreeMap<String, String> {
 
 /// Sealers of one group prefer different machines and, less, different zones: one machine lost should be one sealer lost. The other nodes
 /// of the consortium matter where that leaves a choice.
-fn spread(consortium: &str, sealed: &BTreeMap<String, String>) -> Affinity {
-    let apart = |weight, topology: &str, group: Option<(&String, &String)>| {
+fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>) -> Affinity {
+    let term = |weight, topology: &str, group: Option<(&String, &String)>| {
         let mut labels = BTreeMap::from([
             (label::NAME.to_owned(), label::ALTHING_NODE.to_owned()),
             (label::PART_OF.to_owned(), consortium.to_owned()),
@@ -142,10 +142,10 @@ fn spread(consortium: &str, sealed: &BTreeMap<String, String>) -> Affinity {
             },
         }
     };
-    let groups = sealed
+    let groups = sealer_labels
         .iter()
-        .flat_map(|group| [apart(100, HOSTNAME, Some(group)), apart(50, ZONE, Some(group))]);
-    let terms = groups.chain([apart(10, HOSTNAME, None), apart(5, ZONE, None)]);
+        .flat_map(|group| [term(100, HOSTNAME, Some(group)), term(50, ZONE, Some(group))]);
+    let terms = groups.chain([term(10, HOSTNAME, None), term(5, ZONE, None)]);
     Affinity {
         pod_anti_affinity: Some(PodAntiAffinity {
             preferred_during_scheduling_ignored_during_execution: Some(terms.collect()),
@@ -155,7 +155,7 @@ fn spread(consortium: &str, sealed: &BTreeMap<String, String>) -> Affinity {
     }
 }
 
-fn container(node: &NodeParts<'_>, image: &str) -> Container {
+fn container(node: &NodeContext<'_>, image: &str) -> Container {
     let ports = node.process.ports;
     let named = |name: &str, number: u16| ContainerPort {
         name: Some(name.to_owned()),
@@ -244,7 +244,7 @@ pub fn default_resources() -> ResourceRequirements {
 
 /// How a certificate Secret's files are called in the folder; none where they are called as in the Secret, so that pods stay as they
 /// are.
-fn renamed(mounted: &Mounted) -> Option<Vec<KeyToPath>> {
+fn renamed(mounted: &MountedIdentity) -> Option<Vec<KeyToPath>> {
     let files = mounted.public();
     let item = |(key, path): (&str, &str)| KeyToPath {
         key: key.to_owned(),
@@ -256,7 +256,7 @@ fn renamed(mounted: &Mounted) -> Option<Vec<KeyToPath>> {
 }
 
 /// The Secrets with a certificate and with its key; of the latter exactly the key.
-fn secrets(mounted: &Mounted) -> [VolumeProjection; 2] {
+fn secrets(mounted: &MountedIdentity) -> [VolumeProjection; 2] {
     let secret = |secret: String, items: Option<Vec<KeyToPath>>| VolumeProjection {
         secret: Some(SecretProjection {
             name: secret,
@@ -268,7 +268,7 @@ fn secrets(mounted: &Mounted) -> [VolumeProjection; 2] {
     let key = KeyToPath {
         key: names::KEY_FILE.to_owned(),
         path: mounted.key.to_owned(),
-        mode: Some(GROUP_READS),
+        mode: Some(FILE_MODE),
         ..KeyToPath::default()
     };
     [
@@ -281,7 +281,7 @@ fn secrets(mounted: &Mounted) -> [VolumeProjection; 2] {
 }
 
 /// One folder of everything the node reads, and its volume. The ConfigMap is taken whole, so that a file more is no other pod.
-fn volumes(node: &NodeParts<'_>) -> Vec<Volume> {
+fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let name = &node.process.node;
     let public = VolumeProjection {
         config_map: Some(ConfigMapProjection {
@@ -297,7 +297,7 @@ fn volumes(node: &NodeParts<'_>) -> Vec<Volume> {
         Volume {
             name: CONFIG_VOLUME.to_owned(),
             projected: Some(ProjectedVolumeSource {
-                default_mode: Some(GROUP_READS),
+                default_mode: Some(FILE_MODE),
                 sources: Some(sources),
                 ..ProjectedVolumeSource::default()
             }),

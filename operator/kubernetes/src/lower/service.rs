@@ -8,16 +8,16 @@ use althing_operator::name::NodeName;
 use k8s_openapi::api::core::v1::{ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
-use super::Lowering;
-use super::node::{NodeParts, spec};
+use super::context::LoweringContext;
+use super::node::{NodeContext, spec};
 use super::pod::port;
-use crate::child::{Child, ChildKind, Fate};
+use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
 const CLUSTER_IP: &str = "ClusterIP";
 
 /// The headless Service other nodes dial. It names the pod before it is ready: a node becomes ready by being dialled.
-pub(super) fn p2p(node: &NodeParts<'_>) -> Child {
+pub(super) fn p2p(node: &NodeContext<'_>) -> Child {
     let service = ServiceSpec {
         cluster_ip: Some("None".to_owned()),
         publish_not_ready_addresses: Some(true),
@@ -28,7 +28,7 @@ pub(super) fn p2p(node: &NodeParts<'_>) -> Child {
 }
 
 /// The Service of clients: it leads to the node while that serves at least one group.
-pub(super) fn clients(node: &NodeParts<'_>) -> Child {
+pub(super) fn clients(node: &NodeContext<'_>) -> Child {
     let ports = node.process.ports;
     let service = ServiceSpec {
         ports: Some(vec![
@@ -45,7 +45,7 @@ pub(super) fn clients(node: &NodeParts<'_>) -> Child {
 ///
 /// A load balancer keeps the addresses of peers (`Local`), by which the node shares its handshakes. A node port cannot: it is dialled at a
 /// fixed machine, and the pod may be on any.
-pub(super) fn external(node: &NodeParts<'_>) -> Option<Child> {
+pub(super) fn external(node: &NodeContext<'_>) -> Option<Child> {
     let (kind, traffic) = match node.spec.p2p.as_ref()?.service? {
         ServiceType::ClusterIP => return None,
         ServiceType::NodePort => ("NodePort", "Cluster"),
@@ -60,7 +60,7 @@ pub(super) fn external(node: &NodeParts<'_>) -> Option<Child> {
     Some(child(node, names::external_service(&node.process.node), &service))
 }
 
-impl Lowering<'_> {
+impl LoweringContext<'_> {
     /// A note and no refusal, because a firewall may forward the advertised port.
     pub fn node_port_difference(&self, node: &NodeName) -> Option<String> {
         let p2p = self.manifests.nodes.get(node)?.spec.p2p.as_ref()?;
@@ -74,7 +74,7 @@ impl Lowering<'_> {
     }
 }
 
-fn common(node: &NodeParts<'_>, kind: &str) -> ServiceSpec {
+fn common(node: &NodeContext<'_>, kind: &str) -> ServiceSpec {
     ServiceSpec {
         type_: Some(kind.to_owned()),
         selector: Some(names::pod_selector(&node.process.node)),
@@ -94,6 +94,7 @@ pub(super) fn service_port(name: &str, number: u16) -> ServicePort {
     }
 }
 
-fn child(node: &NodeParts<'_>, name: String, service: &ServiceSpec) -> Child {
-    node.family.child(ChildKind::Service, name, Fate::Goes, spec(service))
+fn child(node: &NodeContext<'_>, name: String, service: &ServiceSpec) -> Child {
+    node.builder
+        .child(ChildKind::Service, name, Retention::Owned, spec(service))
 }

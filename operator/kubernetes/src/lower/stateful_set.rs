@@ -6,24 +6,24 @@ use k8s_openapi::api::apps::v1::{StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 
-use super::node::{NodeParts, spec};
+use super::node::{NodeContext, spec};
 use super::{PodProcess, pod};
-use crate::child::{Child, ChildKind, Fate};
+use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
 /// Old templates kept for a person to compare with.
 const REVISIONS: i32 = 3;
 
 /// The StatefulSet. Its volume is a claim of its own and not a template of it, so that it can grow.
-pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
+pub(super) fn stateful_set(node: &NodeContext<'_>) -> Child {
     let name = &node.process.node;
     let container = node.process.container.as_ref();
     let image = container.and_then(|container| container.image.as_ref());
     let image = image.unwrap_or(&node.lowering.settings.node_image);
-    let mut labels = names::pod_labels(name, &node.process.agency, node.family.consortium.as_ref());
-    labels.extend(pod::sealed(node));
-    labels.extend(node.family.template.labels.clone());
-    let mut annotations = node.family.template.annotations.clone();
+    let mut labels = names::pod_labels(name, &node.process.agency, node.builder.consortium.as_ref());
+    labels.extend(pod::sealer_labels(node));
+    labels.extend(node.builder.template.labels.clone());
+    let mut annotations = node.builder.template.annotations.clone();
     annotations.insert(
         annotation::PROCESS.to_owned(),
         PodProcess::of(node.process).to_annotation(),
@@ -53,8 +53,13 @@ pub(super) fn stateful_set(node: &NodeParts<'_>) -> Child {
         ..StatefulSetSpec::default()
     };
     // The ConfigMap has this note too, and either may be deleted. It is empty while the template has that image, which saves a write for each new node.
-    let ran_well = node.lowering.live.images.get(name).filter(|it| *it != image);
-    let note = BTreeMap::from([(annotation::IMAGE.to_owned(), ran_well.cloned().unwrap_or_default())]);
-    node.family
-        .annotated(ChildKind::StatefulSet, names::node(name), Fate::Goes, &note, spec(&set))
+    let proven_image = node.lowering.live.images.get(name).filter(|it| *it != image);
+    let note = BTreeMap::from([(annotation::IMAGE.to_owned(), proven_image.cloned().unwrap_or_default())]);
+    node.builder.annotated(
+        ChildKind::StatefulSet,
+        names::node(name),
+        Retention::Owned,
+        &note,
+        spec(&set),
+    )
 }

@@ -9,8 +9,9 @@ use althing_operator::quantity;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaimSpec, VolumeResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-use super::node::{NodeParts, spec};
-use super::{Lowering, Volume};
+use super::Volume;
+use super::context::LoweringContext;
+use super::node::{NodeContext, spec};
 use crate::child::{Child, ChildKind};
 use crate::names::{self, annotation};
 
@@ -18,16 +19,19 @@ use crate::names::{self, annotation};
 const SIZE: &str = "10Gi";
 
 /// The claim. One pod at a time may mount it, which is the last guard against an identity that runs twice.
-pub(super) fn claim(node: &NodeParts<'_>) -> Child {
+pub(super) fn claim(node: &NodeContext<'_>) -> Child {
     let storage = node.spec.storage.as_ref();
     let live = node.lowering.live.volumes.get(&node.process.node);
-    let asked = storage.and_then(|storage| storage.storage_class_name.clone());
+    let requested = storage.and_then(|storage| storage.storage_class_name.clone());
     let annotations = match live {
         Some(_) => BTreeMap::new(),
-        None => BTreeMap::from([(annotation::STORAGE_CLASS.to_owned(), asked.clone().unwrap_or_default())]),
+        None => BTreeMap::from([(
+            annotation::STORAGE_CLASS.to_owned(),
+            requested.clone().unwrap_or_default(),
+        )]),
     };
     // A volume keeps its class, whatever the manifest says by now.
-    let class = live.map_or(asked, |live| live.class.clone());
+    let class = live.map_or(requested, |live| live.class.clone());
     let claim = PersistentVolumeClaimSpec {
         access_modes: Some(vec!["ReadWriteOncePod".to_owned()]),
         storage_class_name: class,
@@ -37,10 +41,10 @@ pub(super) fn claim(node: &NodeParts<'_>) -> Child {
         }),
         ..PersistentVolumeClaimSpec::default()
     };
-    node.family.annotated(
+    node.builder.annotated(
         ChildKind::PersistentVolumeClaim,
         names::data(&node.process.node),
-        node.fate_of_data(),
+        node.data_retention(),
         &annotations,
         spec(&claim),
     )
@@ -49,22 +53,22 @@ pub(super) fn claim(node: &NodeParts<'_>) -> Child {
 /// The size to ask for: the manifest's if it is more than the volume has, also where more was asked for before and never came true. Else
 /// nothing is to be changed: no API server takes less than there is.
 fn size(storage: Option<&NodeStorage>, live: Option<&Volume>) -> String {
-    let wished = storage.and_then(|storage| storage.size.as_deref()).unwrap_or(SIZE);
+    let requested = storage.and_then(|storage| storage.size.as_deref()).unwrap_or(SIZE);
     let Some(live) = live else {
-        return wished.to_owned();
+        return requested.to_owned();
     };
     // Only a bound claim can grow, and a restored one may be bound only when its pod is there.
     let Some(has) = &live.capacity else {
         return live.request.clone();
     };
     let is_more = |size: &str| quantity::compare(size, has) == Some(Ordering::Greater);
-    match is_more(wished) {
-        true => wished.to_owned(),
+    match is_more(requested) {
+        true => requested.to_owned(),
         false => live.request.clone(),
     }
 }
 
-impl Lowering<'_> {
+impl LoweringContext<'_> {
     /// In what a node's volume is not as its manifest says, in words.
     pub fn volume_differences(&self, node: &NodeName) -> Vec<String> {
         let (Some(object), Some(live)) = (self.manifests.nodes.get(node), self.live.volumes.get(node)) else {

@@ -6,15 +6,15 @@ use althing_operator::name::NodeName;
 use althing_operator::plan::{FileDigest, FileRef, KeyState, ObservedFile};
 use serde_json::Value;
 
-use super::{Seen, child, children};
+use super::input::{ObservationInput, child, children};
 use crate::child::ChildKind;
-use crate::names::{self, Mounted};
+use crate::names::{self, MountedIdentity};
 
-pub(super) fn files(seen: &Seen<'_>) -> BTreeMap<FileRef, ObservedFile> {
+pub(super) fn files(input: &ObservationInput<'_>) -> BTreeMap<FileRef, ObservedFile> {
     let mut files = BTreeMap::new();
-    for name in children(seen.shelf, ChildKind::ConfigMap) {
+    for name in children(input.objects, ChildKind::ConfigMap) {
         let node = name.strip_suffix("-config").and_then(|node| NodeName::new(node).ok());
-        let (Some(node), Some(object)) = (node, child(seen.shelf, ChildKind::ConfigMap, name)) else {
+        let (Some(node), Some(object)) = (node, child(input.objects, ChildKind::ConfigMap, name)) else {
             continue;
         };
         for (path, text) in object.pointer("/data").and_then(Value::as_object).into_iter().flatten() {
@@ -24,10 +24,10 @@ pub(super) fn files(seen: &Seen<'_>) -> BTreeMap<FileRef, ObservedFile> {
             files.insert(at(&node, path), found);
         }
     }
-    for node in seen.manifests.nodes.keys() {
-        for mounted in Mounted::of_node(seen.manifests, node) {
+    for node in input.manifests.nodes.keys() {
+        for mounted in MountedIdentity::of_node(input.manifests, node) {
             let identity = &mounted.identity;
-            let public = names::certificate_secret(identity).and_then(|name| seen.contents.public.get(&name));
+            let public = names::certificate_secret(identity).and_then(|name| input.contents.public.get(&name));
             for (key, text) in public.iter().flat_map(|files| files.iter()) {
                 let name = mounted
                     .public()
@@ -35,7 +35,7 @@ pub(super) fn files(seen: &Seen<'_>) -> BTreeMap<FileRef, ObservedFile> {
                     .find_map(|(known, name)| (known == key).then_some(name));
                 files.insert(at(node, name.unwrap_or(key)), ObservedFile::Text(FileDigest::of(text)));
             }
-            if let Some(KeyState::Present(_)) = seen.contents.keys.get(identity) {
+            if let Some(KeyState::Present(_)) = input.contents.keys.get(identity) {
                 files.insert(at(node, mounted.key), ObservedFile::PrivateKey(mounted.identity));
             }
         }

@@ -8,16 +8,16 @@ use base64::engine::general_purpose::STANDARD;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Map, Value, json};
 
+use crate::cache::{Entry, Item, NamespaceObjects, SecretMetadata};
 use crate::child::ChildKind;
 use crate::diff::{LiveChild, LiveChildren};
 use crate::lower::PodProcess;
 use crate::names;
-use crate::secrets::Contents;
-use crate::world::{Entry, Item, SecretFacts, Shelf};
+use crate::secrets::SecretContents;
 
 /// Every child on the shelf. A Secret is put together from its metadata and what was read of it; keys have no content here.
-pub fn live_children(shelf: &Shelf, contents: &Contents) -> LiveChildren {
-    let live = shelf.values().filter_map(|entry| match &entry.item {
+pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> LiveChildren {
+    let live = objects.values().filter_map(|entry| match &entry.item {
         Item::Child(kind, text, _) => LiveChild::parse(*kind, &entry.name, text).ok(),
         Item::Secret(facts) => Some(secret(entry, facts, contents)),
         _ => None,
@@ -26,17 +26,21 @@ pub fn live_children(shelf: &Shelf, contents: &Contents) -> LiveChildren {
 }
 
 /// How long a node is ready with another image before that is the one it keeps.
-const PROVEN: SignedDuration = SignedDuration::from_mins(5);
+const PROVEN_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
 /// The image of every node that runs it, and runs it well where another one was `kept` before. As its pod was asked for: another image in the
 /// pod is somebody's edit.
-pub fn proven_images(shelf: &Shelf, kept: &BTreeMap<NodeName, String>, now: Timestamp) -> BTreeMap<NodeName, String> {
-    let ready = shelf.values().filter_map(|entry| match &entry.item {
+pub fn proven_images(
+    objects: &NamespaceObjects,
+    kept: &BTreeMap<NodeName, String>,
+    now: Timestamp,
+) -> BTreeMap<NodeName, String> {
+    let ready = objects.values().filter_map(|entry| match &entry.item {
         Item::Pod(pod) => {
             let node = names::node_of_pod(&entry.name)?;
             let process = PodProcess::read(pod.process.as_deref()?).ok()?;
             let is_proven = match kept.contains_key(&node) {
-                true => now.duration_since(pod.ready_since?) >= PROVEN,
+                true => now.duration_since(pod.ready_since?) >= PROVEN_AFTER,
                 // The first one only has to be there.
                 false => pod.is_running,
             };
@@ -47,7 +51,7 @@ pub fn proven_images(shelf: &Shelf, kept: &BTreeMap<NodeName, String>, now: Time
     ready.collect()
 }
 
-fn secret(entry: &Entry, facts: &SecretFacts, contents: &Contents) -> LiveChild {
+fn secret(entry: &Entry, facts: &SecretMetadata, contents: &SecretContents) -> LiveChild {
     let owners = facts.owners.iter().map(|owner| {
         json!({
             "apiVersion": owner.api_version,
@@ -74,7 +78,7 @@ fn secret(entry: &Entry, facts: &SecretFacts, contents: &Contents) -> LiveChild 
             "labels": facts.labels,
             "annotations": facts.annotations,
             "ownerReferences": owners.collect::<Vec<_>>(),
-            "deletionTimestamp": facts.is_leaving.then_some("now"),
+            "deletionTimestamp": facts.is_terminating.then_some("now"),
         },
         "type": "Opaque",
         "data": data,

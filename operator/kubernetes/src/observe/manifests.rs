@@ -7,69 +7,69 @@ use althing_operator::name::{AgencyName, ConsortiumName, GroupName, Namespace, N
 use althing_operator::status::ObjectRef;
 use kube::Resource;
 
-use crate::world::{Item, Kind, Shelf};
+use crate::cache::{Item, Kind, NamespaceObjects};
 
 /// The manifests, and what could not be read of them.
 #[derive(Clone, Debug)]
-pub struct Gathered {
+pub struct CachedManifests {
     /// Those that can be read.
     pub manifests: NamespaceManifests,
     /// Those that cannot: made by an older or newer version of their definition.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<UnreadableManifest>,
     /// Objects that are being deleted: nothing is made for them any more.
-    pub leaving: Vec<ObjectRef>,
+    pub terminating: Vec<ObjectRef>,
 }
 
 /// A manifest that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Unreadable {
+pub struct UnreadableManifest {
     pub kind: Kind,
     pub name: String,
     pub why: String,
 }
 
 /// Sorts a shelf.
-pub fn gather(namespace: Namespace, shelf: &Shelf) -> Gathered {
-    let mut gathered = Gathered {
+pub fn collect_manifests(namespace: Namespace, objects: &NamespaceObjects) -> CachedManifests {
+    let mut cached = CachedManifests {
         manifests: NamespaceManifests::new(namespace),
         unreadable: vec![],
-        leaving: vec![],
+        terminating: vec![],
     };
-    for ((kind, name), entry) in shelf {
+    for ((kind, name), entry) in objects {
         let outcome = match &entry.item {
             Item::Consortium(Ok(object)) => {
                 let read = ConsortiumName::new(name).map(|name| (name, *object.clone()));
-                take(
+                insert_manifest(
                     read,
-                    &mut gathered.manifests.consortiums,
-                    &mut gathered.leaving,
+                    &mut cached.manifests.consortiums,
+                    &mut cached.terminating,
                     ObjectRef::Consortium,
                 )
             }
             Item::Agency(Ok(object)) => {
                 let read = AgencyName::new(name).map(|name| (name, *object.clone()));
-                take(
+                insert_manifest(
                     read,
-                    &mut gathered.manifests.agencies,
-                    &mut gathered.leaving,
+                    &mut cached.manifests.agencies,
+                    &mut cached.terminating,
                     ObjectRef::Agency,
                 )
             }
             Item::Group(Ok(object)) => {
                 let read = GroupName::new(name).map(|name| (name, *object.clone()));
-                take(
+                insert_manifest(
                     read,
-                    &mut gathered.manifests.groups,
-                    &mut gathered.leaving,
+                    &mut cached.manifests.groups,
+                    &mut cached.terminating,
                     ObjectRef::Group,
                 )
             }
             Item::Node(Ok(object)) => {
                 let read = NodeName::new(name).map(|name| (name, *object.clone()));
-                take(
+                insert_manifest(
                     read,
-                    &mut gathered.manifests.nodes,
-                    &mut gathered.leaving,
+                    &mut cached.manifests.nodes,
+                    &mut cached.terminating,
                     ObjectRef::Node,
                 )
             }
@@ -84,25 +84,25 @@ pub fn gather(namespace: Namespace, shelf: &Shelf) -> Gathered {
             | Item::Unreadable(..) => Ok(()),
         };
         if let Err(why) = outcome {
-            gathered.unreadable.push(Unreadable {
+            cached.unreadable.push(UnreadableManifest {
                 kind: *kind,
                 name: name.clone(),
                 why,
             });
         }
     }
-    gathered
+    cached
 }
 
-fn take<N: Ord + Clone, K: Resource>(
+fn insert_manifest<N: Ord + Clone, K: Resource>(
     read: Result<(N, K), althing_operator::name::NameError>,
     into: &mut BTreeMap<N, K>,
-    leaving: &mut Vec<ObjectRef>,
+    terminating: &mut Vec<ObjectRef>,
     reference: fn(N) -> ObjectRef,
 ) -> Result<(), String> {
     let (name, object) = read.map_err(|error| error.to_string())?;
     if object.meta().deletion_timestamp.is_some() {
-        leaving.push(reference(name.clone()));
+        terminating.push(reference(name.clone()));
     }
     into.insert(name, object);
     Ok(())

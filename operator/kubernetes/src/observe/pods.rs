@@ -13,30 +13,30 @@ use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt;
 use serde_json::Value;
 
-use super::{Seen, child};
+use super::input::{ObservationInput, child};
+use crate::cache::{Item, Kind, ObservedPod, ObservedStatefulSet, WarningEvent, WarningKind};
 use crate::child::ChildKind;
-use crate::diff::Withheld;
+use crate::diff::IncompleteNode;
 use crate::lower::PodProcess;
 use crate::names;
-use crate::world::{Item, Kind, PodFacts, StatefulSetFacts, WarningFacts, WarningKind};
 
 /// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
-const HALTED: SignedDuration = SignedDuration::from_mins(30);
+const HALT_RESTART_DELAY: SignedDuration = SignedDuration::from_mins(30);
 
 /// How long a new volume may take to be provisioned and bound before its absence is a trouble. Of a thousand claims made at once, most took
 /// over a minute. A provisioner's own warning is told at once.
-const PROVISIONING: SignedDuration = SignedDuration::from_mins(3);
+const PROVISIONING_GRACE: SignedDuration = SignedDuration::from_mins(3);
 /// The scheduler's words for a claim that is not bound yet, which every new claim of a class with immediate binding is at first.
 const UNBOUND: &str = "unbound immediate PersistentVolumeClaims";
 
-pub(super) struct Pods<'a> {
-    pub(super) seen: &'a Seen<'a>,
+pub(super) struct PodObserver<'a> {
+    pub(super) input: &'a ObservationInput<'a>,
     pub(super) groups: &'a BTreeMap<GroupId, GroupName>,
 }
 
-impl Pods<'_> {
-    fn pod(&self, node: &NodeName) -> Option<&PodFacts> {
-        match &self.seen.shelf.get(&(Kind::Pod, names::pod(node)))?.item {
+impl PodObserver<'_> {
+    fn pod(&self, node: &NodeName) -> Option<&ObservedPod> {
+        match &self.input.objects.get(&(Kind::Pod, names::pod(node)))?.item {
             Item::Pod(pod) => Some(pod),
             _ => None,
         }
@@ -44,13 +44,13 @@ impl Pods<'_> {
 
     /// Nodes that have a pod. A node without one is simply not there yet, or again: it may always be started.
     pub(super) fn processes(&self) -> BTreeMap<NodeName, ObservedProcess> {
-        let nodes = self.seen.manifests.nodes.keys();
+        let nodes = self.input.manifests.nodes.keys();
         let processes = nodes.filter_map(|node| {
             let pod = self.pod(node)?;
             // Without its labels its StatefulSet and its Services do not find it.
             let process = pod.process.as_deref().filter(|_| pod.is_selected_as(node));
             let found = process.and_then(|text| PodProcess::read(text).ok());
-            let found = found.or_else(|| self.unknown(node))?;
+            let found = found.or_else(|| self.placeholder_process(node))?;
             let process = found.with_groups(self.running_groups(node));
             Some((
                 node.clone(),
@@ -65,12 +65,12 @@ impl Pods<'_> {
 
     /// A placeholder for a pod with a missing or corrupt annotation. It differs from the desired process, so the pod is replaced, under the
     /// rules for a running node.
-    fn unknown(&self, node: &NodeName) -> Option<PodProcess> {
-        let manifest = self.seen.manifests.nodes.get(node)?;
-        let key = self.seen.contents.keys.get(&Identity::Node(node.clone()))?;
+    fn placeholder_process(&self, node: &NodeName) -> Option<PodProcess> {
+        let manifest = self.input.manifests.nodes.get(node)?;
+        let key = self.input.contents.keys.get(&Identity::Node(node.clone()))?;
         let node_id = key.public()?.node_id()?;
         Some(PodProcess {
-            namespace: self.seen.manifests.namespace.clone(),
+            namespace: self.input.manifests.namespace.clone(),
             node: node.clone(),
             agency: AgencyName::new(manifest.spec.agency.as_str()).ok()?,
             node_id,
@@ -90,7 +90,7 @@ impl Pods<'_> {
                 settings_digest,
             })
         };
-        if let Some(NodeReport { groups, .. }) = self.seen.heard.reports.get(node)
+        if let Some(NodeReport { groups, .. }) = self.input.poll.reports.get(node)
             && !groups.is_empty()
         {
             let groups = groups.iter();
@@ -98,7 +98,7 @@ impl Pods<'_> {
                 .filter_map(|(id, group)| named(*id, group.settings_digest?))
                 .collect();
         }
-        let config = child(self.seen.shelf, ChildKind::ConfigMap, &names::config(node));
+        let config = child(self.input.objects, ChildKind::ConfigMap, &names::config(node));
         let data = config.as_ref().and_then(|config| config.pointer("/data")?.as_object());
         let settings = data.into_iter().flatten().filter_map(|(file, text)| {
             let number = file.strip_prefix("group.")?.strip_suffix(".ini")?;
@@ -111,16 +111,16 @@ impl Pods<'_> {
     }
 
     /// Nodes on machines that are to be drained, and nodes whose manifests ask for it.
-    pub(super) fn wishes(&self) -> BTreeMap<NodeName, DisruptionReason> {
-        let asked = |node: &NodeName| {
-            let manifest = self.seen.manifests.nodes.get(node);
+    pub(super) fn evictions(&self) -> BTreeMap<NodeName, DisruptionReason> {
+        let is_requested = |node: &NodeName| {
+            let manifest = self.input.manifests.nodes.get(node);
             let evict = manifest.and_then(|node| node.annotations().get(names::annotation::EVICT));
             let by_manifest = evict.is_some_and(|value| value != "false");
             let machine = self.pod(node).and_then(|pod| pod.machine.as_deref());
-            let machine = machine.and_then(|machine| self.seen.machines.get(machine));
+            let machine = machine.and_then(|machine| self.input.machines.get(machine));
             by_manifest || machine.is_some_and(|machine| machine.is_drained)
         };
-        let nodes = self.seen.manifests.nodes.keys().filter(|node| asked(node));
+        let nodes = self.input.manifests.nodes.keys().filter(|node| is_requested(node));
         nodes
             .map(|node| (node.clone(), DisruptionReason::MachineDrained))
             .collect()
@@ -128,7 +128,7 @@ impl Pods<'_> {
 
     /// The nodes of which something is found.
     fn each<T>(&self, find: impl Fn(&NodeName) -> Option<T>) -> BTreeMap<NodeName, T> {
-        let nodes = self.seen.manifests.nodes.keys();
+        let nodes = self.input.manifests.nodes.keys();
         nodes.filter_map(|node| Some((node.clone(), find(node)?))).collect()
     }
 
@@ -138,11 +138,11 @@ impl Pods<'_> {
 
     /// Nodes with a ready pod that is not the one that answered last, or with one that is being deleted.
     pub(super) fn unconfirmed(&self) -> BTreeSet<NodeName> {
-        let replaced = self.seen.heard.pods.iter().filter(|(node, answered)| {
-            let entry = self.seen.shelf.get(&(Kind::Pod, names::pod(node)));
+        let replaced = self.input.poll.pods.iter().filter(|(node, answered)| {
+            let entry = self.input.objects.get(&(Kind::Pod, names::pod(node)));
             let is_new = entry.is_some_and(|entry| entry.uid != **answered);
             self.pod(node)
-                .is_some_and(|pod| (is_new && pod.is_ready) || (pod.is_leaving && pod.is_running))
+                .is_some_and(|pod| (is_new && pod.is_ready) || (pod.is_terminating && pod.is_running))
         });
         replaced.map(|(node, _)| node.clone()).collect()
     }
@@ -154,15 +154,20 @@ impl Pods<'_> {
 
     fn restart(&self, node: &NodeName) -> Option<DisruptionReason> {
         let pod = self.pod(node)?;
-        let report = self.seen.heard.reports.get(node);
+        let report = self.input.poll.reports.get(node);
         // A group without a genesis hash was not opened: a person stopped it, or its node tries by itself what a restart would try.
         let has_halted = |group: &GroupReport| group.halted.is_some() && group.genesis_hash.is_some();
         let has_halted = report.is_some_and(|report| report.groups.values().any(has_halted));
-        if has_halted && pod.made.is_some_and(|made| self.seen.now.duration_since(made) > HALTED) {
+        if has_halted
+            && pod
+                .created
+                .is_some_and(|created| self.input.now.duration_since(created) > HALT_RESTART_DELAY)
+        {
             return Some(DisruptionReason::GroupHalted);
         }
-        let asked_at = self.stateful_set(node).and_then(|set| set.restarted_at.as_ref());
-        (asked_at.is_some() && pod.restarted_at.as_ref() != asked_at).then_some(DisruptionReason::RestartRequested)
+        let requested_at = self.stateful_set(node).and_then(|set| set.restarted_at.as_ref());
+        (requested_at.is_some() && pod.restarted_at.as_ref() != requested_at)
+            .then_some(DisruptionReason::RestartRequested)
     }
 
     /// Nodes whose pod would not come back as it should if it were deleted now.
@@ -176,13 +181,13 @@ impl Pods<'_> {
             (ObstructionKind::VolumeDeleted, message)
         } else if let Some(message) = self.stateful_set_deleted(node) {
             (ObstructionKind::PodRefused, message)
-        } else if let Some(why) = self.seen.refused.get(node) {
+        } else if let Some(why) = self.input.refused.get(node) {
             (ObstructionKind::PodRefused, why.clone())
         } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
             (ObstructionKind::PodRefused, message)
-        } else if let Some(withheld) = self.seen.withheld.get(node) {
-            let why = &withheld.why;
-            match self.unfit_successor(node, pod, withheld) {
+        } else if let Some(incomplete) = self.input.incomplete.get(node) {
+            let why = &incomplete.why;
+            match self.unfit_successor(node, pod, incomplete) {
                 Some(fault) => (ObstructionKind::PodRefused, format!("{fault}: {why}")),
                 None => (
                     ObstructionKind::NotAccepted,
@@ -196,16 +201,16 @@ impl Pods<'_> {
     }
 
     /// The reason for which the next pod of a withheld node may not start, if there is one.
-    fn unfit_successor(&self, node: &NodeName, pod: &PodFacts, withheld: &Withheld) -> Option<String> {
+    fn unfit_successor(&self, node: &NodeName, pod: &ObservedPod, incomplete: &IncompleteNode) -> Option<String> {
         if let Some(object) = self.missing_object(node) {
             return Some(format!("its next pod needs {object}, which is missing"));
         }
-        if let Some(object) = &withheld.stale_mount {
+        if let Some(object) = &incomplete.stale_mount {
             return Some(format!("its next pod would mount {object}, which is not up to date"));
         }
         // Revisions also show edits that the operator could not undo.
         let set = self.stateful_set(node).filter(|set| set.is_observed);
-        let is_known = set.is_some_and(|set| withheld.has_wanted_template || set.revision == pod.revision);
+        let is_known = set.is_some_and(|set| incomplete.has_wanted_template || set.revision == pod.revision);
         (!is_known)
             .then(|| "its next pod would differ from this one, and its StatefulSet is not kept up to date".to_owned())
     }
@@ -219,9 +224,9 @@ impl Pods<'_> {
         ))
     }
 
-    fn stateful_set(&self, node: &NodeName) -> Option<&StatefulSetFacts> {
+    fn stateful_set(&self, node: &NodeName) -> Option<&ObservedStatefulSet> {
         let key = (Kind::Child(ChildKind::StatefulSet), names::node(node));
-        match &self.seen.shelf.get(&key)?.item {
+        match &self.input.objects.get(&key)?.item {
             Item::Child(_, _, Some(facts)) => Some(facts),
             _ => None,
         }
@@ -233,18 +238,18 @@ impl Pods<'_> {
             (ChildKind::StatefulSet, names::node(node)),
             (ChildKind::ConfigMap, names::config(node)),
         ];
-        let mounted = names::Mounted::of_node(self.seen.manifests, node).into_iter();
+        let mounted = names::MountedIdentity::of_node(self.input.manifests, node).into_iter();
         let certificates = mounted.filter_map(|it| Some((ChildKind::Secret, names::certificate_secret(&it.identity)?)));
         let mut needed = children.into_iter().chain(certificates);
         needed
-            .find(|(kind, name)| !self.seen.shelf.contains_key(&(Kind::from(*kind), name.clone())))
+            .find(|(kind, name)| !self.input.objects.contains_key(&(Kind::from(*kind), name.clone())))
             .map(|(kind, name)| format!("{kind} {name}"))
     }
 
     /// How the pod would lose its volume, if it would.
-    fn volume_lost(&self, node: &NodeName, pod: &PodFacts) -> Option<String> {
+    fn volume_lost(&self, node: &NodeName, pod: &ObservedPod) -> Option<String> {
         let name = names::data(node);
-        let Some(claim) = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name) else {
+        let Some(claim) = child(self.input.objects, ChildKind::PersistentVolumeClaim, &name) else {
             return pod.is_running.then(|| {
                 format!(
                     "PersistentVolumeClaim {name} is gone, or has lost its labels, while the pod still writes to its volume. Read docs/operations/lost.md before the pod is deleted"
@@ -257,8 +262,8 @@ impl Pods<'_> {
                 "PersistentVolumeClaim {name} is being deleted: the volume goes when the pod does, and the ledger with it. Set the reclaim policy of its PersistentVolume to Retain to keep it, and read docs/operations/lost.md before the pod is deleted"
             ));
         }
-        let made: Timestamp = time("/metadata/creationTimestamp")?.parse().ok()?;
-        (made > pod.started?).then(|| {
+        let created: Timestamp = time("/metadata/creationTimestamp")?.parse().ok()?;
+        (created > pod.started?).then(|| {
             format!(
                 "PersistentVolumeClaim {name} was made anew while the pod ran: the pod writes to the former volume and would come back with an empty one. Read docs/operations/lost.md before the pod is deleted"
             )
@@ -266,28 +271,28 @@ impl Pods<'_> {
     }
 
     fn fits_no_machine(&self, node: &NodeName) -> Option<String> {
-        let resources = self.seen.manifests.nodes.get(node)?.spec.resources.as_ref()?;
-        let mut shortages = self.seen.machines.values().map(|machine| machine.shortage(resources));
+        let resources = self.input.manifests.nodes.get(node)?.spec.resources.as_ref()?;
+        let mut shortages = self.input.machines.values().map(|machine| machine.shortage(resources));
         let (resource, _) = shortages.next()??;
         shortages.all(|shortage| shortage.is_some()).then(|| format!("no machine has the {resource} that its next pod requests; lower spec.resources, or add a larger machine"))
     }
 
     /// Why the pod's machine would not take it again, if it would not.
-    fn machine_closed(&self, node: &NodeName, pod: &PodFacts) -> Option<String> {
+    fn machine_closed(&self, node: &NodeName, pod: &ObservedPod) -> Option<String> {
         let machine = pod.machine.as_ref()?;
-        let closed = self.seen.machines.get(machine)?;
+        let closed = self.input.machines.get(machine)?;
         if closed.is_drained {
             return Some(format!(
                 "machine {machine} takes no new pods, and its volume may be bound there: kubectl uncordon {machine}, or drain it"
             ));
         }
-        let resources = self.seen.manifests.nodes.get(node)?.spec.resources.as_ref();
+        let resources = self.input.manifests.nodes.get(node)?.spec.resources.as_ref();
         if let Some((resource, size)) = resources.and_then(|resources| closed.shortage(resources)) {
             return Some(format!(
                 "machine {machine} has {size} of {resource} in all, and its volume may be bound there; lower spec.resources, or drain the machine"
             ));
         }
-        let taint = closed.taint_against(&pod.tolerations)?;
+        let taint = closed.untolerated_taint(&pod.tolerations)?;
         Some(format!(
             "machine {machine} takes no new pods while it has the taint {0}:{1}, and its volume may be bound there: end what the taint is for, or kubectl taint nodes {machine} {0}-",
             taint.key, taint.effect
@@ -301,18 +306,18 @@ impl Pods<'_> {
     fn trouble(&self, node: &NodeName) -> Option<PodProblem> {
         match self.pod(node) {
             None => self.refused(node),
-            Some(pod) if pod.machine.is_none() => self.unplaced(node, pod),
-            Some(pod) => stuck(pod).or_else(|| self.not_started(node, pod)),
+            Some(pod) if pod.machine.is_none() => self.scheduling_failure(node, pod),
+            Some(pod) => container_failure(pod).or_else(|| self.kubelet_failure(node, pod)),
         }
     }
 
     /// Of a pod that has a machine and runs nothing: what its kubelet could not do.
-    fn not_started(&self, node: &NodeName, pod: &PodFacts) -> Option<PodProblem> {
-        let uid = &self.seen.shelf.get(&(Kind::Pod, names::pod(node)))?.uid;
-        let kinds = [WarningKind::SandboxNotMade, WarningKind::VolumeNotMounted];
+    fn kubelet_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
+        let uid = &self.input.objects.get(&(Kind::Pod, names::pod(node)))?.uid;
+        let kinds = [WarningKind::SandboxCreation, WarningKind::Mount];
         let warning = kinds
             .into_iter()
-            .filter(|_| !pod.is_running && !pod.is_leaving)
+            .filter(|_| !pod.is_running && !pod.is_terminating)
             .find_map(|kind| self.warning(kind, &names::pod(node), uid));
         Some(PodProblem {
             kind: PodProblemKind::PodCannotStart,
@@ -322,7 +327,7 @@ impl Pods<'_> {
 
     /// Of a pod that is not there: why the API server does not let it be made, as the StatefulSet's controller was told.
     fn refused(&self, node: &NodeName) -> Option<PodProblem> {
-        let warning = self.warning_of_child(WarningKind::PodNotMade, ChildKind::StatefulSet, &names::node(node))?;
+        let warning = self.warning_of_child(WarningKind::PodCreation, ChildKind::StatefulSet, &names::node(node))?;
         Some(PodProblem {
             kind: PodProblemKind::PodRefused,
             message: warning.message.clone(),
@@ -331,22 +336,22 @@ impl Pods<'_> {
 
     /// Of a pod without a machine: what the scheduler says. Volumes are often bound only when their pod has a machine, so that a
     /// claim that waits is no sign; where the scheduler speaks of volumes or is silent, the claim's own warning is the cause.
-    fn unplaced(&self, node: &NodeName, pod: &PodFacts) -> Option<PodProblem> {
+    fn scheduling_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
-        if let Some(why) = why.filter(|why| !speaks_of_volumes(why)) {
+        if let Some(why) = why.filter(|why| !mentions_volumes(why)) {
             return Some(PodProblem {
                 kind: PodProblemKind::Unschedulable,
                 message: why.to_owned(),
             });
         }
         let name = names::data(node);
-        let claim = child(self.seen.shelf, ChildKind::PersistentVolumeClaim, &name);
+        let claim = child(self.input.objects, ChildKind::PersistentVolumeClaim, &name);
         let is_bound = claim.is_some_and(|claim| claim.pointer("/status/phase").is_some_and(|phase| phase == "Bound"));
-        let warning = self.warning_of_child(WarningKind::VolumeNotMade, ChildKind::PersistentVolumeClaim, &name);
+        let warning = self.warning_of_child(WarningKind::Provisioning, ChildKind::PersistentVolumeClaim, &name);
         let warning = warning.filter(|_| !is_bound).map(|warning| warning.message.as_str());
         let is_young = pod
-            .made
-            .is_some_and(|made| self.seen.now.duration_since(made) < PROVISIONING);
+            .created
+            .is_some_and(|created| self.input.now.duration_since(created) < PROVISIONING_GRACE);
         // The scheduler's words stay on the pod until it tries again.
         let why = why.filter(|why| !((is_young || is_bound) && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
@@ -358,14 +363,14 @@ impl Pods<'_> {
     }
 
     /// The warning about a child that is there.
-    fn warning_of_child(&self, warning: WarningKind, kind: ChildKind, name: &str) -> Option<&WarningFacts> {
-        let child = self.seen.shelf.get(&(Kind::Child(kind), name.to_owned()))?;
+    fn warning_of_child(&self, warning: WarningKind, kind: ChildKind, name: &str) -> Option<&WarningEvent> {
+        let child = self.input.objects.get(&(Kind::Child(kind), name.to_owned()))?;
         self.warning(warning, name, &child.uid)
     }
 
     /// The warning about an object; not that about one of its name before it.
-    fn warning(&self, kind: WarningKind, name: &str, uid: &str) -> Option<&WarningFacts> {
-        match &self.seen.shelf.get(&(Kind::Warning(kind), name.to_owned()))?.item {
+    fn warning(&self, kind: WarningKind, name: &str, uid: &str) -> Option<&WarningEvent> {
+        match &self.input.objects.get(&(Kind::Warning(kind), name.to_owned()))?.item {
             Item::Warning(_, warning) if warning.object == uid => Some(warning),
             _ => None,
         }
@@ -373,15 +378,15 @@ impl Pods<'_> {
 }
 
 /// How the scheduler words that volumes are in the way. Room on a machine's own disk (`ephemeral-storage`) is none of them.
-const OF_VOLUMES: [&str; 4] = ["volume", "pvc", "storageclass", "free storage"];
+const VOLUME_KEYWORDS: [&str; 4] = ["volume", "pvc", "storageclass", "free storage"];
 
-fn speaks_of_volumes(message: &str) -> bool {
+fn mentions_volumes(message: &str) -> bool {
     let message = message.to_lowercase();
-    OF_VOLUMES.iter().any(|words| message.contains(words))
+    VOLUME_KEYWORDS.iter().any(|words| message.contains(words))
 }
 
 /// Why the container of a pod that has a machine does not run.
-fn stuck(pod: &PodFacts) -> Option<PodProblem> {
+fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
     let (reason, message) = pod.waiting.as_ref()?;
     let kind = match reason.as_str() {
         "ErrImagePull" | "ImagePullBackOff" | "InvalidImageName" | "ErrImageNeverPull" | "ImageInspectError" => {
@@ -391,7 +396,7 @@ fn stuck(pod: &PodFacts) -> Option<PodProblem> {
         "CreateContainerConfigError" | "CreateContainerError" | "RunContainerError" => PodProblemKind::PodRefused,
         _ => return None,
     };
-    let message = match (kind, &pod.ended) {
+    let message = match (kind, &pod.last_termination) {
         // The kubelet words its waiting differently at every try; what does not change is enough.
         (PodProblemKind::ImageCannotBePulled, _) => pod.image.as_deref().unwrap_or("its image").to_owned(),
         (PodProblemKind::ContainerCrashes, Some(ended)) => {
@@ -405,8 +410,8 @@ fn stuck(pod: &PodFacts) -> Option<PodProblem> {
 }
 
 /// A container that waits or has ended is proven stopped; one that was running when it was last heard of is not.
-const fn state(pod: &PodFacts) -> ProcessState {
-    match (pod.is_running, pod.is_ready && !pod.is_leaving) {
+const fn state(pod: &ObservedPod) -> ProcessState {
+    match (pod.is_running, pod.is_ready && !pod.is_terminating) {
         (true, true) => ProcessState::Ready,
         (true, false) => ProcessState::Running,
         (false, _) => ProcessState::Stopped,

@@ -11,16 +11,17 @@ use althing_types::genesis::Cryptography;
 use althing_types::{B256, GroupId};
 use serde_json::{Value, json};
 
-use super::{Seen, observe};
-use crate::ask::Heard;
-use crate::child::ChildKind;
-use crate::diff::Withheld;
-use crate::lower::testing::{Town, node};
-use crate::names;
-use crate::secrets::{Contents, key_places, texts};
-use crate::world::{
-    Entry, Item, Kind, MachineFacts, PodFacts, StatefulSetFacts, WarningKind, World, child_entry, warning,
+use super::{ObservationInput, observe};
+use crate::cache::{
+    Entry, Item, Kind, ObjectCache, ObservedMachine, ObservedPod, ObservedStatefulSet, WarningKind, child_entry,
+    warning,
 };
+use crate::child::ChildKind;
+use crate::diff::IncompleteNode;
+use crate::names;
+use crate::node_client::PollResult;
+use crate::secrets::{SecretContents, key_locations, texts};
+use crate::testing::{Fixture, node};
 
 const NO_ROOM: &str = "0/1 nodes are available: 1 Insufficient memory. no new claims to deallocate";
 const NO_VOLUME: &str = "0/1 nodes are available: pod has unbound immediate PersistentVolumeClaims. not found";
@@ -31,29 +32,29 @@ const BEFORE: &str = "2026-06-01T12:00:00Z";
 const AFTER: &str = "2026-06-01T12:00:05Z";
 
 /// The objects of node-0, in the world.
-struct Scene {
-    world: World,
+struct NodeFixture {
+    cache: ObjectCache,
     manifests: NamespaceManifests,
-    withheld: BTreeMap<NodeName, Withheld>,
+    incomplete: BTreeMap<NodeName, IncompleteNode>,
     version: u64,
 }
 
-impl Scene {
+impl NodeFixture {
     /// A StatefulSet without a pod, and a claim that waits.
     fn new() -> Self {
-        let mut scene = Self {
-            world: World::default(),
-            manifests: Town::four_agencies().manifests,
-            withheld: BTreeMap::new(),
+        let mut node_0 = Self {
+            cache: ObjectCache::default(),
+            manifests: Fixture::four_agencies().manifests,
+            incomplete: BTreeMap::new(),
             version: 0,
         };
-        scene.child(ChildKind::StatefulSet, "node-0", "set-1", &Value::Null);
-        scene.claim("Pending");
-        scene
+        node_0.child(ChildKind::StatefulSet, "node-0", "set-1", &Value::Null);
+        node_0.claim("Pending");
+        node_0
     }
 
     fn put(&mut self, entry: Option<Entry>) {
-        self.world.put("trade", entry.unwrap());
+        self.cache.put("trade", entry.unwrap());
     }
 
     fn metadata(&mut self, name: &str, uid: &str) -> Value {
@@ -81,12 +82,12 @@ impl Scene {
         let conditions: Vec<Value> = condition.into_iter().collect();
         let pod = json!({"metadata": metadata, "status": {"conditions": conditions}});
         let pod = serde_json::from_value(pod).unwrap();
-        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
+        let item = Item::Pod(Box::new(ObservedPod::of(&pod)));
         self.put(Some(Entry::of(&pod.metadata, item)));
     }
 
-    fn pod_goes(&self) {
-        assert!(self.world.remove("trade", Kind::Pod, "node-0-0", Some("pod-1")));
+    fn delete_pod(&self) {
+        assert!(self.cache.remove("trade", Kind::Pod, "node-0-0", Some("pod-1")));
     }
 
     fn warn(&mut self, kind: WarningKind, name: &str, uid: &str, at: &str, note: &str) {
@@ -103,21 +104,21 @@ impl Scene {
 
     fn refuse(&mut self, uid: &str, at: &str) {
         let note = format!("create Pod node-0-0 in StatefulSet node-0 failed error: {QUOTA}");
-        self.warn(WarningKind::PodNotMade, "node-0", uid, at, &note);
+        self.warn(WarningKind::PodCreation, "node-0", uid, at, &note);
     }
 
     fn warn_of_claim(&mut self) {
-        self.warn(WarningKind::VolumeNotMade, "node-0-data", "claim-1", BEFORE, NO_CLASS);
+        self.warn(WarningKind::Provisioning, "node-0-data", "claim-1", BEFORE, NO_CLASS);
     }
 
-    fn observed(&self, heard: &Heard, machines: &BTreeMap<String, MachineFacts>, now: &str) -> Observed {
-        observe(&Seen {
-            shelf: &self.world.shelf("trade"),
+    fn observed(&self, poll: &PollResult, machines: &BTreeMap<String, ObservedMachine>, now: &str) -> Observed {
+        observe(&ObservationInput {
+            objects: &self.cache.objects("trade"),
             manifests: &self.manifests,
-            contents: &Contents::default(),
-            heard,
+            contents: &SecretContents::default(),
+            poll,
             machines,
-            withheld: &self.withheld,
+            incomplete: &self.incomplete,
             refused: &BTreeMap::new(),
             now: now.parse().unwrap(),
         })
@@ -130,32 +131,32 @@ impl Scene {
         let pod =
             json!({"metadata": metadata, "spec": {"nodeName": "m1", "containers": []}, "status": {"startTime": since}});
         let pod = serde_json::from_value(pod).unwrap();
-        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
+        let item = Item::Pod(Box::new(ObservedPod::of(&pod)));
         self.put(Some(Entry::of(&pod.metadata, item)));
     }
 
     fn trouble(&self) -> Option<(PodProblemKind, String)> {
-        let observed = self.observed(&Heard::default(), &BTreeMap::new(), AFTER);
+        let observed = self.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
         assert!(observed.problems.len() <= 1, "of other nodes: {:?}", observed.problems);
         let trouble = observed.problems.get(&node("node-0"))?;
         Some((trouble.kind, trouble.message.clone()))
     }
 }
 
-fn told(kind: PodProblemKind, message: &str) -> Option<(PodProblemKind, String)> {
+fn expected(kind: PodProblemKind, message: &str) -> Option<(PodProblemKind, String)> {
     Some((kind, message.to_owned()))
 }
 
 #[test]
 fn a_pod_without_room_is_unschedulable_though_its_claim_waits() {
-    let mut scene = Scene::new();
-    scene.pod(BEFORE, Some(NO_ROOM));
-    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, NO_ROOM));
-    scene.claim("Bound");
-    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, NO_ROOM));
+    let mut node_0 = NodeFixture::new();
+    node_0.pod(BEFORE, Some(NO_ROOM));
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_ROOM));
+    node_0.claim("Bound");
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, NO_ROOM));
     let disk = "0/1 nodes are available: 1 Insufficient ephemeral-storage.";
-    scene.pod(BEFORE, Some(disk));
-    assert_eq!(scene.trouble(), told(PodProblemKind::Unschedulable, disk));
+    node_0.pod(BEFORE, Some(disk));
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::Unschedulable, disk));
 }
 
 #[test]
@@ -167,116 +168,120 @@ fn a_volume_that_the_scheduler_misses_is_told_as_the_volume() {
         "0/2 nodes are available: 1 Insufficient memory, 1 node(s) had volume node affinity conflict.",
         "storageclass.storage.k8s.io \"no-such-class\" not found",
     ] {
-        let mut scene = Scene::new();
-        scene.pod(BEFORE, Some(why));
-        assert_eq!(scene.trouble(), told(PodProblemKind::VolumeCannotBind, why));
+        let mut node_0 = NodeFixture::new();
+        node_0.pod(BEFORE, Some(why));
+        assert_eq!(node_0.trouble(), expected(PodProblemKind::VolumeCannotBind, why));
     }
 }
 
 #[test]
 fn unbound_claim_is_a_trouble_only_when_it_lasts() {
-    let mut scene = Scene::new();
-    scene.pod(BEFORE, Some(NO_VOLUME));
-    assert_eq!(scene.trouble(), None, "its volume is being made");
-    scene.pod("2026-06-01T11:56:00Z", Some(NO_VOLUME));
-    assert_eq!(scene.trouble(), told(PodProblemKind::VolumeCannotBind, NO_VOLUME));
-    scene.claim("Bound");
-    assert_eq!(scene.trouble(), None, "the scheduler has not looked again");
+    let mut node_0 = NodeFixture::new();
+    node_0.pod(BEFORE, Some(NO_VOLUME));
+    assert_eq!(node_0.trouble(), None, "its volume is being made");
+    node_0.pod("2026-06-01T11:56:00Z", Some(NO_VOLUME));
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::VolumeCannotBind, NO_VOLUME));
+    node_0.claim("Bound");
+    assert_eq!(node_0.trouble(), None, "the scheduler has not looked again");
 }
 
 #[test]
 fn the_claim_s_own_warning_is_told_until_it_is_bound() {
-    let mut scene = Scene::new();
-    scene.warn_of_claim();
-    assert_eq!(scene.trouble(), None, "the pod may still be refused or scheduled");
-    scene.pod(BEFORE, None);
-    let expected = told(PodProblemKind::VolumeCannotBind, NO_CLASS);
+    let mut node_0 = NodeFixture::new();
+    node_0.warn_of_claim();
+    assert_eq!(node_0.trouble(), None, "the pod may still be refused or scheduled");
+    node_0.pod(BEFORE, None);
+    let expected = expected(PodProblemKind::VolumeCannotBind, NO_CLASS);
     assert_eq!(
-        scene.trouble(),
+        node_0.trouble(),
         expected,
         "the scheduler waits for the volume and says nothing"
     );
-    scene.pod(BEFORE, Some(NO_VOLUME));
-    assert_eq!(scene.trouble(), expected, "the claim's controller knows more");
-    scene.claim("Bound");
-    scene.pod(BEFORE, None);
-    assert_eq!(scene.trouble(), None);
+    node_0.pod(BEFORE, Some(NO_VOLUME));
+    assert_eq!(node_0.trouble(), expected, "the claim's controller knows more");
+    node_0.claim("Bound");
+    node_0.pod(BEFORE, None);
+    assert_eq!(node_0.trouble(), None);
 }
 
 #[test]
 fn pod_has_no_trouble_when_volume_is_pending_without_warning() {
-    let mut scene = Scene::new();
-    scene.pod(BEFORE, None);
-    assert_eq!(scene.trouble(), None);
+    let mut node_0 = NodeFixture::new();
+    node_0.pod(BEFORE, None);
+    assert_eq!(node_0.trouble(), None);
 }
 
 #[test]
 fn a_refused_pod_is_told_in_the_words_of_the_api_server() {
-    let mut scene = Scene::new();
-    assert_eq!(scene.trouble(), None);
-    scene.refuse("set-1", BEFORE);
-    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA));
+    let mut node_0 = NodeFixture::new();
+    assert_eq!(node_0.trouble(), None);
+    node_0.refuse("set-1", BEFORE);
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::PodRefused, QUOTA));
 }
 
 #[test]
 fn an_old_refusal_is_forgotten_when_the_pod_is_there() {
-    let mut scene = Scene::new();
-    scene.refuse("set-1", BEFORE);
-    scene.pod(AFTER, None);
-    assert_eq!(scene.trouble(), None);
-    scene.refuse("set-1", BEFORE);
-    scene.pod_goes();
+    let mut node_0 = NodeFixture::new();
+    node_0.refuse("set-1", BEFORE);
+    node_0.pod(AFTER, None);
+    assert_eq!(node_0.trouble(), None);
+    node_0.refuse("set-1", BEFORE);
+    node_0.delete_pod();
     assert_eq!(
-        scene.trouble(),
+        node_0.trouble(),
         None,
         "a restart is no refusal, though the event is listed again"
     );
-    scene.refuse("set-1", "2026-06-01T12:10:00Z");
-    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA), "refused anew");
+    node_0.refuse("set-1", "2026-06-01T12:10:00Z");
+    assert_eq!(
+        node_0.trouble(),
+        expected(PodProblemKind::PodRefused, QUOTA),
+        "refused anew"
+    );
 }
 
 #[test]
 fn a_pod_is_refused_while_the_one_before_is_still_seen() {
-    let mut scene = Scene::new();
-    scene.pod(BEFORE, None);
-    scene.refuse("set-1", AFTER);
-    assert_eq!(scene.trouble(), None);
-    scene.pod_goes();
-    assert_eq!(scene.trouble(), told(PodProblemKind::PodRefused, QUOTA));
+    let mut node_0 = NodeFixture::new();
+    node_0.pod(BEFORE, None);
+    node_0.refuse("set-1", AFTER);
+    assert_eq!(node_0.trouble(), None);
+    node_0.delete_pod();
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::PodRefused, QUOTA));
 }
 
 #[test]
 fn a_refusal_of_another_object_of_the_name_is_no_trouble() {
-    let mut scene = Scene::new();
-    scene.refuse("set-0", BEFORE);
-    assert_eq!(scene.trouble(), None);
+    let mut node_0 = NodeFixture::new();
+    node_0.refuse("set-0", BEFORE);
+    assert_eq!(node_0.trouble(), None);
 }
 
 #[test]
 fn a_pod_that_cannot_start_is_told_in_the_kubelets_words() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
     let note = "MountVolume.SetUp failed for volume \"key\" : secret \"node-0-key\" not found";
-    scene.warn(WarningKind::VolumeNotMounted, "node-0-0", "pod-0", BEFORE, note);
-    assert_eq!(scene.trouble(), None, "of the pod before it");
-    scene.warn(WarningKind::VolumeNotMounted, "node-0-0", "pod-1", BEFORE, note);
-    assert_eq!(scene.trouble(), told(PodProblemKind::PodCannotStart, note));
+    node_0.warn(WarningKind::Mount, "node-0-0", "pod-0", BEFORE, note);
+    assert_eq!(node_0.trouble(), None, "of the pod before it");
+    node_0.warn(WarningKind::Mount, "node-0-0", "pod-1", BEFORE, note);
+    assert_eq!(node_0.trouble(), expected(PodProblemKind::PodCannotStart, note));
 }
 
 #[test]
 fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
     let mut claim = |made: &str| {
-        let mut metadata = scene.metadata("node-0-data", "claim-2");
+        let mut metadata = node_0.metadata("node-0-data", "claim-2");
         metadata["creationTimestamp"] = json!(made);
         let object = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata});
-        scene.put(child_entry(
+        node_0.put(child_entry(
             ChildKind::PersistentVolumeClaim,
             serde_json::from_value(object).unwrap(),
             None,
         ));
-        let observed = scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
+        let observed = node_0.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
         observed.obstructed.get(&node("node-0")).map(|it| it.kind)
     };
     assert_eq!(claim(BEFORE), None);
@@ -285,47 +290,54 @@ fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
 
 #[test]
 fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
-    let mut scene = Scene::new();
-    let pod = serde_json::from_value(json!({"metadata": scene.metadata("node-0-0", "pod-1")})).unwrap();
-    let facts = PodFacts {
+    let mut node_0 = NodeFixture::new();
+    let pod = serde_json::from_value(json!({"metadata": node_0.metadata("node-0-0", "pod-1")})).unwrap();
+    let facts = ObservedPod {
         is_running: true,
-        ..PodFacts::of(&pod)
+        ..ObservedPod::of(&pod)
     };
-    scene.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
-    scene.withheld.insert(node("node-0"), Withheld::default());
-    let kind = || scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind;
+    node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+    node_0.incomplete.insert(node("node-0"), IncompleteNode::default());
+    let kind = || {
+        node_0
+            .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+            .obstructed[&node("node-0")]
+            .kind
+    };
     assert_eq!(kind(), ObstructionKind::PodRefused);
     let claim = Kind::Child(ChildKind::PersistentVolumeClaim);
-    scene.world.remove("trade", claim, "node-0-data", Some("claim-1"));
+    node_0.cache.remove("trade", claim, "node-0-data", Some("claim-1"));
     assert_eq!(kind(), ObstructionKind::VolumeDeleted);
 }
 
 #[test]
 fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
-    scene.withheld.insert(node("node-0"), Withheld::default());
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
+    node_0.incomplete.insert(node("node-0"), IncompleteNode::default());
     let set = Kind::Child(ChildKind::StatefulSet);
-    scene.world.remove("trade", set, "node-0", Some("set-1"));
-    let found = &scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")];
+    node_0.cache.remove("trade", set, "node-0", Some("set-1"));
+    let found = &node_0
+        .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+        .obstructed[&node("node-0")];
     assert_eq!(found.kind, ObstructionKind::PodRefused);
     assert!(found.message.contains("StatefulSet node-0"), "{}", found.message);
 }
 
 #[test]
 fn eviction_is_obstructed_when_template_or_mount_is_stale() {
-    let kind = |revision: &str, observed_generation: i64, withheld: Withheld| {
-        let (mut scene, town) = (Scene::new(), Town::four_agencies());
-        for mut child in town.children() {
-            let metadata = scene.metadata(&child.name, "child-1");
+    let kind = |revision: &str, observed_generation: i64, incomplete: IncompleteNode| {
+        let (mut node_0, fixture) = (NodeFixture::new(), Fixture::four_agencies());
+        for mut child in fixture.children() {
+            let metadata = node_0.metadata(&child.name, "child-1");
             child.body["metadata"] = metadata.clone();
             let facts = (child.kind == ChildKind::StatefulSet).then(|| {
                 child.body["metadata"]["generation"] = json!(2);
                 child.body["status"] =
                     json!({"replicas": 1, "observedGeneration": observed_generation, "updateRevision": revision});
-                StatefulSetFacts::of(&serde_json::from_value(child.body.clone()).unwrap())
+                ObservedStatefulSet::of(&serde_json::from_value(child.body.clone()).unwrap())
             });
-            scene.put(match child.kind {
+            node_0.put(match child.kind {
                 ChildKind::Secret => Some(Entry::of(
                     &serde_json::from_value(metadata).unwrap(),
                     Item::Secret(Default::default()),
@@ -334,53 +346,58 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
             });
         }
         // The annotations agree, as after `kubectl set image`.
-        let template = &town.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"];
-        let mut metadata = scene.metadata("node-0-0", "pod-1");
+        let template = &fixture.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"];
+        let mut metadata = node_0.metadata("node-0-0", "pod-1");
         metadata["annotations"] = template["metadata"]["annotations"].clone();
         metadata["labels"]["controller-revision-hash"] = json!("first");
         let pod = serde_json::from_value(json!({ "metadata": metadata })).unwrap();
-        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
-        scene.put(Some(Entry::of(&pod.metadata, item)));
-        scene.withheld.insert(node("node-0"), withheld);
-        scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")].kind
+        let item = Item::Pod(Box::new(ObservedPod::of(&pod)));
+        node_0.put(Some(Entry::of(&pod.metadata, item)));
+        node_0.incomplete.insert(node("node-0"), incomplete);
+        node_0
+            .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+            .obstructed[&node("node-0")]
+            .kind
     };
-    let withheld = |has_wanted_template, stale_mount: Option<&str>| Withheld {
+    let incomplete = |has_wanted_template, stale_mount: Option<&str>| IncompleteNode {
         has_wanted_template,
         stale_mount: stale_mount.map(str::to_owned),
-        ..Withheld::default()
+        ..IncompleteNode::default()
     };
-    assert_eq!(kind("first", 2, withheld(false, None)), ObstructionKind::NotAccepted);
-    assert_eq!(kind("second", 2, withheld(false, None)), ObstructionKind::PodRefused);
-    assert_eq!(kind("second", 2, withheld(true, None)), ObstructionKind::NotAccepted);
-    assert_eq!(kind("first", 1, withheld(true, None)), ObstructionKind::PodRefused);
-    let stale = withheld(true, Some("ConfigMap node-0-config"));
+    assert_eq!(kind("first", 2, incomplete(false, None)), ObstructionKind::NotAccepted);
+    assert_eq!(kind("second", 2, incomplete(false, None)), ObstructionKind::PodRefused);
+    assert_eq!(kind("second", 2, incomplete(true, None)), ObstructionKind::NotAccepted);
+    assert_eq!(kind("first", 1, incomplete(true, None)), ObstructionKind::PodRefused);
+    let stale = incomplete(true, Some("ConfigMap node-0-config"));
     assert_eq!(kind("first", 2, stale), ObstructionKind::PodRefused);
 }
 
 #[test]
 fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
-    let mut set = Town::four_agencies().child(ChildKind::StatefulSet, "node-0").body;
-    set["metadata"] = scene.metadata("node-0", "set-1");
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
+    let mut set = Fixture::four_agencies().child(ChildKind::StatefulSet, "node-0").body;
+    set["metadata"] = node_0.metadata("node-0", "set-1");
     set["metadata"]["deletionTimestamp"] = json!(BEFORE);
     set["metadata"]["finalizers"] = json!(["example.com/never"]);
-    let facts = StatefulSetFacts::of(&serde_json::from_value(set.clone()).unwrap());
-    scene.put(child_entry(
+    let facts = ObservedStatefulSet::of(&serde_json::from_value(set.clone()).unwrap());
+    node_0.put(child_entry(
         ChildKind::StatefulSet,
         serde_json::from_value(set).unwrap(),
         Some(facts),
     ));
-    let found = &scene.observed(&Heard::default(), &BTreeMap::new(), AFTER).obstructed[&node("node-0")];
+    let found = &node_0
+        .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+        .obstructed[&node("node-0")];
     assert_eq!(found.kind, ObstructionKind::PodRefused);
-    let told = &found.message;
-    assert!(told.contains("example.com/never"), "{told}");
+    let expected = &found.message;
+    assert!(expected.contains("example.com/never"), "{expected}");
 }
 
 #[test]
 fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
     for (spec, is_drained) in [
         (
             json!({"taints": [{"key": "maintenance", "effect": "NoSchedule"}]}),
@@ -389,8 +406,8 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
         (json!({"unschedulable": true}), true),
     ] {
         let machine = serde_json::from_value(json!({"metadata": {}, "spec": spec})).unwrap();
-        let machines = BTreeMap::from([("m1".to_owned(), MachineFacts::of(&machine))]);
-        let observed = scene.observed(&Heard::default(), &machines, AFTER);
+        let machines = BTreeMap::from([("m1".to_owned(), ObservedMachine::of(&machine))]);
+        let observed = node_0.observed(&PollResult::default(), &machines, AFTER);
         let obstruction = observed.obstructed.get(&node("node-0")).map(|it| it.kind);
         assert_eq!(obstruction, Some(ObstructionKind::MachineClosed));
         assert_eq!(observed.evictions.contains_key(&node("node-0")), is_drained);
@@ -399,11 +416,11 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
 
 #[test]
 fn volume_is_out_of_reach_when_its_machine_is_closed() {
-    let mut scene = Scene::new();
-    scene.claim("Bound");
+    let mut node_0 = NodeFixture::new();
+    node_0.claim("Bound");
     let why = "0/4 nodes are available: 1 node(s) were unschedulable, 3 node(s) didn't match PersistentVolume's node affinity";
-    scene.pod(BEFORE, Some(why));
-    let observed = scene.observed(&Heard::default(), &BTreeMap::new(), AFTER);
+    node_0.pod(BEFORE, Some(why));
+    let observed = node_0.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
     assert_eq!(
         observed.problems[&node("node-0")].kind,
         PodProblemKind::VolumeOutOfReach
@@ -412,10 +429,10 @@ fn volume_is_out_of_reach_when_its_machine_is_closed() {
 
 #[test]
 fn image_is_proven_when_it_runs_first_or_is_ready_for_long() {
-    let set = Town::four_agencies().child(ChildKind::StatefulSet, "node-0");
+    let set = Fixture::four_agencies().child(ChildKind::StatefulSet, "node-0");
     let is_proven = |state: Value, kept: Option<&str>, now: &str| {
-        let mut scene = Scene::new();
-        let mut metadata = scene.metadata("node-0-0", "pod-1");
+        let mut node_0 = NodeFixture::new();
+        let mut metadata = node_0.metadata("node-0-0", "pod-1");
         let template = &set.body["spec"]["template"];
         metadata["annotations"] = template["metadata"]["annotations"].clone();
         let status = json!({
@@ -425,13 +442,13 @@ fn image_is_proven_when_it_runs_first_or_is_ready_for_long() {
         });
         let pod =
             serde_json::from_value(json!({"metadata": metadata, "spec": template["spec"], "status": status})).unwrap();
-        let item = Item::Pod(Box::new(PodFacts::of(&pod)));
-        scene.put(Some(Entry::of(&pod.metadata, item)));
+        let item = Item::Pod(Box::new(ObservedPod::of(&pod)));
+        node_0.put(Some(Entry::of(&pod.metadata, item)));
         let kept = kept
             .map(|image| (node("node-0"), image.to_owned()))
             .into_iter()
             .collect();
-        !super::proven_images(&scene.world.shelf("trade"), &kept, now.parse().unwrap()).is_empty()
+        !super::proven_images(&node_0.cache.objects("trade"), &kept, now.parse().unwrap()).is_empty()
     };
     assert!(!is_proven(json!({"waiting": {"reason": "ErrImagePull"}}), None, AFTER));
     assert!(is_proven(json!({"running": {}}), None, AFTER));
@@ -445,28 +462,28 @@ fn image_is_proven_when_it_runs_first_or_is_ready_for_long() {
 
 #[test]
 fn answer_is_unconfirmed_when_its_pod_is_being_deleted() {
-    let heard = Heard {
+    let poll = PollResult {
         pods: BTreeMap::from([(node("node-0"), "pod-1".to_owned())]),
-        ..Heard::default()
+        ..PollResult::default()
     };
-    for is_leaving in [false, true] {
-        let mut scene = Scene::new();
-        let pod = serde_json::from_value(json!({"metadata": scene.metadata("node-0-0", "pod-1")})).unwrap();
-        let facts = PodFacts {
-            is_leaving,
+    for is_terminating in [false, true] {
+        let mut node_0 = NodeFixture::new();
+        let pod = serde_json::from_value(json!({"metadata": node_0.metadata("node-0-0", "pod-1")})).unwrap();
+        let facts = ObservedPod {
+            is_terminating,
             is_running: true,
-            ..PodFacts::of(&pod)
+            ..ObservedPod::of(&pod)
         };
-        scene.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
-        let observed = scene.observed(&heard, &BTreeMap::new(), AFTER);
-        assert_eq!(observed.unconfirmed.contains(&node("node-0")), is_leaving);
+        node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+        let observed = node_0.observed(&poll, &BTreeMap::new(), AFTER);
+        assert_eq!(observed.unconfirmed.contains(&node("node-0")), is_terminating);
     }
 }
 
 #[test]
 fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
-    let mut scene = Scene::new();
-    scene.run(BEFORE);
+    let mut node_0 = NodeFixture::new();
+    node_0.run(BEFORE);
     for (genesis, is_restarted) in [(Some(B256::ZERO), true), (None, false)] {
         let group = GroupReport {
             halted: Some("why".to_owned()),
@@ -477,33 +494,33 @@ fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
             groups: BTreeMap::from([(GroupId::try_from(1).unwrap(), group)]),
             ..NodeReport::default()
         };
-        let heard = Heard {
+        let poll = PollResult {
             reports: BTreeMap::from([(node("node-0"), report)]),
-            ..Heard::default()
+            ..PollResult::default()
         };
-        let observed = scene.observed(&heard, &BTreeMap::new(), "2026-06-01T13:00:00Z");
+        let observed = node_0.observed(&poll, &BTreeMap::new(), "2026-06-01T13:00:00Z");
         assert_eq!(observed.restarts.contains_key(&node("node-0")), is_restarted);
     }
 }
 
 #[test]
 fn what_a_registrar_answered_to_another_agency_is_found_again() {
-    let mut scene = Scene::new();
+    let mut node_0 = NodeFixture::new();
     let agency = AgencyName::new("agency-d").unwrap();
     let spec = json!({"consortium": "trade", "external": {"certificateSigningRequest": "a request"}});
-    scene.manifests.agencies.get_mut(&agency).unwrap().spec = serde_json::from_value(spec).unwrap();
-    let mut contents = Contents::default();
+    node_0.manifests.agencies.get_mut(&agency).unwrap().spec = serde_json::from_value(spec).unwrap();
+    let mut contents = SecretContents::default();
     let identity = Identity::AgencyCa(agency);
     let files = BTreeMap::from([(names::certificate_file(&identity).to_owned(), "an answer".to_owned())]);
     let secret = names::certificate_secret(&identity).unwrap();
     contents.public.insert(secret, Arc::new(files));
-    let observed = observe(&Seen {
-        shelf: &scene.world.shelf("trade"),
-        manifests: &scene.manifests,
+    let observed = observe(&ObservationInput {
+        objects: &node_0.cache.objects("trade"),
+        manifests: &node_0.manifests,
         contents: &contents,
-        heard: &crate::ask::Heard::default(),
+        poll: &crate::node_client::PollResult::default(),
         machines: &BTreeMap::new(),
-        withheld: &BTreeMap::new(),
+        incomplete: &BTreeMap::new(),
         refused: &BTreeMap::new(),
         now: AFTER.parse().unwrap(),
     });
@@ -517,9 +534,9 @@ fn what_a_registrar_answered_to_another_agency_is_found_again() {
 #[test]
 fn written_objects_are_observed_as_planned_in_both_editions() {
     for edition in [Cryptography::Standard, Cryptography::Sm] {
-        let town = Town::in_edition(edition);
-        let (world, mut contents) = (World::default(), Contents::default());
-        for child in town.children() {
+        let fixture = Fixture::in_edition(edition);
+        let (cache, mut contents) = (ObjectCache::default(), SecretContents::default());
+        for child in fixture.children() {
             let mut body = child.body.clone();
             body["metadata"]["uid"] = json!(child.name);
             body["metadata"]["resourceVersion"] = json!("1");
@@ -527,43 +544,43 @@ fn written_objects_are_observed_as_planned_in_both_editions() {
                 let secret = serde_json::from_value(body.clone()).unwrap();
                 contents.public.insert(child.name.clone(), Arc::new(texts(&secret)));
             }
-            world.put(
+            cache.put(
                 "trade",
                 child_entry(child.kind, serde_json::from_value(body).unwrap(), None).unwrap(),
             );
         }
-        let places = key_places(&town.manifests);
-        let made = town
+        let locations = key_locations(&fixture.manifests);
+        let made = fixture
             .observed
             .identities
             .iter()
             .filter(|(_, found)| found.key.public().is_some());
         for (identity, found) in made {
-            assert!(places.contains_key(identity), "the key of {identity} is looked for");
+            assert!(locations.contains_key(identity), "the key of {identity} is looked for");
             contents.keys.insert(identity.clone(), found.key.clone());
         }
-        assert_eq!(places.len(), contents.keys.len(), "and no other");
-        let observed = observe(&Seen {
-            shelf: &world.shelf("trade"),
-            manifests: &town.manifests,
+        assert_eq!(locations.len(), contents.keys.len(), "and no other");
+        let observed = observe(&ObservationInput {
+            objects: &cache.objects("trade"),
+            manifests: &fixture.manifests,
             contents: &contents,
-            heard: &crate::ask::Heard::default(),
+            poll: &crate::node_client::PollResult::default(),
             machines: &BTreeMap::new(),
-            withheld: &BTreeMap::new(),
+            incomplete: &BTreeMap::new(),
             refused: &BTreeMap::new(),
             now: AFTER.parse().unwrap(),
         });
-        let desired = &town.plan.as_ref().unwrap().desired;
+        let desired = &fixture.plan.as_ref().unwrap().desired;
         assert!(!desired.files.is_empty());
         for file in &desired.files {
             assert!(file.is_at_rest(observed.files.get(&file.at)), "{edition}: {}", file.at);
         }
-        for (identity, found) in &town.observed.identities {
-            let seen = observed.identities.get(identity);
+        for (identity, found) in &fixture.observed.identities {
+            let input = observed.identities.get(identity);
             let trimmed = |pem: &Option<String>| pem.as_ref().map(|pem| pem.trim().to_owned());
-            let seen = seen.map(|seen| (seen.key.clone(), trimmed(&seen.certificate)));
+            let input = input.map(|input| (input.key.clone(), trimmed(&input.certificate)));
             assert_eq!(
-                seen,
+                input,
                 Some((found.key.clone(), trimmed(&found.certificate))),
                 "{edition}: {identity}"
             );

@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Case, Edit, container};
 use crate::child::ChildKind;
 use crate::diff::Writes;
-use crate::lower::testing::{Town, applied};
+use crate::testing::{Fixture, applied};
 
 use ChildKind::{
     ConfigMap, NetworkPolicy, PersistentVolumeClaim, PodDisruptionBudget, Secret, Service, ServiceAccount, StatefulSet,
@@ -382,7 +382,7 @@ fn a_drift_is_found_in_its_field_and_repaired_by_one_round() {
             "{who}: {:?}",
             apply.differs
         );
-        case.carry_out(&writes);
+        case.execute(&writes);
         assert_eq!(case.writes(), Writes::default(), "{who}: repaired");
         let left = serde_json::to_string(case.live[&(*kind, (*name).to_owned())].body()).unwrap();
         assert!(!left.contains("evil:1"), "{who}: {left}");
@@ -416,17 +416,17 @@ fn a_deleted_child_comes_back() {
         case.live.remove(&(kind, name.to_owned()));
         let writes = case.writes();
         assert_eq!(writes.apply.len(), 1, "{kind} {name}");
-        case.carry_out(&writes);
+        case.execute(&writes);
         assert_eq!(case.writes(), Writes::default());
     }
 }
 
 #[test]
 fn a_repaired_external_service_keeps_its_node_port() {
-    let mut town = Town::four_agencies();
-    let spec = &mut town.manifests.nodes.values_mut().next().unwrap().spec;
+    let mut fixture = Fixture::four_agencies();
+    let spec = &mut fixture.manifests.nodes.values_mut().next().unwrap().spec;
     spec.p2p.get_or_insert_default().service = Some(althing_crds::v1alpha1::ServiceType::NodePort);
-    let children = town.children();
+    let children = fixture.children();
     let live = applied(&children);
     let mut case = Case { children, live };
     case.edit(Service, "node-0-external", |body| {
@@ -437,7 +437,7 @@ fn a_repaired_external_service_keeps_its_node_port() {
             .push(json!({"port": 1, "protocol": "TCP"}));
     });
     let writes = case.writes();
-    case.carry_out(&writes);
+    case.execute(&writes);
     assert_eq!(case.writes(), Writes::default());
     let body = case.live[&(Service, "node-0-external".to_owned())].body();
     assert_eq!(body["spec"]["ports"].as_array().unwrap().len(), 1);

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{LiveChild, LiveChildren, Writes, shape, writes};
 use crate::child::{Child, ChildKind};
-use crate::lower::testing::{Town, applied};
+use crate::testing::{Fixture, applied};
 
 use ChildKind::{PersistentVolumeClaim, Service, ServiceAccount, StatefulSet};
 
@@ -23,7 +23,7 @@ pub(super) struct Case {
 
 impl Case {
     pub(super) fn new() -> Self {
-        let children = Town::four_agencies().children();
+        let children = Fixture::four_agencies().children();
         let live = applied(&children);
         Self { children, live }
     }
@@ -44,7 +44,7 @@ impl Case {
     }
 
     /// Applies the writes as an API server would.
-    pub(super) fn carry_out(&mut self, writes: &Writes) {
+    pub(super) fn execute(&mut self, writes: &Writes) {
         for apply in &writes.apply {
             let child = &apply.child;
             let key = (child.kind, child.name.clone());

@@ -83,10 +83,10 @@ proptest! {
         case.edit(kind, &name, |body| tamper(body, &pointer, how));
         let writes = case.writes();
         prop_assert!(writes.delete.is_empty(), "{kind} {name} {pointer}: {writes:?}");
-        if !writes.conflicts.is_empty() || !writes.taken.is_empty() || !writes.leaving.is_empty() {
+        if !writes.conflicts.is_empty() || !writes.taken.is_empty() || !writes.terminating.is_empty() {
             return Ok(());
         }
-        case.carry_out(&writes);
+        case.execute(&writes);
         prop_assert_eq!(case.writes(), Writes::default(), "{} {} {}", kind, name, pointer);
     }
 }

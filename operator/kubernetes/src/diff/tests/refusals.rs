@@ -5,7 +5,7 @@ use serde_json::json;
 use super::{Case, Edit};
 use crate::child::ChildKind;
 use crate::diff::{LiveChild, Writes};
-use crate::lower::testing::merge;
+use crate::testing::merge;
 
 use ChildKind::{ConfigMap, PersistentVolumeClaim, Secret, Service, StatefulSet};
 
@@ -122,7 +122,7 @@ fn a_child_that_is_being_deleted_is_waited_for() {
     let writes = case.writes();
     let owner = althing_operator::status::ObjectRef::new("Node", "node-0").unwrap();
     assert_eq!(
-        writes.leaving,
+        writes.terminating,
         [(PersistentVolumeClaim, "node-0-data".to_owned(), owner)]
     );
     assert!(writes.apply.is_empty() && writes.taken.is_empty());
@@ -152,7 +152,7 @@ fn unwanted_child_is_pruned_as_observed() {
         ),
         ("node-0-external", "u", "9")
     );
-    case.carry_out(&writes);
+    case.execute(&writes);
     assert_eq!(case.writes(), Writes::default());
 }
 
@@ -292,9 +292,9 @@ fn a_claim_is_made_again_only_while_it_has_no_volume() {
         (PersistentVolumeClaim, "node-0-data")
     );
     assert!(writes.apply.is_empty() && writes.conflicts.is_empty());
-    case.carry_out(&writes);
+    case.execute(&writes);
     let made_again = case.writes();
-    case.carry_out(&made_again);
+    case.execute(&made_again);
     assert_eq!(case.writes(), Writes::default());
 }
 

@@ -16,9 +16,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::testing::{Town, applied, node};
 use super::{LiveFacts, Volume, leaf, lower};
 use crate::child::{Child, ChildKind};
+use crate::testing::{Fixture, applied, node};
 
 const EDITIONS: [Cryptography; 2] = [Cryptography::Standard, Cryptography::Sm];
 
@@ -47,8 +47,8 @@ fn yaml(children: &[Child], kind: ChildKind) -> String {
 }
 
 /// A file of a Secret.
-fn text_of(town: &Town, secret: &str, file: &str) -> String {
-    let child = town.child(ChildKind::Secret, secret);
+fn text_of(fixture: &Fixture, secret: &str, file: &str) -> String {
+    let child = fixture.child(ChildKind::Secret, secret);
     String::from_utf8(STANDARD.decode(child.body["data"][file].as_str().unwrap()).unwrap()).unwrap()
 }
 
@@ -59,7 +59,7 @@ fn is_of(child: &Child, owners: [&str; 2]) -> bool {
 
 #[test]
 fn the_sample_lowers_to_these_objects() {
-    let children = Town::four_agencies().children();
+    let children = Fixture::four_agencies().children();
     let names: Vec<String> = children
         .iter()
         .map(|child| format!("{} {}", child.kind, child.name))
@@ -72,8 +72,8 @@ fn the_sample_lowers_to_these_objects() {
 
 #[test]
 fn no_two_children_share_a_name_and_all_are_owned_and_labelled() {
-    let towns = EDITIONS.map(Town::in_edition);
-    for children in towns.map(|town| town.children()) {
+    let towns = EDITIONS.map(Fixture::in_edition);
+    for children in towns.map(|fixture| fixture.children()) {
         let names: BTreeSet<_> = children.iter().map(Child::at).collect();
         assert_eq!(names.len(), children.len());
         children.iter().for_each(is_owned_and_labelled);
@@ -98,16 +98,16 @@ fn is_owned_and_labelled(child: &Child) {
 
 #[test]
 fn rule_2_data_and_records_have_owner_only_with_delete_policy() {
-    let mut town = Town::four_agencies();
+    let mut fixture = Fixture::four_agencies();
     let is_owned = |child: &Child| child.body["metadata"].get("ownerReferences").is_some();
-    let claim = |town: &Town| town.child(ChildKind::PersistentVolumeClaim, "node-0-data");
-    assert!(!is_owned(&claim(&town)));
-    assert!(!is_owned(&town.child(ChildKind::ConfigMap, "group-1-genesis")));
-    assert!(!is_owned(&town.child(ChildKind::Secret, "trade-chain")));
-    let spec = &mut town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
+    let claim = |fixture: &Fixture| fixture.child(ChildKind::PersistentVolumeClaim, "node-0-data");
+    assert!(!is_owned(&claim(&fixture)));
+    assert!(!is_owned(&fixture.child(ChildKind::ConfigMap, "group-1-genesis")));
+    assert!(!is_owned(&fixture.child(ChildKind::Secret, "trade-chain")));
+    let spec = &mut fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
     spec.deletion_policy = Some(DeletionPolicy::Delete);
-    assert!(is_owned(&claim(&town)));
-    let labels = &claim(&town).body["metadata"]["labels"];
+    assert!(is_owned(&claim(&fixture)));
+    let labels = &claim(&fixture).body["metadata"]["labels"];
     assert_eq!(
         labels[crate::names::label::KEEP],
         "true",
@@ -117,9 +117,9 @@ fn rule_2_data_and_records_have_owner_only_with_delete_policy() {
 
 #[test]
 fn rule_3_no_private_key_is_in_any_child() {
-    for town in EDITIONS.map(Town::in_edition) {
-        let keys = town.private_keys();
-        for child in town.children() {
+    for fixture in EDITIONS.map(Fixture::in_edition) {
+        let keys = fixture.private_keys();
+        for child in fixture.children() {
             let mut text = child.body.to_string();
             for (_, value) in child.body["data"].as_object().into_iter().flatten() {
                 let decoded = value.as_str().and_then(|value| STANDARD.decode(value).ok());
@@ -136,24 +136,24 @@ fn rule_3_no_private_key_is_in_any_child() {
 
 #[test]
 fn rendering_is_stable_across_runs_and_operator_versions() {
-    let mut town = Town::four_agencies();
-    town.facts = LiveFacts::of(&applied(&town.children()));
-    let first = town.children();
-    assert_eq!(first, town.children());
-    town.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
-    town.converge();
-    assert_eq!(first, town.children(), "an operator upgrade restarts no pod");
+    let mut fixture = Fixture::four_agencies();
+    fixture.facts = LiveFacts::of(&applied(&fixture.children()));
+    let first = fixture.children();
+    assert_eq!(first, fixture.children());
+    fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
+    fixture.converge();
+    assert_eq!(first, fixture.children(), "an operator upgrade restarts no pod");
     assert_eq!(
         serde_json::to_string(&first.iter().map(|c| &c.body).collect::<Vec<_>>()).unwrap(),
-        serde_json::to_string(&town.children().iter().map(|c| &c.body).collect::<Vec<_>>()).unwrap()
+        serde_json::to_string(&fixture.children().iter().map(|c| &c.body).collect::<Vec<_>>()).unwrap()
     );
 }
 
 #[test]
 fn joining_a_group_changes_only_where_the_next_pod_is_placed() {
-    let mut town = Town::four_agencies();
-    let before = town.child(ChildKind::StatefulSet, "node-5");
-    let group = town
+    let mut fixture = Fixture::four_agencies();
+    let before = fixture.child(ChildKind::StatefulSet, "node-5");
+    let group = fixture
         .manifests
         .groups
         .values_mut()
@@ -165,10 +165,10 @@ fn joining_a_group_changes_only_where_the_next_pod_is_placed() {
         change: 1,
         force: false,
     });
-    town.converge();
-    let config = town.child(ChildKind::ConfigMap, "node-5-config");
+    fixture.converge();
+    let config = fixture.child(ChildKind::ConfigMap, "node-5-config");
     assert!(config.body["data"].get("group.2.genesis").is_some(), "it has joined");
-    let mut after = town.child(ChildKind::StatefulSet, "node-5");
+    let mut after = fixture.child(ChildKind::StatefulSet, "node-5");
     for placement in ["/spec/template/metadata/labels", "/spec/template/spec/affinity"] {
         *after.body.pointer_mut(placement).unwrap() = before.body.pointer(placement).unwrap().clone();
     }
@@ -186,11 +186,11 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
         (Cryptography::Sm, &own, vec![secret("node-0-certificate"), signed]),
         (Cryptography::Sm, &listener, vec![secret("node-0-tls")]),
     ] {
-        let mut town = Town::in_edition(edition);
-        let before = town.children();
-        town.observed.identities.get_mut(identity).unwrap().certificate = None;
-        town.converge();
-        let after = town.children();
+        let mut fixture = Fixture::in_edition(edition);
+        let before = fixture.children();
+        fixture.observed.identities.get_mut(identity).unwrap().certificate = None;
+        fixture.converge();
+        let after = fixture.children();
         let pairs = before.iter().zip(&after).filter(|(old, new)| old != new);
         let differing: Vec<_> = pairs.map(|(old, _)| old.at()).collect();
         assert_eq!(differing, expected, "{identity}");
@@ -203,16 +203,16 @@ fn issued_certificate_equals_lowered_certificate() {
         (Cryptography::Standard, 1 + 4 * 3 + 6),
         (Cryptography::Sm, 1 + 4 * 4 + 6 * 2),
     ] {
-        let town = Town::in_edition(edition);
-        let lowering = town.lowering();
+        let fixture = Fixture::in_edition(edition);
+        let lowering = fixture.lowering();
         let mut compared = 0;
-        for (identity, observed) in &town.observed.identities {
+        for (identity, observed) in &fixture.observed.identities {
             let made = lowering.certificate(identity, observed.certificate.as_deref(), observed.request.as_deref());
             let Some(made) = made else {
                 assert!(matches!(identity, Identity::Governance(_)), "{identity}");
                 continue;
             };
-            let lowered = town.child(ChildKind::Secret, &made.name);
+            let lowered = fixture.child(ChildKind::Secret, &made.name);
             assert_eq!(made, lowered, "{identity}");
             compared += 1;
         }
@@ -222,17 +222,17 @@ fn issued_certificate_equals_lowered_certificate() {
 
 #[test]
 fn sm_client_identities_get_own_secrets_and_pod_folder() {
-    let town = Town::in_edition(Cryptography::Sm);
-    let children: Vec<_> = town
+    let fixture = Fixture::in_edition(Cryptography::Sm);
+    let children: Vec<_> = fixture
         .children()
         .into_iter()
         .filter(|child| is_of(child, ["node-0", "agency-a"]))
         .collect();
     insta::assert_snapshot!("sm_secrets", yaml(&children, ChildKind::Secret));
-    let set = town.child(ChildKind::StatefulSet, "node-0");
+    let set = fixture.child(ChildKind::StatefulSet, "node-0");
     let volumes = &set.body["spec"]["template"]["spec"]["volumes"];
     insta::assert_snapshot!("sm_volumes", serde_yaml::to_string(volumes).unwrap());
-    let config = town.child(ChildKind::ConfigMap, "node-0-config");
+    let config = fixture.child(ChildKind::ConfigMap, "node-0-config");
     let names: Vec<_> = config.body["data"].as_object().unwrap().keys().collect();
     assert!(
         names.iter().all(|name| !name.contains('/')),
@@ -242,28 +242,28 @@ fn sm_client_identities_get_own_secrets_and_pod_folder() {
 
 #[test]
 fn sm_clients_use_client_authority_instead_of_chain() {
-    let town = Town::in_edition(Cryptography::Sm);
+    let fixture = Fixture::in_edition(Cryptography::Sm);
     let authority = Identity::ClientAuthority(AgencyName::new("agency-a").unwrap());
-    let authority = town.observed.identities[&authority].certificate.clone().unwrap();
+    let authority = fixture.observed.identities[&authority].certificate.clone().unwrap();
     for (secret, file) in [
         ("agency-a-clients", "tls.crt"),
         ("agency-a-sdk", "tls.crt"),
         ("agency-a-admin", "tls.crt"),
         ("node-0-tls", "node.crt"),
     ] {
-        assert_eq!(text_of(&town, secret, "ca.crt").trim(), authority.trim(), "{secret}");
-        let shown = text_of(&town, secret, file);
+        assert_eq!(text_of(&fixture, secret, "ca.crt").trim(), authority.trim(), "{secret}");
+        let shown = text_of(&fixture, secret, file);
         assert_eq!(shown.matches("BEGIN CERTIFICATE-").count(), 1, "{secret}");
     }
-    let chain = text_of(&town, "trade-chain", "tls.crt");
-    assert_eq!(text_of(&town, "node-0-certificate", "ca.crt"), chain);
+    let chain = text_of(&fixture, "trade-chain", "tls.crt");
+    assert_eq!(text_of(&fixture, "node-0-certificate", "ca.crt"), chain);
 }
 
 #[test]
 fn certificate_secret_starts_with_leaf_and_trusts_chain() {
-    let town = Town::four_agencies();
-    let file = |secret: &str, file: &str| text_of(&town, secret, file);
-    let found = |identity: Identity| town.observed.identities[&identity].certificate.clone().unwrap();
+    let fixture = Fixture::four_agencies();
+    let file = |secret: &str, file: &str| text_of(&fixture, secret, file);
+    let found = |identity: Identity| fixture.observed.identities[&identity].certificate.clone().unwrap();
     let agency = || althing_operator::name::AgencyName::new("agency-a").unwrap();
     let chain = found(Identity::first_chain_ca(
         althing_operator::name::ConsortiumName::new("trade").unwrap(),
@@ -278,36 +278,36 @@ fn certificate_secret_starts_with_leaf_and_trusts_chain() {
 
 #[test]
 fn clients_keep_chain_certificate_when_consortium_is_held() {
-    let mut town = Town::four_agencies();
-    let before = town.child(ChildKind::Secret, "agency-a-sdk");
+    let mut fixture = Fixture::four_agencies();
+    let before = fixture.child(ChildKind::Secret, "agency-a-sdk");
     let trusted = STANDARD
         .decode(before.body["data"]["ca.crt"].as_str().unwrap())
         .unwrap();
     let sdk = Identity::Sdk(althing_operator::name::AgencyName::new("agency-a").unwrap());
-    town.observed.identities.get_mut(&sdk).unwrap().trusted = Some(String::from_utf8(trusted).unwrap());
-    town.plan.as_mut().unwrap().desired.trust.clear();
-    assert_eq!(town.child(ChildKind::Secret, "agency-a-sdk"), before);
+    fixture.observed.identities.get_mut(&sdk).unwrap().trusted = Some(String::from_utf8(trusted).unwrap());
+    fixture.plan.as_mut().unwrap().desired.trust.clear();
+    assert_eq!(fixture.child(ChildKind::Secret, "agency-a-sdk"), before);
 }
 
 #[test]
 fn a_chain_key_bought_elsewhere_has_no_secret_of_ours() {
-    let mut town = Town::four_agencies();
-    let consortium = town.manifests.consortiums.values_mut().next().unwrap();
+    let mut fixture = Fixture::four_agencies();
+    let consortium = fixture.manifests.consortiums.values_mut().next().unwrap();
     let registrar = consortium.spec.registrar.as_mut().unwrap();
     registrar.managed = None;
     registrar.secret_name = Some("bought".to_owned());
-    assert!(town.children().iter().all(|child| child.name != "trade-chain"));
+    assert!(fixture.children().iter().all(|child| child.name != "trade-chain"));
 }
 
 #[test]
 fn a_node_that_is_held_keeps_what_it_has() {
-    let mut town = Town::four_agencies();
-    let mut plan = town.plan.take().unwrap();
+    let mut fixture = Fixture::four_agencies();
+    let mut plan = fixture.plan.take().unwrap();
     plan.desired.processes.retain(|process| process.node != node("node-0"));
-    town.plan = Some(plan);
-    assert!(town.children().iter().all(|child| child.name != "node-0"));
-    town.facts.budgets.insert(node("node-0"));
-    let children = town.children();
+    fixture.plan = Some(plan);
+    assert!(fixture.children().iter().all(|child| child.name != "node-0"));
+    fixture.facts.budgets.insert(node("node-0"));
+    let children = fixture.children();
     let kept: Vec<_> = children.iter().filter(|child| child.name == "node-0").collect();
     assert_eq!(kept.len(), 1, "nobody may drain it");
     assert_eq!(kept[0].kind, ChildKind::PodDisruptionBudget);
@@ -316,29 +316,29 @@ fn a_node_that_is_held_keeps_what_it_has() {
 
 #[test]
 fn a_node_that_waits_for_its_restart_is_reached_at_both_ports() {
-    let mut town = Town::four_agencies();
-    let ports = |town: &Town| {
-        let policy = town.child(ChildKind::NetworkPolicy, "node-0");
+    let mut fixture = Fixture::four_agencies();
+    let ports = |fixture: &Fixture| {
+        let policy = fixture.child(ChildKind::NetworkPolicy, "node-0");
         let ports = policy.body["spec"]["ingress"][1]["ports"].as_array().unwrap().clone();
         ports
             .iter()
             .filter_map(|port| port["port"].as_u64())
             .collect::<Vec<_>>()
     };
-    let usual = ports(&town);
+    let usual = ports(&fixture);
     let running = Ports {
         rpc: 9000,
-        ..town.plan.as_ref().unwrap().desired.processes[0].ports
+        ..fixture.plan.as_ref().unwrap().desired.processes[0].ports
     };
-    town.facts.ports.insert(node("node-0"), running);
-    assert_eq!(ports(&town), [usual, vec![9000]].concat());
+    fixture.facts.ports.insert(node("node-0"), running);
+    assert_eq!(ports(&fixture), [usual, vec![9000]].concat());
 }
 
 #[test]
 fn object_has_no_children_when_external_or_without_uid() {
-    let mut town = Town::four_agencies();
-    town.manifests.nodes.get_mut(&node("node-1")).unwrap().metadata.uid = None;
-    let mut lowering = town.lowering();
+    let mut fixture = Fixture::four_agencies();
+    fixture.manifests.nodes.get_mut(&node("node-1")).unwrap().metadata.uid = None;
+    let mut lowering = fixture.lowering();
     let mut desired = lowering.desired.clone();
     let stranger = Process {
         node: node("stranger"),
@@ -364,69 +364,69 @@ fn storage(size: &str, class: Option<&str>) -> Option<NodeStorage> {
 
 #[test]
 fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
-    let mut town = Town::four_agencies();
-    let size = |town: &Town| {
-        let claim = town.child(ChildKind::PersistentVolumeClaim, "node-0-data");
+    let mut fixture = Fixture::four_agencies();
+    let size = |fixture: &Fixture| {
+        let claim = fixture.child(ChildKind::PersistentVolumeClaim, "node-0-data");
         let size = claim.body["spec"]["resources"]["requests"]["storage"].clone();
-        let differences = town.lowering().volume_differences(&node("node-0"));
+        let differences = fixture.lowering().volume_differences(&node("node-0"));
         (size.as_str().unwrap().to_owned(), differences.concat())
     };
-    let wish = |town: &mut Town, size: &str| {
-        town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.storage = storage(size, None);
+    let wish = |fixture: &mut Fixture, size: &str| {
+        fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.storage = storage(size, None);
     };
-    let has = |town: &mut Town, request: &str, capacity: &str| {
+    let has = |fixture: &mut Fixture, request: &str, capacity: &str| {
         let volume = Volume {
             class: Some("standard".to_owned()),
             request: request.to_owned(),
             capacity: Some(capacity.to_owned()),
         };
-        town.facts.volumes.insert(node("node-0"), volume);
+        fixture.facts.volumes.insert(node("node-0"), volume);
     };
-    assert_eq!(size(&town), ("10Gi".to_owned(), String::new()));
-    has(&mut town, "20Gi", "20Gi");
-    assert_eq!(size(&town).0, "20Gi");
-    wish(&mut town, "5Gi");
-    let (kept, said) = size(&town);
+    assert_eq!(size(&fixture), ("10Gi".to_owned(), String::new()));
+    has(&mut fixture, "20Gi", "20Gi");
+    assert_eq!(size(&fixture).0, "20Gi");
+    wish(&mut fixture, "5Gi");
+    let (kept, said) = size(&fixture);
     assert!(kept == "20Gi" && said.contains("never shrinks"), "{kept} {said}");
-    wish(&mut town, "20Ti");
-    let (asked, said) = size(&town);
+    wish(&mut fixture, "20Ti");
+    let (asked, said) = size(&fixture);
     assert!(asked == "20Ti" && said.contains("is to have 20Ti"), "{asked} {said}");
-    has(&mut town, "20Ti", "20Gi");
-    wish(&mut town, "30Gi");
-    assert_eq!(size(&town).0, "30Gi");
-    wish(&mut town, "20Gi");
-    assert_eq!(size(&town), ("20Ti".to_owned(), String::new()), "as good as it gets");
-    has(&mut town, "1Gi", "1Gi");
-    town.facts.volumes.get_mut(&node("node-0")).unwrap().capacity = None;
-    assert_eq!(size(&town).0, "1Gi", "not bound yet");
+    has(&mut fixture, "20Ti", "20Gi");
+    wish(&mut fixture, "30Gi");
+    assert_eq!(size(&fixture).0, "30Gi");
+    wish(&mut fixture, "20Gi");
+    assert_eq!(size(&fixture), ("20Ti".to_owned(), String::new()), "as good as it gets");
+    has(&mut fixture, "1Gi", "1Gi");
+    fixture.facts.volumes.get_mut(&node("node-0")).unwrap().capacity = None;
+    assert_eq!(size(&fixture).0, "1Gi", "not bound yet");
 }
 
 #[test]
 fn a_volume_keeps_its_class_whatever_the_manifest_says_by_now() {
-    let mut town = Town::four_agencies();
-    let claim = |town: &Town| {
-        let claim = town.child(ChildKind::PersistentVolumeClaim, "node-0-data").body;
+    let mut fixture = Fixture::four_agencies();
+    let claim = |fixture: &Fixture| {
+        let claim = fixture.child(ChildKind::PersistentVolumeClaim, "node-0-data").body;
         assert_eq!(claim["spec"]["accessModes"], json!(["ReadWriteOncePod"]));
         claim["spec"]["storageClassName"].clone()
     };
-    town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.storage = storage("10Gi", Some("fast"));
-    assert_eq!(claim(&town), "fast");
+    fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.storage = storage("10Gi", Some("fast"));
+    assert_eq!(claim(&fixture), "fast");
     let volume = Volume {
         class: Some("standard".to_owned()),
         request: "10Gi".to_owned(),
         capacity: Some("10Gi".to_owned()),
     };
-    town.facts.volumes.insert(node("node-0"), volume);
-    assert_eq!(claim(&town), "standard");
-    let said = town.lowering().volume_differences(&node("node-0")).concat();
+    fixture.facts.volumes.insert(node("node-0"), volume);
+    assert_eq!(claim(&fixture), "standard");
+    let said = fixture.lowering().volume_differences(&node("node-0")).concat();
     assert!(said.contains("is fast, its volume has standard"), "{said}");
 }
 
 #[test]
 fn a_budget_is_open_for_the_nodes_the_plan_names_and_no_other() {
-    let mut town = Town::four_agencies();
-    town.open_budgets.insert(node("node-1"));
-    let budget = |name: &str| town.child(ChildKind::PodDisruptionBudget, name).body["spec"].clone();
+    let mut fixture = Fixture::four_agencies();
+    fixture.open_budgets.insert(node("node-1"));
+    let budget = |name: &str| fixture.child(ChildKind::PodDisruptionBudget, name).body["spec"].clone();
     assert_eq!(budget("node-1")["maxUnavailable"], 1);
     assert_eq!(budget("node-1")["unhealthyPodEvictionPolicy"], "AlwaysAllow");
     assert_eq!(budget("node-0")["maxUnavailable"], 0);
@@ -435,17 +435,17 @@ fn a_budget_is_open_for_the_nodes_the_plan_names_and_no_other() {
 
 #[test]
 fn a_node_for_other_clusters_has_a_service_more() {
-    let mut town = Town::four_agencies();
+    let mut fixture = Fixture::four_agencies();
     for (service, kind, traffic) in [
         (ServiceType::NodePort, "NodePort", "Cluster"),
         (ServiceType::LoadBalancer, "LoadBalancer", "Local"),
     ] {
-        let spec = &mut town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
+        let spec = &mut fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
         spec.p2p = Some(NodeP2p {
             service: Some(service),
             ..NodeP2p::default()
         });
-        let external = town.child(ChildKind::Service, "node-0-external");
+        let external = fixture.child(ChildKind::Service, "node-0-external");
         assert_eq!(external.body["spec"]["type"], kind);
         assert_eq!(external.body["spec"]["externalTrafficPolicy"], traffic);
         assert_eq!(external.body["spec"]["publishNotReadyAddresses"], true);
@@ -454,43 +454,43 @@ fn a_node_for_other_clusters_has_a_service_more() {
 
 #[test]
 fn node_port_is_reported_when_another_one_is_advertised() {
-    let (mut town, name) = (Town::four_agencies(), node("node-0"));
-    town.manifests.nodes.get_mut(&name).unwrap().spec.p2p = Some(NodeP2p {
+    let (mut fixture, name) = (Fixture::four_agencies(), node("node-0"));
+    fixture.manifests.nodes.get_mut(&name).unwrap().spec.p2p = Some(NodeP2p {
         service: Some(ServiceType::NodePort),
         advertise: Some("a.example:30300".to_owned()),
         ..NodeP2p::default()
     });
-    let mut service = town.child(ChildKind::Service, "node-0-external");
+    let mut service = fixture.child(ChildKind::Service, "node-0-external");
     for (port, differs) in [(31_234, true), (30_300, false)] {
         service.body["spec"]["ports"][0]["nodePort"] = port.into();
         let live = crate::diff::LiveChild::new(service.kind, &service.name, service.body.clone());
-        town.facts = crate::lower::LiveFacts::of(&[((service.kind, service.name.clone()), live)].into());
-        assert_eq!(town.lowering().node_port_difference(&name).is_some(), differs);
+        fixture.facts = crate::lower::LiveFacts::of(&[((service.kind, service.name.clone()), live)].into());
+        assert_eq!(fixture.lowering().node_port_difference(&name).is_some(), differs);
     }
 }
 
 #[test]
 fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
-    let mut town = Town::four_agencies();
+    let mut fixture = Fixture::four_agencies();
     let mut external = ExternalNode {
         node_id: Some("0b".repeat(64)),
         address: Some("d.example:30300".to_owned()),
         certificate: None,
         attestation: None,
     };
-    let agency = town.manifests.nodes[&node("node-5")].spec.agency.clone();
-    external.attestation = Some(town.attestation(&agency, &Statement::node("node-5", &agency, &external)));
-    let object = town.manifests.nodes.get_mut(&node("node-5")).unwrap();
+    let agency = fixture.manifests.nodes[&node("node-5")].spec.agency.clone();
+    external.attestation = Some(fixture.attestation(&agency, &Statement::node("node-5", &agency, &external)));
+    let object = fixture.manifests.nodes.get_mut(&node("node-5")).unwrap();
     object.spec.external = Some(external);
-    let agency = town.manifests.agencies.values_mut().last().unwrap();
+    let agency = fixture.manifests.agencies.values_mut().last().unwrap();
     agency.spec.approval = None;
-    town.observed.processes.remove(&node("node-5"));
-    town.observed.identities.remove(&Identity::Node(node("node-5")));
-    town.observed.statuses.clear();
-    town.converge();
-    let children = town.children();
+    fixture.observed.processes.remove(&node("node-5"));
+    fixture.observed.identities.remove(&Identity::Node(node("node-5")));
+    fixture.observed.statuses.clear();
+    fixture.converge();
+    let children = fixture.children();
     assert!(children.iter().all(|child| !child.name.starts_with("node-5")));
-    let config = town.child(ChildKind::ConfigMap, "node-0-config");
+    let config = fixture.child(ChildKind::ConfigMap, "node-0-config");
     assert!(
         config.body["data"]["nodes.json"]
             .as_str()
@@ -501,17 +501,17 @@ fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
 
 #[test]
 fn children_carry_the_files_of_the_plan_and_no_others() {
-    let town = Town::four_agencies();
+    let fixture = Fixture::four_agencies();
     let mut files: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for file in &town.plan.as_ref().unwrap().desired.files {
+    for file in &fixture.plan.as_ref().unwrap().desired.files {
         files
             .entry(file.at.node.to_string())
             .or_default()
             .insert(file.at.path.clone());
     }
     for (name, mut wanted) in files {
-        let config = town.child(ChildKind::ConfigMap, &format!("{name}-config"));
-        let certificate = town.child(ChildKind::Secret, &format!("{name}-certificate"));
+        let config = fixture.child(ChildKind::ConfigMap, &format!("{name}-config"));
+        let certificate = fixture.child(ChildKind::Secret, &format!("{name}-certificate"));
         let keys = |child: &Child| {
             child.body["data"]
                 .as_object()

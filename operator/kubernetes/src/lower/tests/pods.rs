@@ -5,16 +5,16 @@ use serde_json::{Value, json};
 
 use crate::child::ChildKind;
 use crate::diff::LiveChild;
-use crate::lower::testing::{Town, applied, node};
 use crate::lower::{LiveFacts, PodProcess};
 use crate::names::annotation;
+use crate::testing::{Fixture, applied, node};
 
 /// The annotation of the ConfigMap, and the image of the pod template, after the manifest names this one.
-fn image(town: &mut Town, image: Option<&str>) -> (Value, Value) {
-    town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.image = image.map(str::to_owned);
-    town.converge();
-    let set = town.child(ChildKind::StatefulSet, "node-0");
-    let files = town.child(ChildKind::ConfigMap, "node-0-config");
+fn image(fixture: &mut Fixture, image: Option<&str>) -> (Value, Value) {
+    fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec.image = image.map(str::to_owned);
+    fixture.converge();
+    let set = fixture.child(ChildKind::StatefulSet, "node-0");
+    let files = fixture.child(ChildKind::ConfigMap, "node-0-config");
     let annotated = files.body["metadata"]["annotations"][annotation::IMAGE].clone();
     (
         annotated,
@@ -24,21 +24,25 @@ fn image(town: &mut Town, image: Option<&str>) -> (Value, Value) {
 
 #[test]
 fn image_prefers_manifest_then_last_good_then_default() {
-    let mut town = Town::four_agencies();
+    let mut fixture = Fixture::four_agencies();
     let first = "localhost/althing/node:0.1.0";
-    assert_eq!(image(&mut town, None), (json!(first), json!(first)));
-    town.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
-    assert_eq!(image(&mut town, None), (json!(first), json!(first)), "another operator");
-    assert_eq!(image(&mut town, Some("broken:1")), (json!(first), json!("broken:1")));
+    assert_eq!(image(&mut fixture, None), (json!(first), json!(first)));
+    fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
     assert_eq!(
-        image(&mut town, None),
+        image(&mut fixture, None),
+        (json!(first), json!(first)),
+        "another operator"
+    );
+    assert_eq!(image(&mut fixture, Some("broken:1")), (json!(first), json!("broken:1")));
+    assert_eq!(
+        image(&mut fixture, None),
         (json!(first), json!(first)),
         "it never ran well"
     );
-    image(&mut town, Some("mine:1"));
-    town.run_well();
+    image(&mut fixture, Some("mine:1"));
+    fixture.prove_images();
     assert_eq!(
-        image(&mut town, None),
+        image(&mut fixture, None),
         (json!("mine:1"), json!("mine:1")),
         "no downgrade"
     );
@@ -46,17 +50,17 @@ fn image_prefers_manifest_then_last_good_then_default() {
 
 #[test]
 fn an_image_that_never_ran_well_is_not_kept() {
-    let mut town = Town::four_agencies();
-    town.facts.images.clear();
-    town.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
+    let mut fixture = Fixture::four_agencies();
+    fixture.facts.images.clear();
+    fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
     let second = json!("localhost/althing/node:0.2.0");
-    assert_eq!(image(&mut town, None), (Value::Null, second));
+    assert_eq!(image(&mut fixture, None), (Value::Null, second));
 }
 
 #[test]
 fn an_edited_template_does_not_pass_for_a_choice_of_image() {
-    let town = Town::four_agencies();
-    let mut live = applied(&town.children());
+    let fixture = Fixture::four_agencies();
+    let mut live = applied(&fixture.children());
     let key = (ChildKind::StatefulSet, "node-0".to_owned());
     let mut body = live[&key].body().clone();
     body["spec"]["template"]["spec"]["containers"][0]["image"] = json!("evil:1");
@@ -69,7 +73,7 @@ fn an_edited_template_does_not_pass_for_a_choice_of_image() {
 
 #[test]
 fn image_is_kept_when_the_stateful_set_is_deleted() {
-    let mut live = applied(&Town::four_agencies().children());
+    let mut live = applied(&Fixture::four_agencies().children());
     live.remove(&(ChildKind::StatefulSet, "node-0".to_owned())).unwrap();
     assert!(LiveFacts::of(&live).images.contains_key(&node("node-0")));
 }
@@ -78,10 +82,10 @@ fn image_is_kept_when_the_stateful_set_is_deleted() {
 fn image_is_kept_when_the_config_map_is_deleted() {
     let (first, second) = ("localhost/althing/node:0.1.0", "localhost/althing/node:0.2.0");
     for (default, named) in [(second, None), (first, Some("broken:1"))] {
-        let mut town = Town::four_agencies();
-        town.settings.node_image = default.to_owned();
-        image(&mut town, named);
-        let mut live = applied(&town.children());
+        let mut fixture = Fixture::four_agencies();
+        fixture.settings.node_image = default.to_owned();
+        image(&mut fixture, named);
+        let mut live = applied(&fixture.children());
         live.remove(&(ChildKind::ConfigMap, "node-0-config".to_owned()))
             .unwrap();
         assert_eq!(LiveFacts::of(&live).images[&node("node-0")], first);
@@ -90,19 +94,19 @@ fn image_is_kept_when_the_config_map_is_deleted() {
 
 #[test]
 fn image_note_is_cleared_when_the_next_image_has_run_well() {
-    let mut town = Town::four_agencies();
-    image(&mut town, Some("node:2"));
-    let live = applied(&town.children());
-    town.run_well();
-    let due = crate::diff::writes(&town.children(), &live).apply;
+    let mut fixture = Fixture::four_agencies();
+    image(&mut fixture, Some("node:2"));
+    let live = applied(&fixture.children());
+    fixture.prove_images();
+    let due = crate::diff::writes(&fixture.children(), &live).apply;
     assert!(due.iter().any(|it| it.child.at() == (ChildKind::StatefulSet, "node-0")));
 }
 
 #[test]
 fn what_a_pod_runs_with_is_read_back_from_its_annotation() {
-    let town = Town::four_agencies();
-    for process in &town.plan.as_ref().unwrap().desired.processes {
-        let set = town.child(ChildKind::StatefulSet, process.node.as_str());
+    let fixture = Fixture::four_agencies();
+    for process in &fixture.plan.as_ref().unwrap().desired.processes {
+        let set = fixture.child(ChildKind::StatefulSet, process.node.as_str());
         let text = set.body["spec"]["template"]["metadata"]["annotations"][annotation::PROCESS]
             .as_str()
             .unwrap();
@@ -115,13 +119,13 @@ fn what_a_pod_runs_with_is_read_back_from_its_annotation() {
 
 #[test]
 fn what_makes_another_pod_shows_in_the_template() {
-    let town = Town::four_agencies();
-    let before = town.child(ChildKind::StatefulSet, "node-0");
+    let fixture = Fixture::four_agencies();
+    let before = fixture.child(ChildKind::StatefulSet, "node-0");
     let change = |change: fn(&mut NodeSpec)| {
-        let mut town = Town::four_agencies();
-        change(&mut town.manifests.nodes.get_mut(&node("node-0")).unwrap().spec);
-        town.converge();
-        town.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"].clone()
+        let mut fixture = Fixture::four_agencies();
+        change(&mut fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec);
+        fixture.converge();
+        fixture.child(ChildKind::StatefulSet, "node-0").body["spec"]["template"].clone()
     };
     let changes: [fn(&mut NodeSpec); 3] = [
         |spec| spec.image = Some("mine:1".to_owned()),
@@ -136,7 +140,7 @@ fn what_makes_another_pod_shows_in_the_template() {
     for alter in changes {
         assert_ne!(change(alter), before.body["spec"]["template"]);
     }
-    let lists = change(|spec| {
+    let list_watch = change(|spec| {
         let deny = vec!["07".repeat(64)];
         spec.p2p = Some(NodeP2p {
             deny,
@@ -144,7 +148,7 @@ fn what_makes_another_pod_shows_in_the_template() {
         });
     });
     assert_eq!(
-        lists, before.body["spec"]["template"],
+        list_watch, before.body["spec"]["template"],
         "lists are read again by a running node"
     );
 }
@@ -215,7 +219,7 @@ fn breaches_of_restricted(pod: &Value) -> Vec<String> {
 
 #[test]
 fn every_pod_passes_pod_security_restricted() {
-    let children = Town::four_agencies().children();
+    let children = Fixture::four_agencies().children();
     let sets: Vec<_> = children
         .iter()
         .filter(|child| child.kind == ChildKind::StatefulSet)
@@ -237,13 +241,13 @@ fn every_pod_passes_pod_security_restricted() {
 
 #[test]
 fn pods_are_spread_by_group_when_their_role_was_voted_on() {
-    let mut town = Town::four_agencies();
+    let mut fixture = Fixture::four_agencies();
     let agreed = serde_json::json!({"members": [
         {"node": "node-5", "role": "Sealer", "change": 1}, {"node": "node-0", "role": "Observer", "change": 1},
     ]});
-    town.manifests.groups.get_mut("group-1").unwrap().spec.agreed = serde_json::from_value(agreed).unwrap();
+    fixture.manifests.groups.get_mut("group-1").unwrap().spec.agreed = serde_json::from_value(agreed).unwrap();
     let is_spread = ["node-0", "node-1", "node-5"].map(|name| {
-        let set = town.child(ChildKind::StatefulSet, name);
+        let set = fixture.child(ChildKind::StatefulSet, name);
         set.body["spec"]["template"]["spec"]["affinity"]
             .to_string()
             .contains("seals.althing.dev/group-1")

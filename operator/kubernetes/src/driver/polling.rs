@@ -19,49 +19,49 @@ use rustls::ClientConfig;
 use tokio_util::sync::CancellationToken;
 use tracing::debug;
 
-use super::Context;
-use super::look::Picture;
-use crate::ask::{AskError, Door, Heard, Pace, ask, ask_chain, ask_removals};
+use super::context::Context;
+use super::snapshot::NamespaceSnapshot;
+use crate::cache::{Item, Kind, NamespaceObjects};
 use crate::lower::PodProcess;
-use crate::observe::gather;
+use crate::node_client::{PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals, fetch_report};
+use crate::observe::collect_manifests;
 use crate::placement::ports;
-use crate::secrets::{Contents, key_places};
-use crate::world::{Item, Kind, Shelf};
+use crate::secrets::{SecretContents, key_locations};
 use crate::{json, names};
 
 /// The pause between two rounds.
-const BETWEEN: Duration = Duration::from_millis(200);
+const TICK: Duration = Duration::from_millis(200);
 /// In the first of so many rounds, all namespaces are asked.
-const ROUNDS: u32 = 25;
+const IDLE_TICKS: u32 = 25;
 /// The namespaces of one round are spread over this time, so that their connections are not all open at once.
 const SPREAD: Duration = Duration::from_secs(1);
 /// How long a pod counts as starting. A node that takes longer waits for peers or fetches blocks.
-const STARTING: SignedDuration = SignedDuration::from_secs(15);
+const STARTUP_PERIOD: SignedDuration = SignedDuration::from_secs(15);
 /// How long the nodes of one namespace may take together.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// Nodes of one namespace asked at the same time.
-const NODES: usize = 32;
+const CONCURRENCY: usize = 32;
 /// Bytes of memory for the answers of one namespace, divided among its own nodes.
 const ANSWERS_BYTES: usize = 24 << 20;
 
-/// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`Pace`].
-pub async fn ask_in_rounds(context: Arc<Context>, stop: CancellationToken) {
+/// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`PollRate`].
+pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     let due = |round: u32| {
-        let mut namespaces = context.world.namespaces();
-        namespaces.retain(|namespace| match context.reports.pace(namespace) {
-            Pace::Starting => true,
-            Pace::Waiting => round.is_multiple_of(5),
-            Pace::AtRest => round == 0,
+        let mut namespaces = context.cache.namespaces();
+        namespaces.retain(|namespace| match context.reports.poll_rate(namespace) {
+            PollRate::Starting => true,
+            PollRate::Waiting => round.is_multiple_of(5),
+            PollRate::Idle => round == 0,
         });
         namespaces
     };
-    let rounds = schedule(due, |namespace| ask_and_push(Arc::clone(&context), namespace));
+    let rounds = schedule(due, |namespace| poll_and_enqueue(Arc::clone(&context), namespace));
     stop.run_until_cancelled(rounds).await;
 }
 
 /// Starts the questions of each namespace that is due, unless its last ones are still open. No namespace waits for another.
-async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask: impl Fn(String) -> F) {
-    let mut ticks = tokio::time::interval(BETWEEN);
+async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll: impl Fn(String) -> F) {
+    let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let (mut open, mut answers) = (BTreeSet::<String>::new(), FuturesUnordered::new());
     let mut round = 0;
@@ -71,15 +71,15 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask:
                 let mut namespaces = due(round);
                 namespaces.retain(|namespace| open.insert(namespace.clone()));
                 let step = SPREAD.div_f64(namespaces.len().max(1) as f64);
-                for (place, namespace) in (0..).zip(namespaces) {
-                    let asked = ask(namespace.clone());
+                for (index, namespace) in (0..).zip(namespaces) {
+                    let requests = poll(namespace.clone());
                     answers.push(async move {
-                        tokio::time::sleep(step * place).await;
-                        asked.await;
+                        tokio::time::sleep(step * index).await;
+                        requests.await;
                         namespace
                     });
                 }
-                round = (round + 1) % ROUNDS;
+                round = (round + 1) % IDLE_TICKS;
             }
             Some(namespace) = answers.next() => drop(open.remove(&namespace)),
         }
@@ -87,9 +87,9 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, ask:
 }
 
 /// The pace for a namespace as it is now.
-pub(super) fn pace(picture: &Picture) -> Pace {
-    let (observed, plan) = (&picture.sight.observed, &picture.plan);
-    let pod = |node: &NodeName| match &picture.shelf.get(&(Kind::Pod, names::pod(node)))?.item {
+pub(super) fn poll_rate(snapshot: &NamespaceSnapshot) -> PollRate {
+    let (observed, plan) = (&snapshot.state.observed, &snapshot.plan);
+    let pod = |node: &NodeName| match &snapshot.objects.get(&(Kind::Pod, names::pod(node)))?.item {
         Item::Pod(pod) if pod.is_running => Some(pod),
         _ => None,
     };
@@ -98,95 +98,103 @@ pub(super) fn pace(picture: &Picture) -> Pace {
             return false;
         };
         let started = pod(node).and_then(|pod| pod.started);
-        !status.is(ConditionType::InSync) && started.is_some_and(|at| picture.now.duration_since(at) < STARTING)
+        !status.is(ConditionType::InSync) && started.is_some_and(|at| snapshot.now.duration_since(at) < STARTUP_PERIOD)
     };
     let has_new_pods = !observed.unconfirmed.is_subset(&observed.unresponsive);
     if plan.statuses.iter().any(is_starting) {
-        Pace::Starting
-    } else if picture.is_unasked || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty() {
-        Pace::Waiting
+        PollRate::Starting
+    } else if snapshot.awaits_first_poll || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty() {
+        PollRate::Waiting
     } else {
-        Pace::AtRest
+        PollRate::Idle
     }
 }
 
-async fn ask_and_push(context: Arc<Context>, namespace: String) {
+async fn poll_and_enqueue(context: Arc<Context>, namespace: String) {
     // A task of its own, so that long answers delay no other namespace.
-    let asked = tokio::spawn(async move {
-        if ask_now(&context, &namespace).await {
+    let requests = tokio::spawn(async move {
+        if poll_now(&context, &namespace).await {
             context.queue.push(&namespace);
         }
     });
-    let _ = asked.await;
+    let _ = requests.await;
 }
 
 /// Asks every running node of a namespace; true when the answers are news.
-pub(super) async fn ask_now(context: &Context, namespace: &str) -> bool {
+pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     let Ok(name) = Namespace::new(namespace) else {
         return false;
     };
-    let shelf = context.world.shelf(namespace);
-    if context.world.budget.refusal(&shelf).is_some() || context.ceded.lock().contains_key(namespace) {
+    let objects = context.cache.objects(namespace);
+    if context.cache.budget.refusal(&objects).is_some() || context.foreign.lock().contains_key(namespace) {
         context.reports.forget(namespace);
         return false;
     }
-    let manifests = gather(name, &shelf).manifests;
-    let doors = doors(&manifests, &shelf);
-    let answers = tokio::time::timeout(PATIENCE, answers(context, &manifests, &shelf, &doors)).await;
+    let manifests = collect_manifests(name, &objects).manifests;
+    let node_endpoints = node_endpoints(&manifests, &objects);
+    let answers = tokio::time::timeout(TIMEOUT, answers(context, &manifests, &objects, &node_endpoints)).await;
     // A round that fails leaves no older answer standing.
-    let mut heard = answers.ok().flatten().unwrap_or_else(|| {
+    let mut poll = answers.ok().flatten().unwrap_or_else(|| {
         debug!(%namespace, "its nodes could not be asked");
-        Heard {
-            unanswered: doors.keys().cloned().collect(),
-            ..Heard::default()
+        PollResult {
+            unanswered: node_endpoints.keys().cloned().collect(),
+            ..PollResult::default()
         }
     });
-    heard.unanswered.extend(unasked(&manifests, &shelf));
-    context.reports.set(namespace, heard)
+    poll.unanswered.extend(nodes_without_agency(&manifests, &objects));
+    context.reports.set(namespace, poll)
 }
 
 /// The answers behind these doors; none when the Secrets with the credentials cannot be read.
-async fn answers(context: &Context, manifests: &NamespaceManifests, shelf: &Shelf, doors: &Doors) -> Option<Heard> {
-    if doors.is_empty() {
-        return Some(Heard::default());
+async fn answers(
+    context: &Context,
+    manifests: &NamespaceManifests,
+    objects: &NamespaceObjects,
+    node_endpoints: &NodeEndpoints,
+) -> Option<PollResult> {
+    if node_endpoints.is_empty() {
+        return Some(PollResult::default());
     }
-    let (namespace, places) = (manifests.namespace.as_str(), key_places(manifests));
-    let contents = context.secrets.read(&context.writer, namespace, shelf, &places).await;
+    let (namespace, locations) = (manifests.namespace.as_str(), key_locations(manifests));
+    let contents = context
+        .secrets
+        .read(&context.writer, namespace, objects, &locations)
+        .await;
     let contents = contents.inspect_err(|error| debug!(%namespace, "{error}")).ok()?;
-    let asking = Asking {
+    let client = NodeClient {
         context,
         namespace,
         contents: &contents,
-        doors,
+        node_endpoints,
     };
-    let (reports, unanswered) = asking.reports().await;
-    let chains = asking.chains(manifests, &reports).await;
-    let pod = |node: &NodeName| Some((node.clone(), shelf.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
-    Some(Heard {
+    let (reports, unanswered) = client.reports().await;
+    let chains = client.chains(manifests, &reports).await;
+    let pod = |node: &NodeName| Some((node.clone(), objects.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
+    Some(PollResult {
         pods: reports.keys().filter_map(pod).collect(),
-        removals: asking.removals(manifests, &reports).await,
+        removals: client.removals(manifests, &reports).await,
         reports,
         chains,
         unanswered,
-        ..Heard::default()
+        ..PollResult::default()
     })
 }
 
 /// Where an own node that runs is reached.
-pub(super) struct Doorway {
+pub(super) struct NodeEndpoint {
     agency: AgencyName,
     /// The identity that it shows there.
     listener: Identity,
-    door: Door,
+    address: RpcAddress,
 }
 
 /// Where the own nodes that run are reached.
-pub(super) type Doors = BTreeMap<NodeName, Doorway>;
+pub(super) type NodeEndpoints = BTreeMap<NodeName, NodeEndpoint>;
 
 /// The own nodes that run and that nobody can ask, because their agency's manifest is gone: nothing is known of them.
-fn unasked(manifests: &NamespaceManifests, shelf: &Shelf) -> BTreeSet<NodeName> {
+fn nodes_without_agency(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     let runs = |node: &NodeName| {
-        let pod = shelf.get(&(Kind::Pod, names::pod(node)));
+        let pod = objects.get(&(Kind::Pod, names::pod(node)));
         pod.is_some_and(|pod| matches!(&pod.item, Item::Pod(pod) if pod.is_running))
     };
     let own = manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none());
@@ -195,57 +203,57 @@ fn unasked(manifests: &NamespaceManifests, shelf: &Shelf) -> BTreeSet<NodeName> 
 }
 
 /// Where the own nodes of a namespace are reached now.
-pub(super) fn doors(manifests: &NamespaceManifests, shelf: &Shelf) -> Doors {
+pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> NodeEndpoints {
     let namespace = &manifests.namespace;
     let own = manifests
         .nodes
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
-    let share = (ANSWERS_BYTES / own.clone().count().max(1)).min(json::COST_MAX);
+    let response_bytes_max = (ANSWERS_BYTES / own.clone().count().max(1)).min(json::COST_MAX);
     let own = own.filter_map(|(node, object)| {
-        let Item::Pod(pod) = &shelf.get(&(Kind::Pod, names::pod(node)))?.item else {
+        let Item::Pod(pod) = &objects.get(&(Kind::Pod, names::pod(node)))?.item else {
             return None;
         };
-        let address = pod.address.filter(|_| pod.is_running)?;
+        let ip = pod.address.filter(|_| pod.is_running)?;
         let running = pod.process.as_deref().and_then(|text| PodProcess::read(text).ok());
         let agency = manifests.agencies.get_key_value(object.spec.agency.as_str())?.0;
-        let door = Door {
+        let address = RpcAddress {
             host: format!("{}.{namespace}.svc", names::node(node)),
-            address,
-            share,
+            ip,
+            response_bytes_max,
             // The port that it was started with; the manifest may have another one by now.
             port: running.map_or_else(|| ports(object), |process| process.ports).rpc,
         };
-        let doorway = Doorway {
+        let endpoint = NodeEndpoint {
             agency: agency.clone(),
             listener: manifests.rpc_identity(node),
-            door,
+            address,
         };
-        Some((node.clone(), doorway))
+        Some((node.clone(), endpoint))
     });
     own.collect()
 }
 
 /// The context for querying the nodes of a namespace.
 #[derive(Clone, Copy)]
-pub(super) struct Asking<'a> {
+pub(super) struct NodeClient<'a> {
     pub(super) context: &'a Context,
     pub(super) namespace: &'a str,
-    pub(super) contents: &'a Contents,
-    pub(super) doors: &'a Doors,
+    pub(super) contents: &'a SecretContents,
+    pub(super) node_endpoints: &'a NodeEndpoints,
 }
 
-impl<'a> Asking<'a> {
+impl<'a> NodeClient<'a> {
     /// The nodes' reports, and the nodes without one: they do not answer, or the credentials to ask them are missing.
     async fn reports(self) -> (BTreeMap<NodeName, NodeReport>, BTreeSet<NodeName>) {
-        let asked = self.doors.keys().map(|node| async move {
-            let answer = match self.entrance(node).await {
-                Ok((tls, door)) => ask(tls, door).await,
+        let requests = self.node_endpoints.keys().map(|node| async move {
+            let answer = match self.resolve(node).await {
+                Ok((tls, address)) => fetch_report(tls, address).await,
                 Err(error) => Err(error),
             };
-            Some((node.clone(), self.heard(node, answer)))
+            Some((node.clone(), self.ok_or_log(node, answer)))
         });
-        let answers: BTreeMap<_, _> = side_by_side(asked).await;
+        let answers: BTreeMap<_, _> = collect_concurrently(requests).await;
         let is_silent = |(node, answer): (&NodeName, &Option<NodeReport>)| answer.is_none().then(|| node.clone());
         let silent = answers.iter().filter_map(is_silent).collect();
         let reports = answers.into_iter().filter_map(|(node, answer)| Some((node, answer?)));
@@ -258,18 +266,18 @@ impl<'a> Asking<'a> {
         manifests: &NamespaceManifests,
         reports: &BTreeMap<NodeName, NodeReport>,
     ) -> BTreeMap<GroupName, ChainView> {
-        let tellers = manifests.groups.iter().filter_map(|(name, object)| {
+        let sources = manifests.groups.iter().filter_map(|(name, object)| {
             let id = group_id(object)?;
             Some((name, id, best_source(reports, id)?))
         });
-        let asked = tellers.map(|(name, id, node)| async move {
-            let answer = match self.entrance(node).await {
-                Ok((tls, door)) => ask_chain(tls, door, id).await,
+        let requests = sources.map(|(name, id, node)| async move {
+            let answer = match self.resolve(node).await {
+                Ok((tls, address)) => fetch_chain(tls, address, id).await,
                 Err(error) => Err(error),
             };
-            self.heard(node, answer).map(|chain| (name.clone(), chain))
+            self.ok_or_log(node, answer).map(|chain| (name.clone(), chain))
         });
-        side_by_side(asked).await
+        collect_concurrently(requests).await
     }
 
     /// A removed node keeps its ledger open until it restarts, and its last blocks hold the votes.
@@ -278,7 +286,7 @@ impl<'a> Asking<'a> {
         manifests: &NamespaceManifests,
         reports: &BTreeMap<NodeName, NodeReport>,
     ) -> BTreeMap<GroupName, Removals> {
-        let asked = manifests.groups.iter().map(|(name, object)| async move {
+        let requests = manifests.groups.iter().map(|(name, object)| async move {
             let status = object.status.as_ref().filter(|status| status.voted_out_by.is_empty())?;
             // A ledger without the votes is searched once.
             if !status.voted_out.is_empty()
@@ -294,20 +302,24 @@ impl<'a> Asking<'a> {
             let (height, node) = removed
                 .filter_map(|(node, report)| Some((report.groups.get(&id)?.height, node)))
                 .max()?;
-            let (tls, door) = self.heard(node, self.entrance(node).await)?;
+            let (tls, address) = self.ok_or_log(node, self.resolve(node).await)?;
             Some((
                 name.clone(),
-                self.heard(node, ask_removals(tls, door, id, height).await)?,
+                self.ok_or_log(node, fetch_removals(tls, address, id, height).await)?,
             ))
         });
-        side_by_side(asked).await
+        collect_concurrently(requests).await
     }
 
     /// The door of a node, and the credentials that open it.
-    pub(super) async fn entrance(self, node: &NodeName) -> Result<(Arc<ClientConfig>, &'a Door), AskError> {
-        let away = || AskError::Answer(format!("Node {node} does not run"));
-        let Doorway { agency, listener, door } = self.doors.get(node).ok_or_else(away)?;
-        let none = |of: &str| AskError::NoCertificate {
+    pub(super) async fn resolve(self, node: &NodeName) -> Result<(Arc<ClientConfig>, &'a RpcAddress), RequestError> {
+        let not_running = || RequestError::Answer(format!("Node {node} does not run"));
+        let NodeEndpoint {
+            agency,
+            listener,
+            address,
+        } = self.node_endpoints.get(node).ok_or_else(not_running)?;
+        let none = |of: &str| RequestError::NoCertificate {
             agency: agency.clone(),
             why: format!("{of} is not there yet"),
         };
@@ -324,10 +336,10 @@ impl<'a> Asking<'a> {
             .clients
             .of(&context.writer, namespace, agency, &admin, &trust)
             .await?;
-        Ok((tls, door))
+        Ok((tls, address))
     }
 
-    fn heard<T>(self, node: &NodeName, answer: Result<T, AskError>) -> Option<T> {
+    fn ok_or_log<T>(self, node: &NodeName, answer: Result<T, RequestError>) -> Option<T> {
         answer
             .inspect_err(|error| debug!(namespace = %self.namespace, %node, "no answer: {error}"))
             .ok()
@@ -335,9 +347,11 @@ impl<'a> Asking<'a> {
 }
 
 /// Runs the queries concurrently and collects the answers of those that succeed.
-async fn side_by_side<K: Ord, V>(asked: impl Iterator<Item = impl Future<Output = Option<(K, V)>>>) -> BTreeMap<K, V> {
-    stream::iter(asked.collect::<Vec<_>>())
-        .buffer_unordered(NODES)
+async fn collect_concurrently<K: Ord, V>(
+    requests: impl Iterator<Item = impl Future<Output = Option<(K, V)>>>,
+) -> BTreeMap<K, V> {
+    stream::iter(requests.collect::<Vec<_>>())
+        .buffer_unordered(CONCURRENCY)
         .filter_map(std::future::ready)
         .collect()
         .await
@@ -349,20 +363,20 @@ mod tests {
 
     #[tokio::test]
     async fn a_namespace_is_asked_again_when_another_never_answers() {
-        let (tell, told) = futures::channel::mpsc::unbounded();
-        let ask = |namespace: String| {
+        let (sender, receiver) = futures::channel::mpsc::unbounded();
+        let poll = |namespace: String| {
             let is_silent = namespace == "silent";
-            tell.unbounded_send(namespace).unwrap();
+            sender.unbounded_send(namespace).unwrap();
             async move {
                 if is_silent {
                     std::future::pending::<()>().await;
                 }
             }
         };
-        let rounds = schedule(|_| vec!["well".to_owned(), "silent".to_owned()], ask);
+        let rounds = schedule(|_| vec!["well".to_owned(), "silent".to_owned()], poll);
         tokio::select! {
-            _ = tokio::time::timeout(PATIENCE, rounds) => panic!("the silent namespace holds up the other"),
-            asked = told.take(4).collect::<Vec<_>>() => assert_eq!(asked, ["well", "silent", "well", "well"]),
+            _ = tokio::time::timeout(TIMEOUT, rounds) => panic!("the silent namespace holds up the other"),
+            requests = receiver.take(4).collect::<Vec<_>>() => assert_eq!(requests, ["well", "silent", "well", "well"]),
         }
     }
 }

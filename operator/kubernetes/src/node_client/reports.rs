@@ -11,7 +11,7 @@ use althing_operator::plan::report::{GroupReport, NodeReport};
 
 /// Everything the nodes of a namespace said in one round.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Heard {
+pub struct PollResult {
     /// Where each of them stands.
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The state of each group's chain.
@@ -28,102 +28,108 @@ pub struct Heard {
 
 /// How often the nodes of a namespace are asked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Pace {
+pub enum PollRate {
     /// A pod has just started, and its node is not known to be in sync.
     Starting,
     /// A vote, a lease or a status waits for the next answer.
     Waiting,
     /// Nothing is under way.
     #[default]
-    AtRest,
+    Idle,
 }
 
 /// The newest answers, by namespace.
 #[derive(Debug, Default)]
-pub struct Reports {
-    newest: Mutex<HashMap<String, Heard>>,
-    paces: Mutex<HashMap<String, Pace>>,
+pub struct ReportCache {
+    newest: Mutex<HashMap<String, PollResult>>,
+    poll_rates: Mutex<HashMap<String, PollRate>>,
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
     of.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl Reports {
+impl ReportCache {
     /// The answers of a namespace's nodes.
-    pub fn of(&self, namespace: &str) -> Heard {
+    pub fn of(&self, namespace: &str) -> PollResult {
         locked(&self.newest).get(namespace).cloned().unwrap_or_default()
     }
 
     /// Whether a namespace's nodes were asked since the operator began.
-    pub fn were_asked(&self, namespace: &str) -> bool {
+    pub fn was_polled(&self, namespace: &str) -> bool {
         locked(&self.newest).contains_key(namespace)
     }
 
     /// Takes in the answers of one round; true when they say something that a plan asks about.
-    pub fn set(&self, namespace: &str, mut heard: Heard) -> bool {
+    pub fn set(&self, namespace: &str, mut poll: PollResult) -> bool {
         let mut newest = locked(&self.newest);
-        heard.silent = match newest.get(namespace) {
-            Some(before) => heard.unanswered.intersection(&before.unanswered).cloned().collect(),
+        poll.silent = match newest.get(namespace) {
+            Some(before) => poll.unanswered.intersection(&before.unanswered).cloned().collect(),
             // These nodes have not answered since the operator started.
-            None => heard.unanswered.clone(),
+            None => poll.unanswered.clone(),
         };
         let earlier = newest.get(namespace).map(|before| before.pods.clone());
-        heard.pods = earlier.into_iter().flatten().chain(heard.pods).collect();
-        let gist_of_it = gist(&heard);
-        let before = newest.insert(namespace.to_owned(), heard);
+        poll.pods = earlier.into_iter().flatten().chain(poll.pods).collect();
+        let stable = stable_part(&poll);
+        let before = newest.insert(namespace.to_owned(), poll);
         drop(newest);
-        before.is_none_or(|before| gist(&before) != gist_of_it)
+        before.is_none_or(|before| stable_part(&before) != stable)
     }
 
     /// From now on a node that did not answer the last time counts as silent: one question more would be too late for whoever decides now.
-    pub fn doubts(&self, namespace: &str) {
-        if let Some(heard) = locked(&self.newest).get_mut(namespace) {
-            heard.silent.clone_from(&heard.unanswered);
+    pub fn mark_unanswered_silent(&self, namespace: &str) {
+        if let Some(poll) = locked(&self.newest).get_mut(namespace) {
+            poll.silent.clone_from(&poll.unanswered);
         }
     }
 
     /// Forgets a namespace.
     pub fn forget(&self, namespace: &str) {
         locked(&self.newest).remove(namespace);
-        locked(&self.paces).remove(namespace);
+        locked(&self.poll_rates).remove(namespace);
     }
 
     /// Sets how often a namespace's nodes are asked.
-    pub fn set_pace(&self, namespace: &str, pace: Pace) {
-        locked(&self.paces).insert(namespace.to_owned(), pace);
+    pub fn set_poll_rate(&self, namespace: &str, poll_rate: PollRate) {
+        locked(&self.poll_rates).insert(namespace.to_owned(), poll_rate);
     }
 
     /// How often a namespace's nodes are asked.
-    pub fn pace(&self, namespace: &str) -> Pace {
-        locked(&self.paces).get(namespace).copied().unwrap_or_default()
+    pub fn poll_rate(&self, namespace: &str) -> PollRate {
+        locked(&self.poll_rates).get(namespace).copied().unwrap_or_default()
     }
 }
 
 /// The reports without the fields that change with every block.
-fn gist(heard: &Heard) -> Heard {
-    let still = |group: &GroupReport| GroupReport {
+fn stable_part(poll: &PollResult) -> PollResult {
+    let stable_group = |group: &GroupReport| GroupReport {
         height: 0,
         view: 0,
         leader: None,
         ..group.clone()
     };
     let report = |report: &NodeReport| NodeReport {
-        groups: report.groups.iter().map(|(id, group)| (*id, still(group))).collect(),
+        groups: report
+            .groups
+            .iter()
+            .map(|(id, group)| (*id, stable_group(group)))
+            .collect(),
         ..report.clone()
     };
-    let at_rest = |chain: &ChainView| ChainView {
+    let stable_chain = |chain: &ChainView| ChainView {
         now: BlockTime { height: 0, unix_ms: 0 },
         governance: chain.governance.clone(),
     };
-    let (reports, chains) = (heard.reports.iter(), heard.chains.iter());
-    Heard {
+    let (reports, chains) = (poll.reports.iter(), poll.chains.iter());
+    PollResult {
         reports: reports.map(|(node, found)| (node.clone(), report(found))).collect(),
-        chains: chains.map(|(group, chain)| (group.clone(), at_rest(chain))).collect(),
-        removals: heard.removals.clone(),
-        pods: heard.pods.clone(),
+        chains: chains
+            .map(|(group, chain)| (group.clone(), stable_chain(chain)))
+            .collect(),
+        removals: poll.removals.clone(),
+        pods: poll.pods.clone(),
         unanswered: BTreeSet::new(),
-        silent: heard.silent.clone(),
+        silent: poll.silent.clone(),
     }
 }
 
@@ -134,49 +140,52 @@ mod tests {
     #[test]
     fn a_new_block_is_no_news_and_a_silent_node_is() {
         let node = NodeName::new("n").unwrap();
-        let report = |height| Heard {
+        let report = |height| PollResult {
             reports: BTreeMap::from([(node.clone(), node_report(height))]),
-            ..Heard::default()
+            ..PollResult::default()
         };
-        let reports = Reports::default();
+        let reports = ReportCache::default();
         assert!(reports.set("a", report(1)));
         assert!(!reports.set("a", report(2)));
-        assert!(reports.set("a", Heard::default()));
+        assert!(reports.set("a", PollResult::default()));
     }
 
     #[test]
     fn a_node_is_silent_when_it_was_asked_in_vain_twice() {
         let node = NodeName::new("n").unwrap();
-        let unanswered = || Heard {
+        let unanswered = || PollResult {
             unanswered: BTreeSet::from([node.clone()]),
-            ..Heard::default()
+            ..PollResult::default()
         };
-        let reports = Reports::default();
+        let reports = ReportCache::default();
         reports.set("a", unanswered());
         assert!(reports.of("a").silent.contains(&node), "nobody has ever heard it");
-        reports.set("a", Heard::default());
+        reports.set("a", PollResult::default());
         reports.set("a", unanswered());
         assert!(reports.of("a").silent.is_empty(), "one question may be lost");
-        reports.doubts("a");
+        reports.mark_unanswered_silent("a");
         assert!(
             reports.of("a").silent.contains(&node),
             "whoever decides now cannot ask again"
         );
-        reports.set("a", Heard::default());
+        reports.set("a", PollResult::default());
         reports.set("a", unanswered());
         assert!(reports.set("a", unanswered()), "and this is news");
         assert!(reports.of("a").silent.contains(&node));
-        reports.set("a", Heard::default());
+        reports.set("a", PollResult::default());
         assert!(reports.of("a").silent.is_empty());
     }
 
     #[test]
     fn pace_is_dropped_when_its_namespace_is_forgotten() {
-        let reports = Reports::default();
-        reports.set_pace("a", Pace::Starting);
-        reports.set_pace("b", Pace::Waiting);
+        let reports = ReportCache::default();
+        reports.set_poll_rate("a", PollRate::Starting);
+        reports.set_poll_rate("b", PollRate::Waiting);
         reports.forget("a");
-        assert_eq!([reports.pace("a"), reports.pace("b")], [Pace::AtRest, Pace::Waiting]);
+        assert_eq!(
+            [reports.poll_rate("a"), reports.poll_rate("b")],
+            [PollRate::Idle, PollRate::Waiting]
+        );
     }
 
     fn node_report(height: u64) -> NodeReport {

@@ -13,16 +13,17 @@ use althing_operator::plan::{
 use althing_operator::plan_namespace;
 use althing_types::genesis::Cryptography;
 
-use super::{LiveFacts, Lowering, lower};
 use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, LiveChildren};
-use crate::placement::{Settings, placement};
+use crate::lower::{LiveFacts, LoweringContext, lower};
+use crate::placement::placement;
+use crate::settings::Settings;
 
 /// More rounds than any plan needs.
 const ROUNDS_MAX: usize = 16;
 
 /// One namespace.
-pub(crate) struct Town {
+pub(crate) struct Fixture {
     pub manifests: NamespaceManifests,
     pub observed: Observed,
     pub plan: Option<NamespacePlan>,
@@ -38,7 +39,7 @@ pub(crate) fn node(name: &str) -> NodeName {
     NodeName::new(name).unwrap()
 }
 
-impl Town {
+impl Fixture {
     /// The sample of four agencies, as an API server would hold it, and everything it needs to run.
     pub(crate) fn four_agencies() -> Self {
         Self::in_edition(Cryptography::Standard)
@@ -66,7 +67,7 @@ impl Town {
     pub(crate) fn of(files: &[SourceFile]) -> Self {
         let namespace = Namespace::new("trade").unwrap();
         let mut all = read(files, &namespace).unwrap_or_else(|errors| panic!("{errors:#?}"));
-        let mut town = Self {
+        let mut fixture = Self {
             manifests: all.namespaces.remove(&namespace).unwrap(),
             observed: Observed::default(),
             plan: None,
@@ -81,10 +82,10 @@ impl Town {
             keys: BTreeMap::new(),
             draws: 0,
         };
-        town.admit();
-        town.converge();
-        town.run_well();
-        town
+        fixture.admit();
+        fixture.converge();
+        fixture.prove_images();
+        fixture
     }
 
     /// Gives every object the uid and generation an API server would.
@@ -108,17 +109,17 @@ impl Town {
             let now = "2026-06-01T12:00:00Z".parse().unwrap();
             let plan = plan_namespace(&self.manifests, &self.observed, &placement, now);
             for step in &plan.steps {
-                self.carry_out(step);
+                self.execute(step);
             }
             self.observed.statuses = plan.statuses.clone();
-            let is_at_rest = plan.is_at_rest();
+            let is_at_rest = plan.is_empty();
             self.plan = Some(plan);
             self.observed.accepted = self
                 .plan
                 .iter()
                 .flat_map(|plan| plan.desired.accepted.clone())
                 .collect();
-            if is_at_rest {
+            if is_empty {
                 return;
             }
         }
@@ -129,7 +130,7 @@ impl Town {
     }
 
     /// Every process has been seen ready.
-    pub(crate) fn run_well(&mut self) {
+    pub(crate) fn prove_images(&mut self) {
         let running = self.observed.processes.iter();
         let images = running.filter_map(|(node, found)| Some((node.clone(), found.process.container.clone()?.image?)));
         self.facts.images.extend(images);
@@ -140,8 +141,8 @@ impl Town {
         lower(&self.lowering())
     }
 
-    pub(crate) fn lowering(&self) -> Lowering<'_> {
-        Lowering {
+    pub(crate) fn lowering(&self) -> LoweringContext<'_> {
+        LoweringContext {
             manifests: &self.manifests,
             desired: &self.plan.as_ref().unwrap().desired,
             identities: &self.observed.identities,
@@ -158,7 +159,7 @@ impl Town {
             .unwrap_or_else(|| panic!("no {kind} {name}"))
     }
 
-    fn carry_out(&mut self, step: &Step) {
+    fn execute(&mut self, step: &Step) {
         match step {
             Step::MakeKey(order) => {
                 let key = PrivateKey::generate(order.kind, &mut self.entropy()).unwrap();

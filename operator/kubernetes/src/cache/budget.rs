@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::{Item, Manifest, Shelf};
+use super::{Item, Manifest, NamespaceObjects};
 use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
@@ -17,23 +17,23 @@ const CHILDREN: usize = 10;
 
 /// Bytes for each namespace.
 #[derive(Clone, Copy, Debug)]
-pub struct Budget(pub usize);
+pub struct MemoryBudget(pub usize);
 
-impl Default for Budget {
+impl Default for MemoryBudget {
     fn default() -> Self {
         Self(usize::MAX)
     }
 }
 
-impl Budget {
+impl MemoryBudget {
     /// Stops counting at the limit, so that a flood of small objects does not take quadratic time.
     pub(super) fn covers(self, mut sizes: impl Iterator<Item = usize>) -> bool {
         sizes.try_fold(self.0, usize::checked_sub).is_some()
     }
 
     /// The reason for which a namespace cannot be planned, if there is one.
-    pub fn refusal(self, shelf: &Shelf) -> Option<String> {
-        for entry in shelf.values() {
+    pub fn refusal(self, objects: &NamespaceObjects) -> Option<String> {
+        for entry in objects.values() {
             if let Item::Unreadable(kind, why) = &entry.item {
                 return Some(format!(
                     "the namespace is not reconciled until {kind} {} is corrected or deleted: {why}",
@@ -41,19 +41,19 @@ impl Budget {
                 ));
             }
         }
-        if template_copies(shelf) > self.0 {
+        if template_copies(objects) > self.0 {
             return Some(format!(
                 "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten its labels and annotations",
                 self.0 >> 20
             ));
         }
-        shelf.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
-        let largest = shelf.values().max_by_key(|entry| entry.bytes)?;
+        objects.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
+        let largest = objects.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
             "the namespace is not reconciled: its objects have exceeded {} MiB. There are {}; the largest is {} {} with {} KiB. Delete those that \
              are not needed, or have the operator's ALTHING_NAMESPACE_MIB raised",
             self.0 >> 20,
-            shelf.len(),
+            objects.len(),
             largest.kind(),
             largest.name,
             largest.bytes >> 10
@@ -62,9 +62,9 @@ impl Budget {
 }
 
 /// An upper bound. All children are rendered before the first of them is written and counted.
-fn template_copies(shelf: &Shelf) -> usize {
+fn template_copies(objects: &NamespaceObjects) -> usize {
     let (mut largest, mut owners) = (BTreeMap::new(), 0);
-    for entry in shelf.values() {
+    for entry in objects.values() {
         let template = match &entry.item {
             Item::Consortium(Ok(it)) => &it.spec.template,
             Item::Agency(Ok(it)) if it.spec.external.is_none() => &it.spec.template,

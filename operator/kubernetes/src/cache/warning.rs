@@ -5,9 +5,9 @@ use althing_operator::name::NodeName;
 use jiff::Timestamp;
 use k8s_openapi::api::events::v1::Event;
 
-use super::Shelf;
-use super::item::{Entry, Item, Kind, PodFacts};
-use crate::events::shortened;
+use super::NamespaceObjects;
+use super::item::{Entry, Item, Kind, ObservedPod};
+use crate::events::truncate;
 use crate::names;
 
 const NAME_BYTES_MAX: usize = 63;
@@ -16,38 +16,38 @@ const NAME_BYTES_MAX: usize = 63;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WarningKind {
     /// The pod of a StatefulSet was refused.
-    PodNotMade,
+    PodCreation,
     /// The volume of a claim was not made.
-    VolumeNotMade,
+    Provisioning,
     /// A volume, a Secret or a ConfigMap of a pod was not mounted.
-    VolumeNotMounted,
+    Mount,
     /// The network of a pod was not made.
-    SandboxNotMade,
+    SandboxCreation,
 }
 
 impl WarningKind {
     /// Every kind.
     pub const ALL: [Self; 4] = [
-        Self::PodNotMade,
-        Self::VolumeNotMade,
-        Self::VolumeNotMounted,
-        Self::SandboxNotMade,
+        Self::PodCreation,
+        Self::Provisioning,
+        Self::Mount,
+        Self::SandboxCreation,
     ];
 
     /// The reason of the events, and the kind of the objects that they are about.
     pub const fn events(self) -> (&'static str, &'static str) {
         match self {
-            Self::PodNotMade => ("FailedCreate", "StatefulSet"),
-            Self::VolumeNotMade => ("ProvisioningFailed", "PersistentVolumeClaim"),
-            Self::VolumeNotMounted => ("FailedMount", "Pod"),
-            Self::SandboxNotMade => ("FailedCreatePodSandBox", "Pod"),
+            Self::PodCreation => ("FailedCreate", "StatefulSet"),
+            Self::Provisioning => ("ProvisioningFailed", "PersistentVolumeClaim"),
+            Self::Mount => ("FailedMount", "Pod"),
+            Self::SandboxCreation => ("FailedCreatePodSandBox", "Pod"),
         }
     }
 }
 
 /// A warning event about an operation that failed for an object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WarningFacts {
+pub struct WarningEvent {
     /// The uid of the object.
     pub object: String,
     /// When it was said last.
@@ -71,41 +71,42 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let last = event.deprecated_last_timestamp.as_ref().map(|time| time.0);
     let first = event.event_time.as_ref().map(|time| time.0);
     let written = event.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    let facts = WarningFacts {
+    let facts = WarningEvent {
         object: regarding.uid.clone().unwrap_or_default(),
         at: series.or(last).or(first).or(written)?,
-        message: shortened(message),
+        message: truncate(message),
     };
     let mut entry = Entry::of(&event.metadata, Item::Warning(kind, facts));
     entry.name.clone_from(name);
     Some(entry)
 }
 
-impl WarningFacts {
+impl WarningEvent {
     /// Whether the pod was made since, in whole seconds: the API server's times are no finer.
-    fn is_before(&self, pod: &PodFacts) -> bool {
-        pod.made.is_some_and(|made| self.at.as_second() <= made.as_second())
+    fn is_before(&self, pod: &ObservedPod) -> bool {
+        pod.created.is_some_and(|made| self.at.as_second() <= made.as_second())
     }
 }
 
 /// Whether the pod that this warning is about was made after all. Events stay for an hour, and watches come in any order.
-pub(super) fn is_past(shelf: &Shelf, entry: &Entry) -> bool {
-    let (Item::Warning(WarningKind::PodNotMade, warning), Ok(node)) = (&entry.item, NodeName::new(entry.name.as_str()))
+pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
+    let (Item::Warning(WarningKind::PodCreation, warning), Ok(node)) =
+        (&entry.item, NodeName::new(entry.name.as_str()))
     else {
         return false;
     };
-    let pod = shelf.get(&(Kind::Pod, names::pod(&node)));
+    let pod = objects.get(&(Kind::Pod, names::pod(&node)));
     pod.is_some_and(|pod| matches!(&pod.item, Item::Pod(pod) if warning.is_before(pod)))
 }
 
 /// The warning that is past because this pod is there.
-pub(super) fn ended_by(shelf: &Shelf, entry: &Entry) -> Option<(Kind, String)> {
+pub(super) fn obsoleted_by(objects: &NamespaceObjects, entry: &Entry) -> Option<(Kind, String)> {
     let Item::Pod(pod) = &entry.item else {
         return None;
     };
     let set = names::node(&names::node_of_pod(&entry.name)?);
-    let key = (Kind::Warning(WarningKind::PodNotMade), set);
-    match &shelf.get(&key)?.item {
+    let key = (Kind::Warning(WarningKind::PodCreation), set);
+    match &objects.get(&key)?.item {
         Item::Warning(_, warning) if warning.is_before(pod) => Some(key),
         _ => None,
     }

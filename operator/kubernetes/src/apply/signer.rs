@@ -14,30 +14,30 @@ use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use super::{WriteError, Writer};
-use crate::secrets::{self, KeyPlace};
+use crate::secrets::{self, KeyLocation};
 
 /// Signs for one namespace during one look at it.
 #[derive(Debug)]
-pub(super) struct Authority<'a> {
+pub(super) struct Signer<'a> {
     writer: &'a Writer,
     namespace: &'a str,
     observed: &'a Observed,
-    places: &'a BTreeMap<Identity, KeyPlace>,
+    locations: &'a BTreeMap<Identity, KeyLocation>,
     keys: Mutex<BTreeMap<Identity, Arc<PrivateKey>>>,
 }
 
-impl<'a> Authority<'a> {
+impl<'a> Signer<'a> {
     pub(super) fn new(
         writer: &'a Writer,
         namespace: &'a str,
         observed: &'a Observed,
-        places: &'a BTreeMap<Identity, KeyPlace>,
+        locations: &'a BTreeMap<Identity, KeyLocation>,
     ) -> Self {
         Self {
             writer,
             namespace,
             observed,
-            places,
+            locations,
             keys: Mutex::default(),
         }
     }
@@ -52,8 +52,8 @@ impl<'a> Authority<'a> {
             what: what.to_owned(),
             why,
         };
-        let place = self.places.get(identity);
-        let name = &place
+        let location = self.locations.get(identity);
+        let name = &location
             .ok_or_else(|| missing(format!("the key of {identity} is not this namespace's")))?
             .secret;
         let secret = self.writer.secret(self.namespace, name).await?;

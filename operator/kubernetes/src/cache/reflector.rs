@@ -18,23 +18,23 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
-use super::World;
-use super::item::{Entry, Item, Kind, Moment};
-use super::lists::{Lists, StorePutBack};
-use crate::driver::Queue;
+use super::item::{Entry, Item, Kind, LogicalTime};
+use super::list_watch::{ListWatch, StoreRestored};
+use super::store::ObjectCache;
 use crate::json::Unparsed;
+use crate::queue::Queue;
 
 /// The cost from which an object is large. A page of smaller ones stays within the bound on responses.
 const LARGE: usize = 512 << 10;
 /// Objects in a page of an isolated namespace. Many such lists may run at once.
 const ISOLATED_PAGE: u32 = 1;
 
-pub(super) trait Watched:
+pub(super) trait WatchedResource:
     Resource<Scope = NamespaceResourceScope, DynamicType = ()> + DeserializeOwned + Clone + Debug + Send + Sync + 'static
 {
 }
 
-impl<K> Watched for K where
+impl<K> WatchedResource for K where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()>
         + DeserializeOwned
         + Clone
@@ -45,66 +45,66 @@ impl<K> Watched for K where
 {
 }
 
-type Read<K> = Arc<dyn Fn(&K) -> Option<Entry> + Send + Sync>;
+type ToEntry<K> = Arc<dyn Fn(&K) -> Option<Entry> + Send + Sync>;
 
 #[derive(Clone)]
-pub(super) struct Feed<K> {
+pub(super) struct Reflector<K> {
     pub client: Client,
-    pub world: Arc<World>,
+    pub cache: Arc<ObjectCache>,
     pub queue: Arc<Queue>,
     pub kind: Kind,
     /// None for all namespaces.
     pub scope: Option<String>,
     pub config: watcher::Config,
-    pub read: Read<K>,
+    pub read: ToEntry<K>,
 }
 
-struct Progress {
+struct WatchState {
     first: Option<FirstList>,
     /// The moment before the current list was requested.
-    asked: Moment,
+    list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
     isolated: BTreeSet<String>,
 }
 
-impl<K: Watched> Feed<K> {
+impl<K: WatchedResource> Reflector<K> {
     /// Boxed, because it starts itself for each isolated namespace.
-    pub(super) fn run(self, first: Option<FirstList>) -> BoxFuture<'static, StorePutBack> {
-        self.follow(first).boxed()
+    pub(super) fn run(self, first: Option<FirstList>) -> BoxFuture<'static, StoreRestored> {
+        self.watch(first).boxed()
     }
 
-    async fn follow(self, first: Option<FirstList>) -> StorePutBack {
+    async fn watch(self, first: Option<FirstList>) -> StoreRestored {
         let api = match &self.scope {
             Some(namespace) => Api::namespaced(self.client.clone(), namespace),
             None => Api::all(self.client.clone()),
         };
-        let (mut lists, mut others) = (Lists::new(api, self.config.clone()), JoinSet::new());
-        let mut progress = Progress {
+        let (mut list_watch, mut others) = (ListWatch::new(api, self.config.clone()), JoinSet::new());
+        let mut state = WatchState {
             first,
-            asked: self.world.now(),
+            list_started: self.cache.now(),
             listed: BTreeSet::new(),
             isolated: BTreeSet::new(),
         };
         loop {
-            let needs_list = || self.world.needs_list(|it| self.covers(&progress, it), self.kind);
+            let needs_list = || self.cache.needs_list(|it| self.covers(&state, it), self.kind);
             let event = tokio::select! {
-                event = lists.next_or_list(needs_list) => event,
+                event = list_watch.next_or_list(needs_list) => event,
                 Some(ended) = others.join_next() => match ended {
-                    Ok(put_back) => return put_back,
+                    Ok(restored) => return restored,
                     Err(error) => std::panic::resume_unwind(Box::new(error)),
                 },
             };
-            if let Some(put_back) = self.apply(&mut progress, &event) {
-                return put_back;
+            if let Some(restored) = self.apply(&mut state, &event) {
+                return restored;
             }
             if let Ok(Event::Apply(object) | Event::InitApply(object)) = &event
-                && let Some(namespace) = self.heavy_namespace(object)
+                && let Some(namespace) = self.namespace_to_isolate(object)
             {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
-                lists.exclude(&namespace);
-                progress.isolated.insert(namespace.clone());
+                list_watch.exclude(&namespace);
+                state.isolated.insert(namespace.clone());
                 // No plan may be made from a part of the namespace.
-                let first = progress.first.as_ref().map(FirstList::another);
+                let first = state.first.as_ref().map(FirstList::another);
                 others.spawn(
                     Self {
                         scope: Some(namespace),
@@ -117,49 +117,49 @@ impl<K: Watched> Feed<K> {
         }
     }
 
-    fn covers(&self, progress: &Progress, namespace: &str) -> bool {
-        self.scope.as_ref().is_none_or(|only| only == namespace) && !progress.isolated.contains(namespace)
+    fn covers(&self, state: &WatchState, namespace: &str) -> bool {
+        self.scope.as_ref().is_none_or(|only| only == namespace) && !state.isolated.contains(namespace)
     }
 
-    fn heavy_namespace(&self, object: &Unparsed<K>) -> Option<String> {
+    fn namespace_to_isolate(&self, object: &Unparsed<K>) -> Option<String> {
         let namespace = object.namespace().filter(|_| self.scope.is_none())?;
-        let entry = self.world.entry(&namespace, self.kind, &self.name(object));
+        let entry = self.cache.entry(&namespace, self.kind, &self.name(object));
         (object.cost() >= LARGE || entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))).then_some(namespace)
     }
 
-    fn apply(&self, progress: &mut Progress, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StorePutBack> {
-        let (world, kind) = (&self.world, self.kind);
+    fn apply(&self, state: &mut WatchState, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StoreRestored> {
+        let (cache, kind) = (&self.cache, self.kind);
         match event {
             Ok(Event::Init) => {
-                progress.asked = world.now();
-                progress.listed.clear();
+                state.list_started = cache.now();
+                state.listed.clear();
             }
             Ok(Event::InitApply(object)) => {
                 let (namespace, entry) = (object.namespace().unwrap_or_default(), self.entry(object)?);
-                if let Some(before) = world.version_before(&namespace, &entry, progress.asked) {
+                if let Some(before) = cache.version_before(&namespace, &entry, state.list_started) {
                     let object = format!("{} {namespace}/{}", K::kind(&()), entry.name);
-                    return Some(StorePutBack {
+                    return Some(StoreRestored {
                         object,
                         before,
                         now: entry.resource_version,
                     });
                 }
-                progress.listed.insert((namespace.clone(), entry.name.clone()));
+                state.listed.insert((namespace.clone(), entry.name.clone()));
                 self.put(&namespace, entry);
             }
             Ok(Event::InitDone) => {
-                for namespace in world.retain(|it| self.covers(progress, it), kind, &progress.listed, progress.asked) {
+                for namespace in cache.retain(|it| self.covers(state, it), kind, &state.listed, state.list_started) {
                     self.queue.push(&namespace);
                 }
                 self.set_forbidden(false);
-                progress.first.take().into_iter().for_each(FirstList::end);
+                state.first.take().into_iter().for_each(FirstList::end);
             }
             Ok(Event::Apply(object)) => self.put(&object.namespace().unwrap_or_default(), self.entry(object)?),
             Ok(Event::Delete(object)) => {
                 let name = self.name(object);
                 let [namespace, uid, version] =
                     [object.namespace(), object.uid(), object.resource_version()].map(Option::unwrap_or_default);
-                if world.end(&namespace, kind, &name, &uid, &version) {
+                if cache.record_deletion(&namespace, kind, &name, &uid, &version) {
                     self.queue.push(&namespace);
                 }
             }
@@ -168,7 +168,7 @@ impl<K: Watched> Feed<K> {
                 // A namespace that was deleted has lost the operator's Role. The others do not wait for it.
                 if self.scope.is_some() && is_forbidden(error) {
                     self.set_forbidden(true);
-                    progress.first.take().into_iter().for_each(FirstList::end);
+                    state.first.take().into_iter().for_each(FirstList::end);
                 }
             }
         }
@@ -189,7 +189,7 @@ impl<K: Watched> Feed<K> {
     }
 
     fn put(&self, namespace: &str, entry: Entry) {
-        if self.world.put(namespace, entry) {
+        if self.cache.put(namespace, entry) {
             self.queue.push(namespace);
         }
     }
@@ -197,11 +197,11 @@ impl<K: Watched> Feed<K> {
     fn set_forbidden(&self, is_forbidden: bool) {
         let Some(namespace) = &self.scope else { return };
         let key = (namespace.clone(), self.kind);
-        let is_news = match is_forbidden {
-            true => self.world.forbidden().insert(key),
-            false => self.world.forbidden().remove(&key),
+        let is_changed = match is_forbidden {
+            true => self.cache.forbidden().insert(key),
+            false => self.cache.forbidden().remove(&key),
         };
-        if is_news {
+        if is_changed {
             self.queue.push(namespace);
         }
     }

@@ -7,20 +7,20 @@ use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 /// How long changes of one namespace are gathered before it is looked at.
-const GATHER: Duration = Duration::from_millis(100);
+const DEBOUNCE: Duration = Duration::from_millis(100);
 /// A look at a namespace at rest takes some milliseconds.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// Namespaces that wait for a reconciliation.
 #[derive(Debug, Default)]
 pub struct Queue {
-    inner: Mutex<Waiting>,
+    inner: Mutex<QueueState>,
     changed: Notify,
 }
 
 /// The decisions, without a clock.
 #[derive(Debug, Default)]
-struct Waiting {
+struct QueueState {
     due: HashMap<String, Instant>,
     running: HashSet<String>,
     /// Namespaces whose last look was slow.
@@ -31,7 +31,7 @@ struct Waiting {
 
 /// The answer to a request for work.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Next {
+enum NextWork {
     /// This namespace is due; it counts as running from now on.
     Run(String),
     /// The first namespace becomes due then.
@@ -40,13 +40,13 @@ enum Next {
     Idle,
 }
 
-impl Waiting {
+impl QueueState {
     fn push(&mut self, namespace: &str, due: Instant) {
         let known = self.due.entry(namespace.to_owned()).or_insert(due);
         *known = due.min(*known);
     }
 
-    fn next(&mut self, now: Instant) -> Next {
+    fn next(&mut self, now: Instant) -> NextWork {
         let waiting = self.due.iter().filter(|(name, _)| !self.running.contains(*name));
         let has_room = self
             .slow_max
@@ -59,10 +59,10 @@ impl Waiting {
             Some((name, due)) if due <= now => {
                 self.due.remove(&name);
                 self.running.insert(name.clone());
-                Next::Run(name)
+                NextWork::Run(name)
             }
-            Some((_, due)) => Next::Wait(due),
-            None => Next::Idle,
+            Some((_, due)) => NextWork::Wait(due),
+            None => NextWork::Idle,
         }
     }
 
@@ -87,13 +87,13 @@ impl Queue {
         };
     }
 
-    fn inner(&self) -> MutexGuard<'_, Waiting> {
+    fn inner(&self) -> MutexGuard<'_, QueueState> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Something in the namespace changed.
     pub fn push(&self, namespace: &str) {
-        self.push_after(namespace, GATHER);
+        self.push_after(namespace, DEBOUNCE);
     }
 
     /// The namespace is to be looked at after this long, or sooner.
@@ -112,11 +112,11 @@ impl Queue {
         loop {
             let next = self.inner().next(Instant::now());
             match next {
-                Next::Run(namespace) => return namespace,
-                Next::Wait(due) => {
+                NextWork::Run(namespace) => return namespace,
+                NextWork::Wait(due) => {
                     let _ = tokio::time::timeout_at(due.into(), self.changed.notified()).await;
                 }
-                Next::Idle => self.changed.notified().await,
+                NextWork::Idle => self.changed.notified().await,
             }
         }
     }
@@ -132,48 +132,52 @@ impl Queue {
 mod tests {
     use super::*;
 
-    fn run(namespace: &str) -> Next {
-        Next::Run(namespace.to_owned())
+    fn run(namespace: &str) -> NextWork {
+        NextWork::Run(namespace.to_owned())
     }
 
     #[test]
     fn changes_that_come_together_are_one_reconciliation() {
-        let (mut waiting, start) = (Waiting::default(), Instant::now());
+        let (mut waiting, start) = (QueueState::default(), Instant::now());
         for millisecond in 0..100 {
-            waiting.push("a", start + GATHER + Duration::from_millis(millisecond));
+            waiting.push("a", start + DEBOUNCE + Duration::from_millis(millisecond));
         }
-        assert_eq!(waiting.next(start), Next::Wait(start + GATHER));
-        assert_eq!(waiting.next(start + GATHER), run("a"));
+        assert_eq!(waiting.next(start), NextWork::Wait(start + DEBOUNCE));
+        assert_eq!(waiting.next(start + DEBOUNCE), run("a"));
         waiting.done("a");
-        assert_eq!(waiting.next(start + 100 * GATHER), Next::Idle, "nothing else changed");
+        assert_eq!(
+            waiting.next(start + 100 * DEBOUNCE),
+            NextWork::Idle,
+            "nothing else changed"
+        );
     }
 
     #[test]
     fn a_namespace_runs_once_at_a_time_and_no_change_is_lost() {
-        let (mut waiting, start) = (Waiting::default(), Instant::now());
+        let (mut waiting, start) = (QueueState::default(), Instant::now());
         waiting.push("a", start);
         assert_eq!(waiting.next(start), run("a"));
         waiting.push("a", start);
-        waiting.push("b", start + GATHER);
-        assert_eq!(waiting.next(start + GATHER), run("b"), "a is being worked on");
+        waiting.push("b", start + DEBOUNCE);
+        assert_eq!(waiting.next(start + DEBOUNCE), run("b"), "a is being worked on");
         waiting.done("a");
-        assert_eq!(waiting.next(start + GATHER), run("a"), "a changed meanwhile");
+        assert_eq!(waiting.next(start + DEBOUNCE), run("a"), "a changed meanwhile");
     }
 
     #[test]
     fn a_sooner_moment_replaces_a_later_one() {
-        let (mut waiting, start) = (Waiting::default(), Instant::now());
-        waiting.push("a", start + 6000 * GATHER);
-        waiting.push("a", start + GATHER);
-        assert_eq!(waiting.next(start), Next::Wait(start + GATHER));
+        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        waiting.push("a", start + 6000 * DEBOUNCE);
+        waiting.push("a", start + DEBOUNCE);
+        assert_eq!(waiting.next(start), NextWork::Wait(start + DEBOUNCE));
     }
 
     /// How long a test of the real clock may take before it fails instead of hanging.
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const TIMEOUT: Duration = Duration::from_secs(10);
 
     /// The answer to a task that begins to wait before `change`.
     async fn next_after(queue: Queue, change: impl FnOnce(&Queue)) -> String {
-        let next = async { tokio::time::timeout(PATIENCE, queue.next()).await.unwrap() };
+        let next = async { tokio::time::timeout(TIMEOUT, queue.next()).await.unwrap() };
         let change = async { change(&queue) };
         tokio::join!(biased; next, change).0
     }
@@ -183,7 +187,7 @@ mod tests {
         let (queue, started) = (Queue::default(), Instant::now());
         queue.push_after("later", Duration::from_secs(3600));
         assert_eq!(next_after(queue, |queue| queue.push("sooner")).await, "sooner");
-        assert!(started.elapsed() >= GATHER);
+        assert!(started.elapsed() >= DEBOUNCE);
     }
 
     #[tokio::test]
@@ -198,12 +202,12 @@ mod tests {
     #[test]
     fn quick_namespace_goes_first_when_slow_ones_are_running() {
         let (queue, start) = (Queue::with_slow_max(1), Instant::now());
-        for (place, (namespace, took)) in (0..).zip([("a", SLOW), ("b", SLOW), ("c", GATHER)]) {
+        for (place, (namespace, took)) in (0..).zip([("a", SLOW), ("b", SLOW), ("c", DEBOUNCE)]) {
             queue.charge(namespace, took);
-            queue.inner().push(namespace, start + place * GATHER);
+            queue.inner().push(namespace, start + place * DEBOUNCE);
         }
         let next = || queue.inner().next(start + SLOW);
-        assert_eq!([next(), next(), next()], [run("a"), run("c"), Next::Idle]);
+        assert_eq!([next(), next(), next()], [run("a"), run("c"), NextWork::Idle]);
         queue.done("a");
         assert_eq!(next(), run("b"));
     }

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::{Node, ResourceRequirements, Taint, Toleration};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
 /// The taints by which a machine is emptied: what Kubernetes itself, the Cluster Autoscaler and Karpenter put on it before they evict.
-const OF_DRAINS: [&str; 4] = [
+const DRAIN_TAINTS: [&str; 4] = [
     "node.kubernetes.io/unschedulable",
     "ToBeDeletedByClusterAutoscaler",
     "karpenter.sh/disrupted",
@@ -17,7 +17,7 @@ const OF_DRAINS: [&str; 4] = [
 
 /// The facts that keep new pods from a machine; none by default.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct MachineFacts {
+pub struct ObservedMachine {
     /// Whether it is cordoned or about to be drained.
     pub is_drained: bool,
     /// Its taints that keep pods away which do not tolerate them.
@@ -26,7 +26,7 @@ pub struct MachineFacts {
     pub allocatable: BTreeMap<String, Quantity>,
 }
 
-impl MachineFacts {
+impl ObservedMachine {
     /// Read from the object.
     pub fn of(machine: &Node) -> Self {
         let spec = machine.spec.as_ref();
@@ -37,7 +37,7 @@ impl MachineFacts {
             .cloned()
             .collect();
         Self {
-            is_drained: is_cordoned || taints.iter().any(|taint| OF_DRAINS.contains(&taint.key.as_str())),
+            is_drained: is_cordoned || taints.iter().any(|taint| DRAIN_TAINTS.contains(&taint.key.as_str())),
             taints,
             allocatable: machine
                 .status
@@ -61,7 +61,7 @@ impl MachineFacts {
     }
 
     /// The first taint that a pod does not tolerate.
-    pub fn taint_against(&self, tolerations: &[Toleration]) -> Option<&Taint> {
+    pub fn untolerated_taint(&self, tolerations: &[Toleration]) -> Option<&Taint> {
         let is_tolerated = |taint: &Taint| tolerations.iter().any(|it| tolerates(it, taint));
         self.taints.iter().find(|taint| !is_tolerated(taint))
     }
@@ -86,16 +86,16 @@ mod tests {
 
     use super::*;
 
-    fn machine(taint: &serde_json::Value) -> MachineFacts {
+    fn machine(taint: &serde_json::Value) -> ObservedMachine {
         let machine = json!({"metadata": {"name": "m"}, "spec": {"taints": [taint]}});
-        MachineFacts::of(&serde_json::from_value(machine).unwrap())
+        ObservedMachine::of(&serde_json::from_value(machine).unwrap())
     }
 
     #[test]
     fn a_taint_closes_a_machine_to_pods_that_do_not_tolerate_it() {
         let closed = machine(&json!({"key": "maintenance", "value": "1", "effect": "NoSchedule"}));
         let tolerations = |it: serde_json::Value| vec![serde_json::from_value(it).unwrap()];
-        assert!(!closed.is_drained && closed.taint_against(&[]).is_some());
+        assert!(!closed.is_drained && closed.untolerated_taint(&[]).is_some());
         for (toleration, is_open) in [
             (json!({"operator": "Exists"}), true),
             (json!({"key": "maintenance", "value": "1"}), true),
@@ -105,11 +105,11 @@ mod tests {
                 false,
             ),
         ] {
-            let found = closed.taint_against(&tolerations(toleration.clone()));
+            let found = closed.untolerated_taint(&tolerations(toleration.clone()));
             assert_eq!(found.is_none(), is_open, "{toleration}");
         }
         let preferred = machine(&json!({"key": "a", "effect": "PreferNoSchedule"}));
-        assert_eq!(preferred, MachineFacts::default());
+        assert_eq!(preferred, ObservedMachine::default());
         for key in ["karpenter.sh/disrupted", "ToBeDeletedByClusterAutoscaler"] {
             assert!(
                 machine(&json!({"key": key, "effect": "NoSchedule"})).is_drained,

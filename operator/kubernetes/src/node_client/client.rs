@@ -35,11 +35,11 @@ use crate::secrets::PublicFiles;
 use crate::{json, names};
 
 /// How long a node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(3);
+const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why a node was not asked, or did not answer.
 #[derive(Debug, thiserror::Error)]
-pub enum AskError {
+pub enum RequestError {
     /// The agency has no usable admin certificate yet.
     #[error("agency {agency} has no usable admin certificate: {why}")]
     NoCertificate { agency: AgencyName, why: String },
@@ -53,7 +53,7 @@ pub enum AskError {
     #[error("{0}")]
     Http(#[from] hyper::Error),
     /// Nothing within the patience.
-    #[error("no answer within {} s", PATIENCE.as_secs())]
+    #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
     /// The node refused, or answered something else.
     #[error("the node answered: {0}")]
@@ -65,104 +65,113 @@ pub enum AskError {
 
 /// The credentials of all agencies of all namespaces.
 #[derive(Debug, Default)]
-pub struct Clients {
-    known: Mutex<HashMap<(String, AgencyName), Known>>,
+pub struct TlsConfigCache {
+    cached: Mutex<HashMap<(String, AgencyName), CachedTlsConfig>>,
 }
 
 #[derive(Clone, Debug)]
-struct Known {
+struct CachedTlsConfig {
     /// The digests of the certificate and the trust: the texts may be large, and outlive their Agency here.
-    made_from: [B256; 2],
+    input_digests: [B256; 2],
     tls: Arc<ClientConfig>,
 }
 
 /// Where to find a node.
 #[derive(Clone, Debug)]
-pub struct Door {
+pub struct RpcAddress {
     /// A name in its certificate.
     pub host: String,
     /// The address of its pod.
-    pub address: IpAddr,
+    pub ip: IpAddr,
     /// Its RPC port.
     pub port: u16,
     /// The bytes of memory that an answer may take: a tenant can answer in the place of its nodes.
-    pub share: usize,
+    pub response_bytes_max: usize,
 }
 
 #[derive(Deserialize)]
-struct Reported {
+struct StatusResponse {
     result: Option<NodeReport>,
     error: Option<Value>,
 }
 
 /// Asks one node where it stands.
-pub async fn ask(tls: Arc<ClientConfig>, door: &Door) -> Result<NodeReport, AskError> {
-    let question = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
-    let told: Reported = post(tls, door, "/", &question).await?;
-    match (told.result, told.error) {
+pub async fn fetch_report(tls: Arc<ClientConfig>, address: &RpcAddress) -> Result<NodeReport, RequestError> {
+    let payload = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
+    let response: StatusResponse = post(tls, address, "/", &payload).await?;
+    match (response.result, response.error) {
         (Some(report), _) => Ok(report),
-        (None, Some(error)) => Err(AskError::Answer(error.to_string())),
-        (None, None) => Err(AskError::Answer("neither result nor error".to_owned())),
+        (None, Some(error)) => Err(RequestError::Answer(error.to_string())),
+        (None, None) => Err(RequestError::Answer("neither result nor error".to_owned())),
     }
 }
 
 /// Asks one node what holds on a chain.
-pub async fn ask_chain(tls: Arc<ClientConfig>, door: &Door, group: GroupId) -> Result<ChainView, AskError> {
+pub async fn fetch_chain(
+    tls: Arc<ClientConfig>,
+    address: &RpcAddress,
+    group: GroupId,
+) -> Result<ChainView, RequestError> {
     Ok(rpc::parse_state(
-        &post_group(tls, door, group, &rpc::state_request()).await?,
+        &post_group(tls, address, group, &rpc::state_request()).await?,
     )?)
 }
 
 /// Asks one node for the removals in its newest blocks.
-pub async fn ask_removals(
+pub async fn fetch_removals(
     tls: Arc<ClientConfig>,
-    door: &Door,
+    address: &RpcAddress,
     group: GroupId,
     height: u64,
-) -> Result<Removals, AskError> {
-    let answer = post_group(tls, door, group, &rpc::removals_request(height)).await?;
+) -> Result<Removals, RequestError> {
+    let answer = post_group(tls, address, group, &rpc::removals_request(height)).await?;
     Ok(rpc::parse_removals(&answer)?)
 }
 
 /// Brings transactions to one node.
 pub async fn send(
     tls: Arc<ClientConfig>,
-    door: &Door,
+    address: &RpcAddress,
     group: GroupId,
     transactions: &[SignedTransaction],
-) -> Result<(), AskError> {
-    let answer = post_group(tls, door, group, &rpc::send(transactions)).await?;
+) -> Result<(), RequestError> {
+    let answer = post_group(tls, address, group, &rpc::send(transactions)).await?;
     Ok(rpc::parse_submission(&answer, transactions.len())?)
 }
 
-async fn post_group(tls: Arc<ClientConfig>, door: &Door, group: GroupId, question: &Value) -> Result<Value, AskError> {
-    post(tls, door, &format!("/group/{group}"), question).await
+async fn post_group(
+    tls: Arc<ClientConfig>,
+    address: &RpcAddress,
+    group: GroupId,
+    payload: &Value,
+) -> Result<Value, RequestError> {
+    post(tls, address, &format!("/group/{group}"), payload).await
 }
 
 async fn post<T: DeserializeOwned>(
     tls: Arc<ClientConfig>,
-    door: &Door,
+    address: &RpcAddress,
     path: &str,
-    question: &Value,
-) -> Result<T, AskError> {
-    tokio::time::timeout(PATIENCE, exchange(tls, door, path, question))
+    payload: &Value,
+) -> Result<T, RequestError> {
+    tokio::time::timeout(TIMEOUT, round_trip(tls, address, path, payload))
         .await
-        .map_err(|_| AskError::TimedOut)?
+        .map_err(|_| RequestError::TimedOut)?
 }
 
-async fn exchange<T: DeserializeOwned>(
+async fn round_trip<T: DeserializeOwned>(
     tls: Arc<ClientConfig>,
-    door: &Door,
+    address: &RpcAddress,
     path: &str,
-    question: &Value,
-) -> Result<T, AskError> {
-    let tcp = TcpStream::connect(SocketAddr::new(door.address, door.port)).await?;
-    converse(tcp, tls, &door.host, path, question, door.share).await
+    payload: &Value,
+) -> Result<T, RequestError> {
+    let tcp = TcpStream::connect(SocketAddr::new(address.ip, address.port)).await?;
+    post_over_tls(tcp, tls, &address.host, path, payload, address.response_bytes_max).await
 }
 
 /// The credentials of an agency's administrators.
 #[derive(Debug)]
-pub struct Admin {
+pub struct AdminCredentials {
     /// Their certificate and what is above it, in PEM.
     pub chain: String,
     pub key: PrivateKey,
@@ -170,45 +179,45 @@ pub struct Admin {
 
 /// Asks a node over a connection that somebody else made, such as a port-forward: without `admin` only what whoever reaches the port
 /// may ask. `trust` is what the agency's clients trust in PEM, `host` a name in the listener's certificate. It takes as long as it takes.
-pub async fn ask_through<S>(
+pub async fn request_over<S>(
     stream: S,
     trust: &str,
-    admin: Option<&Admin>,
+    admin: Option<&AdminCredentials>,
     host: &str,
     path: &str,
-    question: &Value,
-) -> Result<Value, AskError>
+    payload: &Value,
+) -> Result<Value, RequestError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
 {
     let tls = match admin {
-        None => trusting(trust).map(|builder| builder.with_no_client_auth()),
+        None => tls_builder(trust).map(|builder| builder.with_no_client_auth()),
         Some(admin) => tls(&admin.chain, &admin.key.to_pem(), trust),
     };
-    converse(
+    post_over_tls(
         stream,
-        Arc::new(tls.map_err(AskError::Answer)?),
+        Arc::new(tls.map_err(RequestError::Answer)?),
         host,
         path,
-        question,
+        payload,
         json::COST_MAX,
     )
     .await
 }
 
-async fn converse<S, T>(
+async fn post_over_tls<S, T>(
     stream: S,
     tls: Arc<ClientConfig>,
     host: &str,
     path: &str,
-    question: &Value,
+    payload: &Value,
     limit: usize,
-) -> Result<T, AskError>
+) -> Result<T, RequestError>
 where
     S: AsyncRead + AsyncWrite + Unpin,
     T: DeserializeOwned,
 {
-    let answer = |error: &dyn std::fmt::Display| AskError::Answer(error.to_string());
+    let answer = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
     let name = ServerName::try_from(host.to_owned()).map_err(|error| answer(&error))?;
     let stream = TlsConnector::from(tls).connect(name, stream).await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
@@ -216,28 +225,28 @@ where
         .header(header::HOST, host)
         .header(header::CONTENT_TYPE, "application/json")
         .header(header::CONNECTION, "close")
-        .body(Full::new(Bytes::from(question.to_string())))
+        .body(Full::new(Bytes::from(payload.to_string())))
         .map_err(|error| answer(&error))?;
-    let exchange = async {
+    let round_trip = async {
         let response = sender.send_request(request).await?;
         let body = Limited::new(response.into_body(), limit).collect().await;
-        Ok::<_, AskError>(body.map_err(|error| answer(&error))?.to_bytes())
+        Ok::<_, RequestError>(body.map_err(|error| answer(&error))?.to_bytes())
     };
     // The connection moves the bytes; it ends with the answer, or tells why there is none.
     tokio::pin!(connection);
-    tokio::pin!(exchange);
+    tokio::pin!(round_trip);
     let bytes = tokio::select! {
-        bytes = &mut exchange => bytes?,
+        bytes = &mut round_trip => bytes?,
         // A node that closes at once leaves the end of the connection to nobody, and that is no matter once the answer is here.
-        ended = &mut connection => match exchange.await {
+        ended = &mut connection => match round_trip.await {
             Ok(bytes) => bytes,
-            Err(error) => return Err(ended.err().map_or(error, AskError::from)),
+            Err(error) => return Err(ended.err().map_or(error, RequestError::from)),
         },
     };
-    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(AskError::Answer)
+    json::parse(str::from_utf8(&bytes).map_err(|error| answer(&error))?, limit).map_err(RequestError::Answer)
 }
 
-impl Clients {
+impl TlsConfigCache {
     /// The credentials of an agency: as long as its certificate and the trust stay, the same ones.
     pub async fn of(
         &self,
@@ -246,21 +255,21 @@ impl Clients {
         agency: &AgencyName,
         admin: &Arc<PublicFiles>,
         trust: &str,
-    ) -> Result<Arc<ClientConfig>, AskError> {
+    ) -> Result<Arc<ClientConfig>, RequestError> {
         let key = (namespace.to_owned(), agency.clone());
         let identity = Identity::Admin(agency.clone());
         let chain = admin.get(names::certificate_file(&identity));
-        let made_from = [chain.map_or("", String::as_str), trust].map(keccak256);
-        let known = self
-            .known
+        let input_digests = [chain.map_or("", String::as_str), trust].map(keccak256);
+        let cached = self
+            .cached
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .get(&key)
             .cloned();
-        if let Some(known) = known.filter(|known| known.made_from == made_from) {
-            return Ok(known.tls);
+        if let Some(cached) = cached.filter(|cached| cached.input_digests == input_digests) {
+            return Ok(cached.tls);
         }
-        let no_certificate = |why: String| AskError::NoCertificate {
+        let no_certificate = |why: String| RequestError::NoCertificate {
             agency: agency.clone(),
             why,
         };
@@ -269,11 +278,11 @@ impl Clients {
         let secret = secret.ok_or_else(|| no_certificate("its key is missing".to_owned()))?;
         let private = crate::secrets::private_key(&identity, &secret).map_err(no_certificate)?;
         let tls = Arc::new(tls(chain, &private.to_pem(), trust).map_err(no_certificate)?);
-        let made = Known {
-            made_from,
+        let made = CachedTlsConfig {
+            input_digests,
             tls: Arc::clone(&tls),
         };
-        self.known
+        self.cached
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .insert(key, made);
@@ -282,7 +291,7 @@ impl Clients {
 
     /// Forgets the credentials of a namespace.
     pub fn forget(&self, namespace: &str) {
-        self.known
+        self.cached
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .retain(|(of, _), _| of != namespace);
@@ -291,13 +300,13 @@ impl Clients {
 
 fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is no key".to_owned())?;
-    trusting(trust)?
+    tls_builder(trust)?
         .with_client_auth_cert(certificates(chain)?, key)
         .map_err(|error| error.to_string())
 }
 
 /// Accepts as a node any server with a certificate under one of these roots.
-fn trusting(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
+fn tls_builder(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCert>, String> {
     let mut roots = RootCertStore::empty();
     for root in certificates(trust)? {
         roots

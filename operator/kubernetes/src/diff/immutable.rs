@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use crate::child::{Child, ChildKind};
 
-const REMAKE: &str = "delete it, and it is made again";
-const REMAKE_SET: &str = "delete it with --cascade=orphan, and it is made again around the running pod";
+const RECREATE: &str = "delete it, and it is made again";
+const RECREATE_SET: &str = "delete it with --cascade=orphan, and it is made again around the running pod";
 const RECORD: &str = "it is a record and is kept as it is; restore it from a backup if somebody replaced it";
 const CLASS: &str = "a volume keeps its class and its modes; put the manifest back, or move the data to a new node";
 const SIZE: &str = "a volume never shrinks; put the size of the manifest back";
@@ -20,14 +20,14 @@ pub(super) fn conflicts(child: &Child, live: &Value) -> Vec<(String, &'static st
         ChildKind::StatefulSet => ["/spec/serviceName", "/spec/podManagementPolicy", "/spec/selector"]
             .into_iter()
             .filter(|field| differs(desired, live, field))
-            .map(|field| (dotted(field), REMAKE_SET))
+            .map(|field| (dotted(field), RECREATE_SET))
             .collect(),
         ChildKind::Service => service(desired, live),
         ChildKind::PersistentVolumeClaim => volume_claim(desired, live),
-        ChildKind::ConfigMap => frozen(desired, live),
+        ChildKind::ConfigMap => immutable_data(desired, live),
         ChildKind::Secret => {
-            let other_type = differs(desired, live, "/type").then(|| ("type".to_owned(), REMAKE));
-            other_type.into_iter().chain(frozen(desired, live)).collect()
+            let other_type = differs(desired, live, "/type").then(|| ("type".to_owned(), RECREATE));
+            other_type.into_iter().chain(immutable_data(desired, live)).collect()
         }
         ChildKind::ServiceAccount | ChildKind::NetworkPolicy | ChildKind::PodDisruptionBudget => vec![],
     }
@@ -48,7 +48,7 @@ fn service(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let is_headless = |service: &Value| service.pointer("/spec/clusterIP").and_then(Value::as_str) == Some("None");
     match is_headless(desired) == is_headless(live) {
         true => vec![],
-        false => vec![("spec.clusterIP".to_owned(), REMAKE)],
+        false => vec![("spec.clusterIP".to_owned(), RECREATE)],
     }
 }
 
@@ -71,12 +71,12 @@ fn volume_claim(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
 }
 
 /// A ConfigMap or Secret that is immutable: its content and its being immutable are fixed.
-fn frozen(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
-    let is_frozen = |object: &Value| object.get("immutable").and_then(Value::as_bool) == Some(true);
-    match (is_frozen(desired), is_frozen(live)) {
+fn immutable_data(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
+    let is_immutable = |object: &Value| object.get("immutable").and_then(Value::as_bool) == Some(true);
+    match (is_immutable(desired), is_immutable(live)) {
         (_, false) => vec![],
         // A third party made the object immutable, so later changes could not be applied.
-        (false, true) => vec![("immutable".to_owned(), REMAKE)],
+        (false, true) => vec![("immutable".to_owned(), RECREATE)],
         (true, true) => match desired.get("data") == live.get("data") {
             true => vec![],
             false => vec![("data".to_owned(), RECORD)],

@@ -9,7 +9,7 @@ use crate::names;
 
 /// The state of a node after a write that failed or is impossible.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Withheld {
+pub struct IncompleteNode {
     /// The reason, for people.
     pub why: String,
     /// Whether its StatefulSet has the wanted pod template all the same.
@@ -18,7 +18,7 @@ pub struct Withheld {
     pub stale_mount: Option<String>,
 }
 
-impl Withheld {
+impl IncompleteNode {
     /// Compares the objects that the node's pod is made from with the wanted `children`.
     pub fn of(node: &NodeName, why: String, children: &[Child], live: &LiveChildren) -> Self {
         let owner = ObjectRef::Node(node.clone());
@@ -49,16 +49,16 @@ mod tests {
 
     use super::*;
     use crate::diff::LiveChild;
-    use crate::lower::testing::{Town, applied, merge, node};
+    use crate::testing::{Fixture, applied, merge, node};
 
     fn after_edit(kind: ChildKind, name: &str, edit: Value) -> (bool, Option<String>) {
-        let children = Town::four_agencies().children();
+        let children = Fixture::four_agencies().children();
         let mut live = applied(&children);
         let key = (kind, name.to_owned());
         let mut body = live[&key].body().clone();
         merge(&mut body, edit);
         live.insert(key, LiveChild::new(kind, name, body));
-        let found = Withheld::of(&node("node-0"), String::new(), &children, &live);
+        let found = IncompleteNode::of(&node("node-0"), String::new(), &children, &live);
         (found.has_wanted_template, found.stale_mount)
     }
 
@@ -82,7 +82,7 @@ mod tests {
     fn template_is_not_wanted_when_it_is_edited_or_unknown() {
         let edit = json!({"spec": {"template": {"spec": {"serviceAccountName": "other"}}}});
         assert_eq!(after_edit(ChildKind::StatefulSet, "node-0", edit), (false, None));
-        let live = applied(&Town::four_agencies().children());
-        assert!(!Withheld::of(&node("node-0"), String::new(), &[], &live).has_wanted_template);
+        let live = applied(&Fixture::four_agencies().children());
+        assert!(!IncompleteNode::of(&node("node-0"), String::new(), &[], &live).has_wanted_template);
     }
 }

@@ -8,5 +8,8 @@
 mod client;
 mod reports;
 
-pub use client::{Admin, AskError, Clients, Door, ask, ask_chain, ask_removals, ask_through, send};
-pub use reports::{Heard, Pace, Reports};
+pub use client::{
+    AdminCredentials, RequestError, RpcAddress, TlsConfigCache, fetch_chain, fetch_removals, fetch_report,
+    request_over, send,
+};
+pub use reports::{PollRate, PollResult, ReportCache};

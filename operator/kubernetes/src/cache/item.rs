@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::sync::Arc;
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use althing_operator::name::NodeName;
@@ -12,7 +13,7 @@ use k8s_openapi::api::core::v1::{ContainerStatus, Pod, Toleration};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::{DynamicObject, ObjectMeta};
 
-use super::warning::{WarningFacts, WarningKind};
+use super::warning::{WarningEvent, WarningKind};
 
 use crate::child::ChildKind;
 use crate::lower::CONTAINER;
@@ -82,12 +83,12 @@ pub enum Item {
     Node(Manifest<Node>),
     /// A child: the JSON text of the object, because that is a fraction of its parsed size; of a StatefulSet also what its
     /// controller says.
-    Child(ChildKind, Box<str>, Option<StatefulSetFacts>),
+    Child(ChildKind, Box<str>, Option<ObservedStatefulSet>),
     /// A Secret's metadata.
-    Secret(SecretFacts),
-    Pod(Box<PodFacts>),
+    Secret(SecretMetadata),
+    Pod(Box<ObservedPod>),
     /// The newest warning of this kind about an object; its entry has the object's name and the event's uid and version.
-    Warning(WarningKind, WarningFacts),
+    Warning(WarningKind, WarningEvent),
     /// An object beyond its namespace's budget.
     Dropped(Kind),
     /// A child or pod that cannot be parsed, and why.
@@ -110,7 +111,10 @@ impl Item {
 
 /// The order in which the world takes things in.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Moment(pub(super) u64);
+pub struct LogicalTime(pub(super) u64);
+
+/// The objects of one namespace.
+pub type NamespaceObjects = BTreeMap<(Kind, String), Arc<Entry>>;
 
 /// One object.
 #[derive(Clone, Debug)]
@@ -120,7 +124,7 @@ pub struct Entry {
     /// Its version. Comparable as a number since Kubernetes 1.35; where it is none, the newest to arrive wins.
     pub resource_version: String,
     /// When the world took it in.
-    pub taken_in: Moment,
+    pub cached_at: LogicalTime,
     /// Its part of the namespace's budget.
     pub bytes: usize,
     /// The rest.
@@ -134,7 +138,7 @@ impl Entry {
             name: metadata.name.clone().unwrap_or_default(),
             uid: metadata.uid.clone().unwrap_or_default(),
             resource_version: metadata.resource_version.clone().unwrap_or_default(),
-            taken_in: Moment::default(),
+            cached_at: LogicalTime::default(),
             bytes: super::budget::bytes_of(&item),
             item,
         }
@@ -167,12 +171,12 @@ impl Entry {
 
     /// Whether somebody changed the manifest's spec, labels or annotations since, or began to delete it.
     pub(super) fn is_changed_since(&self, known: &Self) -> bool {
-        let people = |metadata: &ObjectMeta| ObjectMeta {
+        let user_metadata = |metadata: &ObjectMeta| ObjectMeta {
             managed_fields: None,
             resource_version: None,
             ..metadata.clone()
         };
-        self.metadata().map(people) != known.metadata().map(people)
+        self.metadata().map(user_metadata) != known.metadata().map(user_metadata)
     }
 
     pub(super) fn is_newer_than(&self, known: &Self) -> bool {
@@ -196,29 +200,29 @@ pub(super) fn is_older(version: &str, known: &str) -> bool {
 
 /// A Secret without its content.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct SecretFacts {
+pub struct SecretMetadata {
     pub labels: BTreeMap<String, String>,
     pub annotations: BTreeMap<String, String>,
     pub owners: Vec<OwnerReference>,
     /// Whether it is being deleted.
-    pub is_leaving: bool,
+    pub is_terminating: bool,
 }
 
-impl SecretFacts {
+impl SecretMetadata {
     /// Read from its metadata.
     pub fn of(metadata: &ObjectMeta) -> Self {
         Self {
             labels: metadata.labels.clone().unwrap_or_default(),
             annotations: metadata.annotations.clone().unwrap_or_default(),
             owners: metadata.owner_references.clone().unwrap_or_default(),
-            is_leaving: metadata.deletion_timestamp.is_some(),
+            is_terminating: metadata.deletion_timestamp.is_some(),
         }
     }
 }
 
 /// The entry of a child. Managed fields are cut away, and the status of all but a volume claim: they are large and nobody asks
 /// for them.
-pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<StatefulSetFacts>) -> Option<Entry> {
+pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
     object.metadata.managed_fields = None;
     if kind != ChildKind::PersistentVolumeClaim
         && let Some(map) = object.data.as_object_mut()
@@ -231,7 +235,7 @@ pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<Sta
 
 /// Whether the StatefulSet controller has seen the newest template.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StatefulSetFacts {
+pub struct ObservedStatefulSet {
     /// Only then does a deleted pod come back with that template.
     pub is_observed: bool,
     /// The revision of the template that new pods are made from.
@@ -242,7 +246,7 @@ pub struct StatefulSetFacts {
     pub deletion_waits_for: Option<Vec<String>>,
 }
 
-impl StatefulSetFacts {
+impl ObservedStatefulSet {
     /// Read from the object.
     pub fn of(set: &StatefulSet) -> Self {
         let observed = set.status.as_ref().and_then(|status| status.observed_generation);
@@ -262,15 +266,15 @@ fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
 
 /// A pod, cut down.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct PodFacts {
+pub struct ObservedPod {
     /// The labels that its StatefulSet and its Services find it by.
     pub selected_by: BTreeMap<String, String>,
     /// The keys of the labels by which the Services of groups select it.
     pub serves: BTreeSet<String>,
-    /// The restart that it was made after ([`StatefulSetFacts::restarted_at`]).
+    /// The restart that it was made after ([`ObservedStatefulSet::restarted_at`]).
     pub restarted_at: Option<String>,
     /// When it was made.
-    pub made: Option<Timestamp>,
+    pub created: Option<Timestamp>,
     /// When its kubelet took it up: its volume was there by then.
     pub started: Option<Timestamp>,
     /// The taints that it tolerates.
@@ -281,7 +285,7 @@ pub struct PodFacts {
     /// The machine it runs on.
     pub machine: Option<String>,
     /// Whether it is being deleted.
-    pub is_leaving: bool,
+    pub is_terminating: bool,
     /// Whether its container runs, as far as the kubelet has said.
     pub is_running: bool,
     /// Whether it is ready.
@@ -295,15 +299,15 @@ pub struct PodFacts {
     /// The image of its container, as the kubelet calls it.
     pub image: Option<String>,
     /// How its container ended last, if it did.
-    pub ended: Option<String>,
+    pub last_termination: Option<String>,
     /// Why it has no machine.
     pub unschedulable: Option<String>,
 }
 
 /// Characters of a container's last line that are told.
-const WORDS_MAX: usize = 300;
+const LOG_LINE_CHARS_MAX: usize = 300;
 
-impl PodFacts {
+impl ObservedPod {
     /// Read from the object.
     pub fn of(pod: &Pod) -> Self {
         let status = pod.status.clone().unwrap_or_default();
@@ -329,7 +333,7 @@ impl PodFacts {
                 .map(|(key, _)| key.clone())
                 .collect(),
             restarted_at: restarted_at(&pod.metadata),
-            made: pod.metadata.creation_timestamp.as_ref().map(|made| made.0),
+            created: pod.metadata.creation_timestamp.as_ref().map(|created| created.0),
             started: status.start_time.as_ref().map(|started| started.0),
             tolerations: pod
                 .spec
@@ -342,7 +346,7 @@ impl PodFacts {
                 .cloned(),
             address: status.pod_ip.as_deref().and_then(|ip| ip.parse().ok()),
             machine: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
-            is_leaving: pod.metadata.deletion_timestamp.is_some(),
+            is_terminating: pod.metadata.deletion_timestamp.is_some(),
             is_running: state.is_some_and(|state| state.running.is_some()),
             is_ready: condition("Ready").is_some_and(|ready| ready.status == "True"),
             waiting: state.and_then(waiting),
@@ -352,7 +356,7 @@ impl PodFacts {
                 .and_then(|ready| ready.last_transition_time)
                 .map(|since| since.0),
             image: container.map(|container| container.image.clone()),
-            ended: container.and_then(ended),
+            last_termination: container.and_then(last_termination),
             unschedulable: scheduled.map(|scheduled| scheduled.message.unwrap_or_default()),
         }
     }
@@ -360,7 +364,7 @@ impl PodFacts {
     /// Whether its kubelet starts its container again: it has run, and does not crash again and again.
     pub fn is_restarted_in_place(&self) -> bool {
         let waits = self.waiting.as_ref().map(|(reason, _)| reason.as_str());
-        self.machine.is_some() && self.ended.is_some() && waits != Some("CrashLoopBackOff")
+        self.machine.is_some() && self.last_termination.is_some() && waits != Some("CrashLoopBackOff")
     }
 
     /// Whether the StatefulSet and the Services of this node find it.
@@ -376,22 +380,22 @@ fn selecting_labels(metadata: &ObjectMeta) -> BTreeMap<String, String> {
 }
 
 /// The last end of a container, in words that stay the same while it ends in the same way again and again.
-fn ended(container: &ContainerStatus) -> Option<String> {
+fn last_termination(container: &ContainerStatus) -> Option<String> {
     let states = [container.state.as_ref(), container.last_state.as_ref()];
-    let ended = states
+    let last_termination = states
         .into_iter()
         .flatten()
         .find_map(|state| state.terminated.as_ref())?;
-    let reason = ended.reason.as_deref().unwrap_or("ended");
-    let message = ended.message.as_deref().filter(|_| reason != "OOMKilled");
-    let words = message.and_then(last_words);
-    let words = words.map(|words| format!(": {words}")).unwrap_or_default();
-    Some(format!("{reason}, exit code {}{words}", ended.exit_code))
+    let reason = last_termination.reason.as_deref().unwrap_or("ended");
+    let message = last_termination.message.as_deref().filter(|_| reason != "OOMKilled");
+    let line = message.and_then(last_log_line);
+    let line = line.map(|line| format!(": {line}")).unwrap_or_default();
+    Some(format!("{reason}, exit code {}{line}", last_termination.exit_code))
 }
 
 /// The last line that a container wrote, without its time and no longer than a person reads. A line of a log in JSON is no last word: a
 /// program that gives up says why in plain text.
-fn last_words(message: &str) -> Option<String> {
+fn last_log_line(message: &str) -> Option<String> {
     let line = message.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
     if line.starts_with('{') {
         return None;
@@ -401,7 +405,12 @@ fn last_words(message: &str) -> Option<String> {
         Some((time, rest)) if is_time(time) => rest.trim_start(),
         _ => line,
     };
-    Some(line.chars().filter(|it| !it.is_control()).take(WORDS_MAX).collect())
+    Some(
+        line.chars()
+            .filter(|it| !it.is_control())
+            .take(LOG_LINE_CHARS_MAX)
+            .collect(),
+    )
 }
 
 fn waiting(state: &k8s_openapi::api::core::v1::ContainerState) -> Option<(String, String)> {
@@ -411,12 +420,12 @@ fn waiting(state: &k8s_openapi::api::core::v1::ContainerState) -> Option<(String
             waiting.message.clone().unwrap_or_default(),
         ));
     }
-    let ended = state.terminated.as_ref()?;
-    let message = ended
+    let last_termination = state.terminated.as_ref()?;
+    let message = last_termination
         .message
         .clone()
-        .unwrap_or_else(|| format!("exit code {}", ended.exit_code));
-    Some((ended.reason.clone().unwrap_or_default(), message))
+        .unwrap_or_else(|| format!("exit code {}", last_termination.exit_code));
+    Some((last_termination.reason.clone().unwrap_or_default(), message))
 }
 
 #[cfg(test)]
@@ -433,7 +442,7 @@ mod tests {
         let pod = |sidecar, node| {
             let statuses = [container("istio-proxy", sidecar), container("node", node)];
             let pod = json!({"metadata": {}, "status": {"containerStatuses": statuses}});
-            PodFacts::of(&serde_json::from_value(pod).unwrap())
+            ObservedPod::of(&serde_json::from_value(pod).unwrap())
         };
         assert!(pod(crashing.clone(), running.clone()).is_running);
         let found = pod(running, crashing);
@@ -443,7 +452,7 @@ mod tests {
 
     #[test]
     fn a_crash_is_told_with_the_last_plain_line_without_its_time() {
-        let last = |text: &str| last_words(text);
+        let last = |text: &str| last_log_line(text);
         let plain = "2026-01-01T00:00:00Z  INFO one\n2026-01-01T00:00:01Z ERROR no such port\n\n";
         assert_eq!(last(plain).as_deref(), Some("ERROR no such port"));
         assert_eq!(
@@ -451,6 +460,6 @@ mod tests {
             Some("althing-node: no key")
         );
         assert_eq!(last("one\n{\"fields\":{}}"), None);
-        assert_eq!(last(&"x".repeat(999)).map(|line| line.len()), Some(WORDS_MAX));
+        assert_eq!(last(&"x".repeat(999)).map(|line| line.len()), Some(LOG_LINE_CHARS_MAX));
     }
 }

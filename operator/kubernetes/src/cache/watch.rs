@@ -19,31 +19,31 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::warn;
 
-use super::World;
-use super::feed::{Feed, FirstList, Watched};
-use super::item::{Entry, Item, Kind, Manifest, PodFacts, SecretFacts, StatefulSetFacts, child_entry};
-use super::lists::{Lists, StorePutBack};
-use super::machine::MachineFacts;
+use super::item::{Entry, Item, Kind, Manifest, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
+use super::list_watch::{ListWatch, StoreRestored};
+use super::machine::ObservedMachine;
+use super::reflector::{FirstList, Reflector, WatchedResource};
+use super::store::ObjectCache;
 use super::warning::{WarningKind, warning};
 use crate::child::ChildKind;
-use crate::driver::Queue;
 use crate::names::label;
+use crate::queue::Queue;
 
-/// Objects in one page of a list. A page is in memory before any budget applies; `lists` shortens one that is too long.
+/// Objects in one page of a list. A page is in memory before any budget applies; `list_watch` shortens one that is too long.
 const PAGE: u32 = 20;
 
 /// The watches of one operator.
 #[derive(Debug)]
-pub struct Watching {
+pub struct Watches {
     /// The tasks; one ends only when it sees that the store was put back.
-    pub tasks: JoinSet<StorePutBack>,
+    pub tasks: JoinSet<StoreRestored>,
     /// Watches that have not had their first complete list.
     outstanding: Arc<AtomicUsize>,
     /// Told of each first list.
     first_list: Arc<Notify>,
 }
 
-impl Watching {
+impl Watches {
     /// Returns when every watch has had its first complete list: before, what is not seen may still be there.
     pub fn listed(&self) -> impl Future<Output = ()> + use<> {
         let (outstanding, first_list) = (Arc::clone(&self.outstanding), Arc::clone(&self.first_list));
@@ -62,7 +62,7 @@ impl Watching {
 
 /// The cluster-wide scope and the timeout of the watches.
 #[derive(Clone, Copy, Debug)]
-pub struct Extent {
+pub struct WatchOptions {
     /// Whether the cluster's machines are watched.
     pub machines: bool,
     /// Seconds after which a watch is begun anew.
@@ -73,16 +73,16 @@ pub struct Extent {
 pub fn start(
     client: &Client,
     namespaces: &[String],
-    extent: &Extent,
-    world: &Arc<World>,
+    options: &WatchOptions,
+    cache: &Arc<ObjectCache>,
     queue: &Arc<Queue>,
-) -> Watching {
-    let mut starter = Starter {
+) -> Watches {
+    let mut builder = WatchBuilder {
         client: client.clone(),
-        seconds: extent.seconds,
-        world: Arc::clone(world),
+        seconds: options.seconds,
+        cache: Arc::clone(cache),
         queue: Arc::clone(queue),
-        watching: Watching {
+        watches: Watches {
             tasks: JoinSet::new(),
             outstanding: Arc::default(),
             first_list: Arc::default(),
@@ -93,23 +93,23 @@ pub fn start(
         list => list.iter().cloned().map(Some).collect(),
     };
     for scope in scopes {
-        starter.scope(scope.as_deref());
+        builder.scope(scope.as_deref());
     }
-    if extent.machines {
-        starter.machines();
+    if options.machines {
+        builder.machines();
     }
-    starter.watching
+    builder.watches
 }
 
-struct Starter {
+struct WatchBuilder {
     client: Client,
     seconds: u32,
-    world: Arc<World>,
+    cache: Arc<ObjectCache>,
     queue: Arc<Queue>,
-    watching: Watching,
+    watches: Watches,
 }
 
-impl Starter {
+impl WatchBuilder {
     fn scope(&mut self, scope: Option<&str>) {
         self.manifests::<Consortium>(scope, Kind::Consortium, Item::Consortium);
         self.manifests::<Agency>(scope, Kind::Agency, Item::Agency);
@@ -129,12 +129,12 @@ impl Starter {
             |secret: &PartialObjectMeta<Secret>| {
                 Some(Entry::of(
                     &secret.metadata,
-                    Item::Secret(SecretFacts::of(&secret.metadata)),
+                    Item::Secret(SecretMetadata::of(&secret.metadata)),
                 ))
             },
         );
         self.watch(scope, Kind::Pod, self.owned(), |pod: &Pod| {
-            Some(Entry::of(&pod.metadata, Item::Pod(Box::new(PodFacts::of(pod)))))
+            Some(Entry::of(&pod.metadata, Item::Pod(Box::new(ObservedPod::of(pod)))))
         });
         for kind in WarningKind::ALL {
             let (reason, regarding) = kind.events();
@@ -154,7 +154,7 @@ impl Starter {
         self.all().labels(&format!("{}={}", label::MANAGED_BY, label::ALTHING))
     }
 
-    fn manifests<K: Watched>(&mut self, scope: Option<&str>, kind: Kind, item: fn(Manifest<K>) -> Item) {
+    fn manifests<K: WatchedResource>(&mut self, scope: Option<&str>, kind: Kind, item: fn(Manifest<K>) -> Item) {
         self.watch(scope, kind, self.all(), move |object: &K| {
             let mut manifest = Box::new(object.clone());
             manifest.meta_mut().managed_fields = None;
@@ -162,40 +162,40 @@ impl Starter {
         });
     }
 
-    fn children<K: Watched + Serialize>(&mut self, scope: Option<&str>, kind: ChildKind) {
+    fn children<K: WatchedResource + Serialize>(&mut self, scope: Option<&str>, kind: ChildKind) {
         self.watch(scope, Kind::Child(kind), self.owned(), move |object: &K| {
             child(kind, object, None)
         });
     }
 
-    fn watch<K: Watched>(
+    fn watch<K: WatchedResource>(
         &mut self,
         scope: Option<&str>,
         kind: Kind,
         config: watcher::Config,
         read: impl Fn(&K) -> Option<Entry> + Send + Sync + 'static,
     ) {
-        let feed = Feed {
+        let reflector = Reflector {
             client: self.client.clone(),
-            world: Arc::clone(&self.world),
+            cache: Arc::clone(&self.cache),
             queue: Arc::clone(&self.queue),
             kind,
             scope: scope.map(str::to_owned),
             config,
             read: Arc::new(read),
         };
-        let first = FirstList::begin(&self.watching.outstanding, &self.watching.first_list);
-        self.watching.tasks.spawn(feed.run(Some(first)));
+        let first = FirstList::begin(&self.watches.outstanding, &self.watches.first_list);
+        self.watches.tasks.spawn(reflector.run(Some(first)));
     }
 
     /// Machines are only asked whether they take new pods: before a drain, the budget of one node at a time is opened.
     fn machines(&mut self) {
-        let mut lists = Lists::new(cluster_api::<Machine>(&self.client), self.all());
-        let (world, queue) = (Arc::clone(&self.world), Arc::clone(&self.queue));
-        self.watching.tasks.spawn(async move {
-            let set = |name: &str, facts: MachineFacts| {
-                if world.set_machine(name, facts) {
-                    world
+        let mut list_watch = ListWatch::new(cluster_api::<Machine>(&self.client), self.all());
+        let (cache, queue) = (Arc::clone(&self.cache), Arc::clone(&self.queue));
+        self.watches.tasks.spawn(async move {
+            let set = |name: &str, facts: ObservedMachine| {
+                if cache.set_machine(name, facts) {
+                    cache
                         .namespaces_on(name)
                         .iter()
                         .for_each(|namespace| queue.push(namespace));
@@ -204,14 +204,16 @@ impl Starter {
             // A machine that a complete list lacks was deleted while nobody watched.
             let mut unlisted = std::collections::BTreeMap::new();
             loop {
-                match lists.next().await {
-                    Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(world.machines()),
+                match list_watch.next().await {
+                    Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(cache.machines()),
                     Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => {
                         unlisted.remove(&machine.name_any());
-                        set(&machine.name_any(), MachineFacts::of(&machine));
+                        set(&machine.name_any(), ObservedMachine::of(&machine));
                     }
-                    Ok(watcher::Event::InitDone) => unlisted.keys().for_each(|name| set(name, MachineFacts::default())),
-                    Ok(watcher::Event::Delete(machine)) => set(&machine.name_any(), MachineFacts::default()),
+                    Ok(watcher::Event::InitDone) => {
+                        unlisted.keys().for_each(|name| set(name, ObservedMachine::default()))
+                    }
+                    Ok(watcher::Event::Delete(machine)) => set(&machine.name_any(), ObservedMachine::default()),
                     Err(error) => warn!("the watch over machines was interrupted and goes on: {error}"),
                 }
             }
@@ -224,10 +226,10 @@ fn cluster_api<K: Resource<Scope = ClusterResourceScope, DynamicType = ()>>(clie
 }
 
 fn stateful_set(set: &StatefulSet) -> Option<Entry> {
-    child(ChildKind::StatefulSet, set, Some(StatefulSetFacts::of(set)))
+    child(ChildKind::StatefulSet, set, Some(ObservedStatefulSet::of(set)))
 }
 
-fn child<K: Serialize>(kind: ChildKind, object: &K, facts: Option<StatefulSetFacts>) -> Option<Entry> {
+fn child<K: Serialize>(kind: ChildKind, object: &K, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
     let object = serde_json::from_value(serde_json::to_value(object).ok()?).ok()?;
     child_entry(kind, object, facts)
 }

@@ -17,16 +17,16 @@ use tokio::time::{Instant, Sleep};
 use crate::response::is_too_long;
 
 /// The longest that a watch goes on from one list.
-const EVERY: Duration = Duration::from_secs(600);
+const RELIST_PERIOD: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
-const INTERRUPTED: Duration = Duration::from_secs(5);
+const RELIST_DELAY: Duration = Duration::from_secs(5);
 
 /// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
-const ON_DEMAND: Duration = Duration::from_secs(15);
+const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
 
 /// The API server's store was put back while this process ran.
 #[derive(Debug)]
-pub struct StorePutBack {
+pub struct StoreRestored {
     /// An object that shows it.
     pub object: String,
     /// Its version that was known.
@@ -35,7 +35,7 @@ pub struct StorePutBack {
     pub now: String,
 }
 
-impl Display for StorePutBack {
+impl Display for StoreRestored {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { object, before, now } = self;
         write!(
@@ -45,34 +45,34 @@ impl Display for StorePutBack {
     }
 }
 
-/// One watch.
-pub(super) struct Lists<K> {
+/// The event stream of one kind, with the timer of its next full list.
+pub(super) struct ListWatch<K> {
     api: Api<K>,
     config: watcher::Config,
     stream: BoxStream<'static, watcher::Result<watcher::Event<K>>>,
     has_short_pages: bool,
-    every: Duration,
+    period: Duration,
     next_list: Pin<Box<Sleep>>,
     /// None while a list is under way.
     next_check: Option<Instant>,
 }
 
-impl<K> Lists<K>
+impl<K> ListWatch<K>
 where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
 {
     pub(super) fn new(api: Api<K>, config: watcher::Config) -> Self {
-        Self::with_period(api, config, EVERY)
+        Self::with_period(api, config, RELIST_PERIOD)
     }
 
-    fn with_period(api: Api<K>, config: watcher::Config, every: Duration) -> Self {
+    fn with_period(api: Api<K>, config: watcher::Config, period: Duration) -> Self {
         Self {
             stream: begin(&api, &config),
             api,
             config,
             has_short_pages: false,
-            every,
-            next_list: Box::pin(tokio::time::sleep(every)),
+            period,
+            next_list: Box::pin(tokio::time::sleep(period)),
             next_check: None,
         }
     }
@@ -88,7 +88,7 @@ where
     fn restart(&mut self) {
         self.stream = begin(&self.api, &self.config);
         self.has_short_pages = false;
-        self.next_list.as_mut().reset(Instant::now() + self.every);
+        self.next_list.as_mut().reset(Instant::now() + self.period);
     }
 
     /// As [`Self::next`], with a new list whenever one `is_needed`.
@@ -99,13 +99,13 @@ where
                 event = self.next() => {
                     match &event {
                         Ok(watcher::Event::Init) => self.next_check = None,
-                        Ok(watcher::Event::InitDone) => self.next_check = Some(Instant::now() + ON_DEMAND),
+                        Ok(watcher::Event::InitDone) => self.next_check = Some(Instant::now() + RELIST_INTERVAL_MIN),
                         _ => {}
                     }
                     return event;
                 }
                 () = tokio::time::sleep_until(check.unwrap_or_else(Instant::now)), if check.is_some() => {
-                    self.next_check = Some(Instant::now() + ON_DEMAND);
+                    self.next_check = Some(Instant::now() + RELIST_INTERVAL_MIN);
                     if is_needed() {
                         self.next_list.as_mut().reset(Instant::now());
                     }
@@ -125,7 +125,7 @@ where
                         continue;
                     }
                     if event.is_err() {
-                        self.next_list.as_mut().reset(Instant::now() + INTERRUPTED);
+                        self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY);
                     }
                     return event;
                 }
@@ -154,14 +154,14 @@ mod tests {
     #[tokio::test]
     async fn list_begins_anew_when_its_watch_stays_silent() {
         let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
-        let mut lists = Lists::with_period(
+        let mut list_watch = ListWatch::with_period(
             Api::<ConfigMap>::all(client),
             watcher::Config::default(),
             Duration::from_millis(50),
         );
         for _ in 0..2 {
-            lists.stream = futures::stream::pending().boxed();
-            let event = tokio::time::timeout(Duration::from_secs(30), lists.next()).await;
+            list_watch.stream = futures::stream::pending().boxed();
+            let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next()).await;
             assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
         }
     }

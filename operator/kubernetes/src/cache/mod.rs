@@ -1,0 +1,24 @@
+//! The cache of watched objects: one shelf per namespace, so that a reconciliation reads a consistent snapshot.
+//!
+//! Invariants: it holds no private keys (Secrets are watched as metadata); an older version of an object never replaces a newer one, so a
+//! lagging watch does not hide the operator's writes; warnings about a pod are dropped once the pod appears.
+
+mod budget;
+mod item;
+mod list_watch;
+mod machine;
+mod reflector;
+mod store;
+mod warning;
+mod watch;
+
+pub use budget::MemoryBudget;
+pub use item::{
+    Entry, Item, Kind, LogicalTime, Manifest, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata,
+    child_entry,
+};
+pub use list_watch::StoreRestored;
+pub use machine::ObservedMachine;
+pub use store::ObjectCache;
+pub use warning::{WarningEvent, WarningKind, warning};
+pub use watch::{WatchOptions, Watches, start};

@@ -1,0 +1,377 @@
+//! Stores the watched objects by namespace, and decides which version of an object is current.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::budget::MemoryBudget;
+use super::item::{Entry, Item, Kind, LogicalTime, NamespaceObjects, is_newer, is_older};
+use super::machine::ObservedMachine;
+use super::warning;
+
+/// Deleted objects that are remembered: more than are deleted while one answer is on its way.
+const TOMBSTONES_MAX: usize = 4096;
+
+/// Everything that is watched, by namespace.
+#[derive(Debug, Default)]
+pub struct ObjectCache {
+    /// Of each namespace.
+    pub budget: MemoryBudget,
+    by_namespace: Mutex<HashMap<String, NamespaceObjects>>,
+    /// The objects that were deleted last. An answer to a write may come after the news that its object is gone.
+    tombstones: Mutex<VecDeque<Tombstone>>,
+    /// The kinds of a listed namespace whose last list was forbidden.
+    forbidden: Mutex<BTreeSet<(String, Kind)>>,
+    /// How much was taken in.
+    clock: AtomicU64,
+    /// The machines, where they are watched.
+    machines: Mutex<Arc<BTreeMap<String, ObservedMachine>>>,
+}
+
+/// An object that was deleted.
+#[derive(Debug)]
+struct Tombstone {
+    uid: String,
+    version: String,
+    at: LogicalTime,
+}
+
+impl ObjectCache {
+    /// An empty one.
+    pub fn with_budget(budget: MemoryBudget) -> Self {
+        Self {
+            budget,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn forbidden(&self) -> MutexGuard<'_, BTreeSet<(String, Kind)>> {
+        self.forbidden.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the operator lacks its rights in a namespace, and therefore knows only a part of it.
+    pub fn is_forbidden(&self, namespace: &str) -> bool {
+        self.forbidden().iter().any(|(of, _)| of == namespace)
+    }
+
+    /// Whether a new list of this kind would bring objects that were dropped and have room now.
+    pub(super) fn needs_list(&self, covers: impl Fn(&str) -> bool, kind: Kind) -> bool {
+        self.by_namespace().iter().any(|(namespace, objects)| {
+            let mut of_kind = objects
+                .range((kind, String::new())..)
+                .take_while(|((of, _), _)| *of == kind);
+            covers(namespace)
+                && of_kind.any(|(_, entry)| matches!(entry.item, Item::Dropped(_)))
+                && self.budget.covers(objects.values().map(|entry| entry.bytes))
+        })
+    }
+
+    /// The present: whatever was taken in before is earlier.
+    pub fn now(&self) -> LogicalTime {
+        LogicalTime(self.clock.fetch_add(1, Ordering::AcqRel))
+    }
+
+    fn by_namespace(&self) -> MutexGuard<'_, HashMap<String, NamespaceObjects>> {
+        self.by_namespace.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The namespace as it is known now.
+    pub fn objects(&self, namespace: &str) -> NamespaceObjects {
+        self.by_namespace().get(namespace).cloned().unwrap_or_default()
+    }
+
+    /// The namespaces that hold anything.
+    pub fn namespaces(&self) -> Vec<String> {
+        self.by_namespace().keys().cloned().collect()
+    }
+
+    fn tombstones(&self) -> MutexGuard<'_, VecDeque<Tombstone>> {
+        self.tombstones.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether this is what an object was before its deletion. One that only lost the labels by which it is watched may come back.
+    fn is_deleted(&self, entry: &Entry) -> bool {
+        let tombstones = self.tombstones();
+        let mut same = tombstones.iter().filter(|tombstone| tombstone.uid == entry.uid);
+        same.any(|tombstone| !is_newer(&entry.resource_version, &tombstone.version))
+    }
+
+    /// The version that was known of an object before a complete list was asked for, where the list has an older one. A list is never older
+    /// than what was known before it, so the store itself was put back.
+    pub fn version_before(&self, namespace: &str, entry: &Entry, list_started: LogicalTime) -> Option<String> {
+        if matches!(entry.kind(), Kind::Warning(_)) {
+            // Many events are kept under the name of one object.
+            return None;
+        }
+        let known = self.entry(namespace, entry.kind(), &entry.name);
+        let known = known.map(|known| (known.cached_at, known.resource_version.clone()));
+        let tombstones = self.tombstones();
+        let tombstones = tombstones.iter().filter(|tombstone| tombstone.uid == entry.uid);
+        let mut versions = known
+            .into_iter()
+            .chain(tombstones.map(|tombstone| (tombstone.at, tombstone.version.clone())));
+        let before = versions.find(|(at, version)| *at < list_started && is_older(&entry.resource_version, version));
+        before.map(|(_, version)| version)
+    }
+
+    pub(super) fn entry(&self, namespace: &str, kind: Kind, name: &str) -> Option<Arc<Entry>> {
+        self.by_namespace()
+            .get(namespace)
+            .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())
+    }
+
+    /// Takes an object in; false when it was deleted, a newer version of it is there already, or this very one, or a warning is of the past.
+    pub fn put(&self, namespace: &str, mut entry: Entry) -> bool {
+        entry.cached_at = self.now();
+        let mut by_namespace = self.by_namespace();
+        let objects = by_namespace.entry(namespace.to_owned()).or_default();
+        let key = (entry.kind(), entry.name.clone());
+        let is_changed = objects.get(&key).is_none_or(|known| entry.is_newer_than(known))
+            && !warning::is_obsolete(objects, &entry)
+            && !self.is_deleted(&entry);
+        if is_changed {
+            if let Some(past) = warning::obsoleted_by(objects, &entry) {
+                objects.remove(&past);
+            }
+            let others = objects.iter().filter(|(other, _)| **other != key);
+            if !self
+                .budget
+                .covers(others.map(|(_, other)| other.bytes).chain([entry.bytes]))
+            {
+                entry.item = Item::Dropped(key.0);
+            }
+            objects.insert(key, Arc::new(entry));
+        } else if objects.is_empty() {
+            by_namespace.remove(namespace);
+        }
+        is_changed
+    }
+
+    /// Takes in the answer to a write. One with what somebody else changed in a manifest meanwhile is left to the watch: it is news there, and
+    /// lets the namespace be looked at again.
+    pub fn put_written(&self, namespace: &str, entry: Entry) {
+        let known = self.entry(namespace, entry.kind(), &entry.name);
+        if known.is_none_or(|known| !entry.is_changed_since(&known)) {
+            self.put(namespace, entry);
+        }
+    }
+
+    /// Forgets an object whose deletion, at this version, the watch has told.
+    pub fn record_deletion(&self, namespace: &str, kind: Kind, name: &str, uid: &str, version: &str) -> bool {
+        {
+            let mut tombstones = self.tombstones();
+            tombstones.truncate(TOMBSTONES_MAX - 1);
+            tombstones.push_front(Tombstone {
+                uid: uid.to_owned(),
+                version: version.to_owned(),
+                at: self.now(),
+            });
+        }
+        self.remove(namespace, kind, name, Some(uid))
+    }
+
+    /// Forgets an object; one of another uid that has taken its name stays.
+    pub fn remove(&self, namespace: &str, kind: Kind, name: &str, uid: Option<&str>) -> bool {
+        let mut by_namespace = self.by_namespace();
+        let Some(objects) = by_namespace.get_mut(namespace) else {
+            return false;
+        };
+        let key = (kind, name.to_owned());
+        let is_same = objects
+            .get(&key)
+            .is_some_and(|known| uid.is_none_or(|uid| known.uid == uid));
+        if is_same {
+            objects.remove(&key);
+        }
+        if objects.is_empty() {
+            by_namespace.remove(namespace);
+        }
+        is_same
+    }
+
+    /// After a complete list of one kind: whatever was not listed, and known before the list was asked for, is gone.
+    /// Returns the namespaces that lost something.
+    pub fn retain(
+        &self,
+        covers: impl Fn(&str) -> bool,
+        kind: Kind,
+        listed: &BTreeSet<(String, String)>,
+        list_started: LogicalTime,
+    ) -> Vec<String> {
+        let mut changed = vec![];
+        let mut by_namespace = self.by_namespace();
+        for (namespace, objects) in by_namespace.iter_mut() {
+            if !covers(namespace) {
+                continue;
+            }
+            let before = objects.len();
+            objects.retain(|(of, name), entry| {
+                *of != kind || entry.cached_at >= list_started || listed.contains(&(namespace.clone(), name.clone()))
+            });
+            if objects.len() != before {
+                changed.push(namespace.clone());
+            }
+        }
+        by_namespace.retain(|_, objects| !objects.is_empty());
+        changed
+    }
+
+    /// Notes what keeps new pods from a machine; true when that is news.
+    pub fn set_machine(&self, machine: &str, facts: ObservedMachine) -> bool {
+        let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
+        let machines = Arc::make_mut(&mut machines);
+        let before = match facts == ObservedMachine::default() {
+            true => machines.remove(machine),
+            false => machines.insert(machine.to_owned(), facts.clone()),
+        };
+        before.unwrap_or_default() != facts
+    }
+
+    /// The machines; none where they are not watched.
+    pub fn machines(&self) -> Arc<BTreeMap<String, ObservedMachine>> {
+        Arc::clone(&self.machines.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+
+    /// The namespaces with a pod on this machine.
+    pub fn namespaces_on(&self, machine: &str) -> Vec<String> {
+        let on_it =
+            |entry: &Arc<Entry>| matches!(&entry.item, Item::Pod(pod) if pod.machine.as_deref() == Some(machine));
+        let by_namespace = self.by_namespace();
+        let found = by_namespace.iter().filter(|(_, objects)| objects.values().any(on_it));
+        found.map(|(namespace, _)| namespace.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_crds::v1alpha1::Node;
+    use serde_json::json;
+
+    use super::*;
+    use crate::cache::SecretMetadata;
+
+    fn entry(name: &str, uid: &str, version: &str) -> Entry {
+        Entry {
+            bytes: 1,
+            name: name.to_owned(),
+            uid: uid.to_owned(),
+            resource_version: version.to_owned(),
+            cached_at: LogicalTime::default(),
+            item: Item::Secret(SecretMetadata::default()),
+        }
+    }
+
+    #[test]
+    fn an_answer_that_comes_after_the_deletion_brings_nothing_back() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("s", "1", "10"));
+        assert!(cache.record_deletion("a", Kind::Secret, "s", "1", "12"));
+        assert!(!cache.put("a", entry("s", "1", "11")));
+        assert!(cache.namespaces().is_empty());
+        assert!(cache.put("a", entry("s", "1", "13")), "it had only lost its labels");
+        assert!(cache.record_deletion("a", Kind::Secret, "s", "1", "14"));
+        assert!(cache.put("a", entry("s", "2", "15")), "another one of its name");
+    }
+
+    #[test]
+    fn a_change_that_comes_with_an_answer_is_left_to_the_watch() {
+        let node = |version: &str, generation: i64| {
+            let metadata = json!({"name": "n", "uid": "1", "resourceVersion": version, "generation": generation});
+            let spec = json!({"agency": "a", "storage": {"size": "1Gi"}});
+            let object =
+                json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": metadata, "spec": spec});
+            let node: Node = serde_json::from_value(object).unwrap();
+            Entry::of(&node.metadata.clone(), Item::Node(Ok(Box::new(node))))
+        };
+        let cache = ObjectCache::default();
+        cache.put("a", node("10", 1));
+        cache.put_written("a", node("11", 1));
+        assert!(!cache.put("a", node("11", 1)), "the operator's own status is no news");
+        cache.put_written("a", node("13", 2));
+        assert!(cache.put("a", node("12", 2)), "a person's change");
+    }
+
+    #[test]
+    fn an_older_version_never_replaces_a_newer_one() {
+        let cache = ObjectCache::default();
+        assert!(cache.put("a", entry("s", "1", "10")));
+        assert!(!cache.put("a", entry("s", "1", "9")), "a watch that lags behind");
+        assert!(!cache.put("a", entry("s", "1", "10")), "what was written comes back");
+        assert!(cache.put("a", entry("s", "2", "11")), "made again");
+        assert_eq!(cache.objects("a").len(), 1);
+    }
+
+    #[test]
+    fn a_late_deletion_spares_what_was_made_again() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("s", "2", "11"));
+        assert!(!cache.remove("a", Kind::Secret, "s", Some("1")));
+        assert!(cache.remove("a", Kind::Secret, "s", Some("2")));
+        assert!(cache.namespaces().is_empty());
+    }
+
+    #[test]
+    fn a_list_of_one_namespace_clears_no_other() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("s", "1", "1"));
+        cache.put("b", entry("s", "2", "2"));
+        let list_started = cache.now();
+        assert_eq!(
+            cache.retain(|it| it == "a", Kind::Secret, &BTreeSet::new(), list_started),
+            ["a"]
+        );
+        assert_eq!(cache.namespaces(), ["b"]);
+    }
+
+    #[test]
+    fn an_object_written_after_the_list_was_asked_for_stays() {
+        let cache = ObjectCache::default();
+        let list_started = cache.now();
+        cache.put("a", entry("s", "1", "7"));
+        assert!(
+            cache
+                .retain(|_| true, Kind::Secret, &BTreeSet::new(), list_started)
+                .is_empty()
+        );
+        assert_eq!(cache.namespaces(), ["a"]);
+        assert_eq!(
+            cache.version_before("a", &entry("s", "1", "6"), list_started),
+            None,
+            "the list is the older one"
+        );
+    }
+
+    #[test]
+    fn a_list_older_than_what_was_known_before_it_shows_a_restore() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("changed", "1", "9"));
+        cache.put("a", entry("deleted", "2", "4"));
+        cache.record_deletion("a", Kind::Secret, "deleted", "2", "8");
+        let list_started = cache.now();
+        let before = |one: &Entry| cache.version_before("a", one, list_started);
+        assert_eq!(before(&entry("changed", "1", "5")).as_deref(), Some("9"));
+        assert_eq!(
+            before(&entry("changed", "0", "5")).as_deref(),
+            Some("9"),
+            "it was made anew since the copy"
+        );
+        assert_eq!(before(&entry("deleted", "2", "4")).as_deref(), Some("8"));
+        assert_eq!(before(&entry("changed", "1", "9")), None);
+        assert_eq!(before(&entry("other", "3", "1")), None);
+    }
+
+    #[test]
+    fn object_is_listed_again_when_its_namespace_has_room() {
+        let cache = ObjectCache::with_budget(MemoryBudget(1));
+        let is_refused = |namespace| cache.budget.refusal(&cache.objects(namespace)).is_some();
+        let (first, second) = (entry("first", "1", "1"), entry("second", "2", "2"));
+        let kind = first.kind();
+        for (namespace, entry) in [("a", &first), ("a", &second), ("b", &first)] {
+            cache.put(namespace, entry.clone());
+        }
+        assert!(is_refused("a") && !is_refused("b") && !cache.needs_list(|_| true, kind));
+        cache.remove("a", kind, "first", None);
+        assert!(is_refused("a") && cache.needs_list(|_| true, kind) && !cache.needs_list(|it| it == "b", kind));
+        assert!(cache.put("a", second) && !is_refused("a"));
+    }
+}

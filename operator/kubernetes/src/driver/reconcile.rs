@@ -1,0 +1,197 @@
+//! One look at a namespace: observe, plan, write what is missing, look again until nothing is; then say how it stands.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use althing_operator::name::Namespace;
+use althing_operator::status::{ConditionType, ObjectStatus, Reason};
+use jiff::Timestamp;
+use tracing::warn;
+
+use super::backoff_key::BackoffKey;
+use super::context::{Context, RetryState};
+use super::failures::Failures;
+use super::polling::poll_rate;
+use super::snapshot::NamespaceSnapshot;
+use super::state::Reconciliation;
+use super::written::WrittenChildren;
+use super::{endpoints, pods, statuses, votes};
+use crate::apply::WriteError;
+use crate::diff::IncompleteNode;
+use crate::metrics::Failure;
+use crate::names;
+use crate::node_client::PollRate;
+
+/// Rounds of one look: keys, certificates of three levels, records, children; and as many again for what others do meanwhile.
+const ROUNDS_MAX: usize = 16;
+/// When a namespace at rest is looked at again, give or take a fifth, so that many do not come together.
+const REQUEUE_IDLE: Duration = Duration::from_secs(600);
+/// When to look again at what no watch will tell: a Secret that a person may restore.
+const REQUEUE_UNWATCHED: Duration = Duration::from_secs(5);
+/// When to look again while something waits for what may not come: then it goes on without.
+const REQUEUE_WAITING: Duration = Duration::from_secs(30);
+/// When to look again while a node starts or waits for its turn, a lease is held, or a dry run stands.
+const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
+
+/// Looks at a namespace once. Returns when to look again if nothing happens before.
+pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
+    let name = match Namespace::new(namespace) {
+        Ok(name) => name,
+        Err(error) => {
+            warn!("the manifests of a namespace are passed over: {error}");
+            return None;
+        }
+    };
+    if context.cache.is_forbidden(namespace) {
+        warn!(%namespace, "not reconciled: the operator may not list its objects; install the operator's Role there again");
+        context.metrics.count_failure(Failure::ForbiddenNamespace);
+        // The absence of its series fires AlthingNamespaceWithoutOperator.
+        context.metrics.forget(namespace);
+        return Some(REQUEUE_WAITING);
+    }
+    let RetryState {
+        backoff,
+        incomplete,
+        dry_runs,
+    } = context.retry_states.take(namespace);
+    let mut reconciliation = Reconciliation {
+        context,
+        namespace: &name,
+        backoff,
+        failures: Failures::default(),
+        incomplete,
+        dry_runs,
+        written: WrittenChildren::default(),
+    };
+    let next = reconciliation.run().await;
+    let Reconciliation {
+        backoff,
+        incomplete,
+        dry_runs,
+        ..
+    } = reconciliation;
+    context.retry_states.put(
+        namespace,
+        RetryState {
+            backoff,
+            incomplete,
+            dry_runs,
+        },
+    );
+    next
+}
+
+impl Reconciliation<'_> {
+    async fn run(&mut self) -> Option<Duration> {
+        let started = Timestamp::now();
+        let mut was_refused = false;
+        for _ in 0..ROUNDS_MAX {
+            let snapshot = match self.take_snapshot().await {
+                Ok(Some(snapshot)) => snapshot,
+                Ok(None) => return None,
+                Err(error) => return Some(self.back_off_read(&error)),
+            };
+            // Before the writes, which open a budget for a drain.
+            if self.dry_runs.refresh(&self.context.writer, &snapshot, started).await {
+                continue;
+            }
+            self.failures = Failures::default();
+            let Some(children) = self.write(&snapshot).await else {
+                continue;
+            };
+            let failed = self.failures.incomplete(&self.backoff).into_iter();
+            let incomplete: BTreeMap<_, _> = failed
+                .map(|(node, why)| {
+                    (
+                        node.clone(),
+                        IncompleteNode::of(&node, why, &children, &snapshot.state.live),
+                    )
+                })
+                .collect();
+            if incomplete != self.incomplete {
+                // The choice of the next node depends on it.
+                self.incomplete = incomplete;
+                continue;
+            }
+            let refusals = self.dry_runs.refusals();
+            // One refused deletion a look, so that statuses are written however many pods a policy protects.
+            if !was_refused {
+                pods::replace(self, &snapshot).await;
+            }
+            if self.dry_runs.refusals() != refusals {
+                was_refused = true;
+                continue;
+            }
+            endpoints::report_excess(self, &snapshot);
+            endpoints::label(self, &snapshot).await;
+            votes::cast(self, &snapshot).await;
+            return Some(self.report(&snapshot).await);
+        }
+        // Somebody undoes what is written, or changes it as fast: let others have a turn.
+        warn!(namespace = %self.namespace, "still writing after {ROUNDS_MAX} rounds");
+        Some(Duration::from_secs(1))
+    }
+
+    /// The API server cannot be read: nothing is planned on half a picture.
+    fn back_off_read(&mut self, error: &WriteError) -> Duration {
+        warn!(namespace = %self.namespace, "{error}");
+        self.context.metrics.count_failure(Failure::Namespace(error));
+        let now = Timestamp::now();
+        self.backoff.record_failure(BackoffKey::ReadNamespace, "", now, None);
+        self.backoff.next(now).unwrap_or(REQUEUE_UNWATCHED)
+    }
+
+    /// Writes statuses and events, shows metrics, and says when to look again.
+    async fn report(&mut self, snapshot: &NamespaceSnapshot) -> Duration {
+        let mut plan = snapshot.plan.clone();
+        self.failures.add_unresolved(&self.backoff);
+        plan.statuses = self
+            .failures
+            .apply_to(plan.statuses, &snapshot.state.observed.statuses, snapshot.now);
+        self.context.metrics.export(&plan, &snapshot.state.observed);
+        for unreadable in &snapshot.cached.unreadable {
+            let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
+            warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is passed over: {why}");
+            self.context.metrics.count_failure(Failure::UnreadableManifest(kind));
+        }
+        if !snapshot.awaits_first_poll {
+            statuses::write(self, snapshot, &plan.statuses).await;
+        }
+        let poll_rate = poll_rate(snapshot);
+        self.context.reports.set_poll_rate(self.namespace.as_str(), poll_rate);
+        let mut next = REQUEUE_IDLE.mul_f64(0.8 + 0.4 * jitter(self.namespace.as_str()));
+        let stalled_by_key = plan.statuses.iter().any(|status| {
+            let stalled = status.condition(ConditionType::Stalled);
+            stalled.is_some_and(|condition| matches!(condition.reason, Reason::KeyMissing | Reason::KeyUnreadable))
+        });
+        // A pair that a person brought is not watched, and may be missing or wrong in many ways.
+        let awaits_pair = plan.statuses.iter().any(|status| {
+            let mut provided = snapshot
+                .state
+                .locations
+                .iter()
+                .filter(|(_, location)| location.is_provided);
+            !status.is(ConditionType::Ready) && provided.any(|(identity, _)| names::owner_of(identity) == status.object)
+        });
+        if stalled_by_key || awaits_pair {
+            next = next.min(REQUEUE_UNWATCHED);
+        }
+        if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {
+            next = next.min(REQUEUE_BLOCKED);
+        }
+        let is_waiting = |status: &ObjectStatus| status.is(ConditionType::Reconciling);
+        if plan.statuses.iter().any(is_waiting) {
+            next = next.min(REQUEUE_WAITING);
+        }
+        match self.backoff.next(snapshot.now) {
+            Some(pause) => next.min(pause.max(Duration::from_millis(100))),
+            None => next,
+        }
+    }
+}
+
+/// A number in [0, 1) that is always the same for a namespace.
+fn jitter(namespace: &str) -> f64 {
+    let digest = alloy_primitives::keccak256(namespace);
+    f64::from(digest.first().copied().unwrap_or_default()) / 256.0
+}

@@ -1,0 +1,34 @@
+//! The state of a namespace at one moment, with the plan that follows from it.
+
+use std::collections::BTreeMap;
+
+use althing_operator::plan::{Identity, NamespacePlan, Observed, Placement};
+use jiff::Timestamp;
+
+use crate::cache::NamespaceObjects;
+use crate::diff::LiveChildren;
+use crate::lower::LiveFacts;
+use crate::observe::CachedManifests;
+use crate::secrets::{KeyLocation, SecretContents};
+
+/// Everything one round is made from.
+pub(super) struct NamespaceSnapshot {
+    pub(super) objects: NamespaceObjects,
+    /// With the manifests in force.
+    pub(super) cached: CachedManifests,
+    pub(super) state: ObservedState,
+    pub(super) plan: NamespacePlan,
+    /// Whether nodes run that nobody has asked since the operator began: the last one wrote down more than is known now.
+    pub(super) awaits_first_poll: bool,
+    pub(super) now: Timestamp,
+}
+
+/// The observed state of the objects that manifests refer to.
+pub(super) struct ObservedState {
+    pub(super) contents: SecretContents,
+    pub(super) locations: BTreeMap<Identity, KeyLocation>,
+    pub(super) observed: Observed,
+    pub(super) live: LiveChildren,
+    pub(super) facts: LiveFacts,
+    pub(super) placement: Placement,
+}

@@ -1,0 +1,129 @@
+//! The state of one reconciliation, and how it takes a snapshot.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::{Namespace, NodeName};
+use althing_operator::plan::ProcessState;
+use althing_operator::{in_force, plan};
+use jiff::Timestamp;
+
+use super::admission::DryRuns;
+use super::backoff::Backoff;
+use super::claim::claim;
+use super::context::Context;
+use super::failures::Failures;
+use super::polling::node_endpoints;
+use super::snapshot::{NamespaceSnapshot, ObservedState};
+use super::written::WrittenChildren;
+use crate::apply::WriteError;
+use crate::cache::NamespaceObjects;
+use crate::diff::IncompleteNode;
+use crate::lower::LiveFacts;
+use crate::observe::{ObservationInput, collect_manifests, live_children, observe, proven_images};
+use crate::placement::placement;
+use crate::secrets::key_locations;
+
+/// How often the mark of another operator is read again.
+const MARK_POLL: Duration = Duration::from_secs(30);
+
+pub(super) struct Reconciliation<'a> {
+    pub(super) context: &'a Context,
+    pub(super) namespace: &'a Namespace,
+    pub(super) backoff: Backoff,
+    pub(super) failures: Failures,
+    /// Nodes of which something could not be written, and why: they are not restarted.
+    pub(super) incomplete: BTreeMap<NodeName, IncompleteNode>,
+    pub(super) dry_runs: DryRuns,
+    pub(super) written: WrittenChildren,
+}
+
+impl Reconciliation<'_> {
+    pub(super) async fn take_snapshot(&self) -> Result<Option<NamespaceSnapshot>, WriteError> {
+        let context = self.context;
+        let namespace = self.namespace.as_str();
+        let objects = context.cache.objects(namespace);
+        context.secrets.forget(namespace, &objects);
+        if context.is_over_budget(namespace, &objects).await {
+            return Ok(None);
+        }
+        let mut cached = collect_manifests(self.namespace.clone(), &objects);
+        if cached.manifests.is_empty() && cached.unreadable.is_empty() {
+            context.forget(namespace);
+            context.foreign.lock().remove(namespace);
+            return Ok(None);
+        }
+        if !claim(context, &objects, &cached.manifests).await? {
+            // A mark without labels is not watched.
+            context.queue.push_after(namespace, MARK_POLL);
+            return Ok(None);
+        }
+        let now = Timestamp::now();
+        let awaits_first_poll =
+            !context.reports.was_polled(namespace) && !node_endpoints(&cached.manifests, &objects).is_empty();
+        let mut state = self.read_state(&objects, &cached.manifests, now).await?;
+        let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
+        if let Cow::Owned(manifests) = &in_force.manifests {
+            // Another spec holds than the one that is written: keys, records and places are looked for as it has them.
+            state = self.read_state(&objects, manifests, now).await?;
+        }
+        let plan = plan(&in_force, &state.observed, &state.placement, now);
+        if let Cow::Owned(manifests) = in_force.manifests {
+            cached.manifests = manifests;
+        }
+        Ok(Some(NamespaceSnapshot {
+            objects,
+            cached,
+            state,
+            plan,
+            awaits_first_poll,
+            now,
+        }))
+    }
+
+    /// Observes the objects that these manifests refer to.
+    async fn read_state(
+        &self,
+        objects: &NamespaceObjects,
+        manifests: &NamespaceManifests,
+        now: Timestamp,
+    ) -> Result<ObservedState, WriteError> {
+        let context = self.context;
+        let namespace = self.namespace.as_str();
+        let locations = key_locations(manifests);
+        let contents = context
+            .secrets
+            .read(&context.writer, namespace, objects, &locations)
+            .await?;
+        let observed = observe(&ObservationInput {
+            objects,
+            manifests,
+            contents: &contents,
+            poll: &context.reports.of(namespace),
+            machines: &context.cache.machines(),
+            incomplete: &self.incomplete,
+            refused: &self.dry_runs.refusals(),
+            now,
+        });
+        let live = live_children(objects, &contents);
+        let mut facts = LiveFacts::of(&live);
+        let proven = proven_images(objects, &facts.images, now);
+        facts.images.extend(proven);
+        let running = observed.processes.iter();
+        let running = running.filter(|(_, found)| found.state != ProcessState::Stopped);
+        facts.ports = running
+            .map(|(node, found)| (node.clone(), found.process.ports))
+            .collect();
+        let placement = placement(manifests, &context.settings, &facts);
+        Ok(ObservedState {
+            contents,
+            locations,
+            observed,
+            live,
+            facts,
+            placement,
+        })
+    }
+}

@@ -1,0 +1,242 @@
+//! One round of writes: the plan's steps, then children, then the metadata of keys.
+
+use std::collections::BTreeSet;
+
+use althing_operator::name::NodeName;
+use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
+use althing_operator::status::{ObjectRef, Obstacle, Progress, Reason};
+use futures::{StreamExt, stream};
+use jiff::Timestamp;
+use tracing::{debug, info, warn};
+
+use super::backoff_key::BackoffKey;
+use super::context::Context;
+use super::failures::failure_status;
+use super::snapshot::NamespaceSnapshot;
+use super::state::Reconciliation;
+use super::{keys, pods};
+use crate::apply::{StepExecutor, Target, WriteError, object_of};
+use crate::cache::Kind;
+use crate::child::{Child, ChildKind};
+use crate::diff::{self, Apply, LiveChildren, Writes};
+use crate::lower::{LoweringContext, lower};
+use crate::metrics::Failure;
+
+/// Writes on their way at the same time.
+const CONCURRENCY: usize = 16;
+
+impl Reconciliation<'_> {
+    /// Writes what is missing; returns the wanted children when nothing was written, so that the picture still holds.
+    pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Option<Vec<Child>> {
+        let live = &snapshot.state.live;
+        let mut open_budgets = open_budgets(&snapshot.plan);
+        // A template that is about to be written has not been tried yet.
+        open_budgets.retain(|node| self.incomplete.contains_key(node) || pods::has_wanted_template(snapshot, node));
+        let lowering = LoweringContext {
+            manifests: &snapshot.cached.manifests,
+            desired: &snapshot.plan.desired,
+            identities: &snapshot.state.observed.identities,
+            settings: &self.context.settings,
+            live: &snapshot.state.facts,
+            open_budgets: &open_budgets,
+        };
+        if self.write_steps(snapshot, &lowering).await > 0 {
+            return None;
+        }
+        for node in snapshot.cached.manifests.nodes.keys() {
+            let mut differences = lowering.volume_differences(node);
+            differences.extend(lowering.node_port_difference(node));
+            self.failures.note(ObjectRef::Node(node.clone()), differences);
+        }
+        let mut children = lower(&lowering);
+        children.retain(|child| !snapshot.cached.terminating.contains(&child.owner.object));
+        let writes = diff::writes(&children, live);
+        let has_written = self.write_children(snapshot, writes).await > 0
+            || keys::patch_metadata(self, snapshot, &lowering).await > 0;
+        (!has_written).then_some(children)
+    }
+
+    /// Keys, certificates, requests, records.
+    async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
+        // A step follows from several manifests: a change of any ends its pause.
+        let manifests = snapshot
+            .plan
+            .statuses
+            .iter()
+            .filter_map(|status| snapshot.cached.manifests.metadata(&status.object));
+        let generations = format!("{:?}", manifests.map(|it| it.generation).collect::<Vec<_>>());
+        let is_due = |step: &&Step| {
+            BackoffKey::of_step(step).is_none_or(|key| self.backoff.is_due(&key, &generations, snapshot.now))
+        };
+        let mut steps: Vec<Step> = snapshot.plan.steps.iter().filter(is_due).cloned().collect();
+        let is_dated = |step: &Step| matches!(step, Step::IssueCertificate(_));
+        if steps.iter().any(is_dated)
+            && let Err(error) = self.context.leadership.confirm_clock().await
+        {
+            let text = format!("no certificate is issued: {error:#}");
+            warn!(namespace = %self.namespace, "{text}");
+            for step in steps.extract_if(.., |step| is_dated(step)) {
+                let held = Progress::Reconciling(Obstacle::new(Reason::DependencyNotReady, text.clone()));
+                let status = object_of(&step).map(|object| (object, held));
+                if let Some(key) = BackoffKey::of_step(&step) {
+                    self.backoff.record_failure(key, &generations, snapshot.now, status);
+                }
+            }
+        }
+        let executor = StepExecutor {
+            writer: &self.context.writer,
+            namespace: self.namespace.as_str(),
+            live: &snapshot.state.live,
+            observed: &snapshot.state.observed,
+            locations: &snapshot.state.locations,
+            lowering,
+        };
+        let (done, failed) = executor.execute_all(&steps).await;
+        for _ in 0..done {
+            self.context.metrics.count_write();
+        }
+        for failure in failed {
+            warn!(namespace = %self.namespace, object = %failure.object, "{}", failure.error);
+            self.context.metrics.count_failure(Failure::Step(&failure.error));
+            let status = failure_status(&failure.object, &failure.error);
+            if let Some(key) = BackoffKey::of_step(&failure.step) {
+                self.backoff.record_failure(key, &generations, snapshot.now, status);
+            }
+        }
+        done
+    }
+
+    async fn write_children(&mut self, snapshot: &NamespaceSnapshot, writes: Writes) -> usize {
+        for conflict in &writes.conflicts {
+            self.failures
+                .record_stall(&conflict.owner.object, Reason::ApplyRefused, conflict.to_string());
+        }
+        for taken in &writes.taken {
+            self.failures
+                .record_stall(&taken.owner.object, Reason::NameTaken, taken.to_string());
+        }
+        for (kind, name, owner) in &writes.terminating {
+            self.failures.record_terminating(owner, *kind, name);
+        }
+        let (namespace, now) = (self.namespace.as_str(), snapshot.now);
+        let mut written = 0;
+        let mut incomplete: BTreeSet<ObjectRef> = BTreeSet::new();
+        for batch in writes.apply.chunk_by(|one, other| one.child.kind == other.child.kind) {
+            let due: Vec<&Apply> = batch
+                .iter()
+                .filter(|apply| self.is_due(apply, &mut incomplete, now))
+                .collect();
+            let (context, live) = (self.context, &snapshot.state.live);
+            let writes = due
+                .into_iter()
+                .map(|apply| async move { (apply, apply_one(context, namespace, apply, live).await) });
+            let mut results = stream::iter(writes.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
+            while let Some((apply, result)) = results.next().await {
+                let (kind, object) = (apply.child.kind, &apply.child.owner.object);
+                match result {
+                    Ok(()) => {
+                        written += 1;
+                        context.metrics.count_write();
+                        debug!(%namespace, "applied {kind} {}: {}", apply.child.name, describe_difference(apply));
+                        self.written.note(&apply.child);
+                    }
+                    Err(error) => {
+                        warn!(%namespace, %object, "{error}");
+                        context.metrics.count_failure(Failure::Child(kind, &error));
+                        let content = apply.child.body.to_string();
+                        self.backoff.record_failure(
+                            BackoffKey::of_child(&apply.child),
+                            &content,
+                            now,
+                            failure_status(object, &error),
+                        );
+                        incomplete.insert(object.clone());
+                    }
+                }
+            }
+        }
+        for delete in &writes.delete {
+            let target = Target::of(Kind::Child(delete.kind));
+            let deleted =
+                self.context
+                    .writer
+                    .delete(namespace, &target, &delete.name, &delete.uid, &delete.resource_version);
+            match deleted.await {
+                Ok(()) => {
+                    info!(%namespace, "pruned {} {}", delete.kind, delete.name);
+                    self.context
+                        .cache
+                        .remove(namespace, Kind::Child(delete.kind), &delete.name, Some(&delete.uid));
+                    written += 1;
+                }
+                Err(error) => self.context.metrics.count_failure(Failure::Child(delete.kind, &error)),
+            }
+        }
+        if written == 0 {
+            let children = writes.apply.iter().map(|apply| BackoffKey::of_child(&apply.child));
+            let steps = snapshot.plan.steps.iter().filter_map(BackoffKey::of_step);
+            let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);
+            let pending: BTreeSet<_> = children.chain(steps).chain(acts).collect();
+            self.backoff.retain(|key| pending.contains(key));
+        }
+        written
+    }
+
+    /// Whether a child is written now. A pod is not made from half of what it needs.
+    fn is_due(&mut self, apply: &Apply, incomplete: &mut BTreeSet<ObjectRef>, now: Timestamp) -> bool {
+        let child = &apply.child;
+        let object = &child.owner.object;
+        if child.kind == ChildKind::StatefulSet && incomplete.contains(object) {
+            return false;
+        }
+        if self.written.take(child) {
+            let fields = apply.differs.join(", ");
+            let text = format!(
+                "{} {}: {fields} are changed back by somebody else as soon as they are written",
+                child.kind, child.name
+            );
+            warn!(namespace = %self.namespace, %object, "{text}");
+            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
+            self.backoff.record_failure(
+                BackoffKey::of_child(child),
+                &child.body.to_string(),
+                now,
+                Some((object.clone(), progress)),
+            );
+            return false;
+        }
+        if !self
+            .backoff
+            .is_due(&BackoffKey::of_child(child), &child.body.to_string(), now)
+        {
+            incomplete.insert(object.clone());
+            return false;
+        }
+        true
+    }
+}
+
+async fn apply_one(context: &Context, namespace: &str, apply: &Apply, live: &LiveChildren) -> Result<(), WriteError> {
+    let child = &apply.child;
+    if let Some(removal) = &apply.removal {
+        let target = Target::of(Kind::from(child.kind));
+        context.writer.merge(namespace, &target, &child.name, removal).await?;
+    }
+    let known = live.get(&(child.kind, child.name.clone()));
+    context.writer.child(namespace, child, known).await
+}
+
+fn describe_difference(apply: &Apply) -> String {
+    match apply.differs.as_slice() {
+        [] => "it was missing".to_owned(),
+        fields => fields.join(", "),
+    }
+}
+
+/// The nodes whose eviction is allowed now.
+fn open_budgets(plan: &NamespacePlan) -> BTreeSet<NodeName> {
+    let allowed = plan.disruptions.iter().filter(|disruption| {
+        disruption.reason == DisruptionReason::MachineDrained && disruption.verdict == Verdict::Allowed
+    });
+    allowed.map(|disruption| disruption.node.clone()).collect()
+}

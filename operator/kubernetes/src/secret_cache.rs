@@ -1,0 +1,262 @@
+//! Reads the public contents of Secrets and caches them by resource version. Private keys are never cached.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use althing_operator::plan::{Identity, KeyState};
+use futures::{StreamExt, stream};
+use k8s_openapi::api::core::v1::Secret;
+
+use crate::apply::{WriteError, Writer};
+use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
+use crate::names::{self, label};
+use crate::secrets::{KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SecretContents, key_state, texts};
+
+/// Reads on their way at the same time.
+const CONCURRENCY: usize = 16;
+
+/// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
+const PUBLIC_BYTES_MAX: usize = 16 << 20;
+
+/// Remembers what was read.
+#[derive(Debug, Default)]
+pub struct SecretCache {
+    entries: Mutex<HashMap<(String, String), CachedSecret>>,
+}
+
+#[derive(Clone, Debug)]
+struct CachedSecret {
+    uid: String,
+    resource_version: String,
+    content: CachedContent,
+}
+
+#[derive(Clone, Debug)]
+enum CachedContent {
+    /// As this identity's: two objects may want one Secret, and what it is to one it is not to the other.
+    Key(Identity, ObservedKey),
+    Public(Arc<PublicFiles>),
+}
+
+impl CachedContent {
+    fn bytes(&self) -> usize {
+        match self {
+            Self::Key(_, found) => found.provided_certificate.as_ref().map_or(0, String::len),
+            Self::Public(files) => bytes_of(files),
+        }
+    }
+}
+
+/// Each entry counts with its place in the map.
+fn bytes_of(files: &PublicFiles) -> usize {
+    files.iter().map(|(name, text)| 100 + name.len() + text.len()).sum()
+}
+
+#[derive(Clone, Debug)]
+struct ObservedKey {
+    state: KeyState,
+    provided_certificate: Option<String>,
+}
+
+impl SecretCache {
+    fn cached(&self, namespace: &str, entry: &Entry) -> Option<CachedContent> {
+        let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = entries.get(&(namespace.to_owned(), entry.name.clone()))?;
+        let is_current = found.uid == entry.uid && found.resource_version == entry.resource_version;
+        is_current.then(|| found.content.clone())
+    }
+
+    /// The cached key, if it was read for this identity.
+    fn cached_key(&self, namespace: &str, entry: &Entry, identity: &Identity) -> Option<ObservedKey> {
+        match self.cached(namespace, entry)? {
+            CachedContent::Key(of, found) if of == *identity => Some(found),
+            CachedContent::Key(..) | CachedContent::Public(_) => None,
+        }
+    }
+
+    fn insert(&self, namespace: &str, entry: &Entry, content: CachedContent) {
+        let cached = CachedSecret {
+            uid: entry.uid.clone(),
+            resource_version: entry.resource_version.clone(),
+            content,
+        };
+        let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_namespace = entries.iter().filter(|((of, _), _)| of == namespace);
+        if of_namespace.map(|(_, it)| it.content.bytes()).sum::<usize>() > PUBLIC_BYTES_MAX {
+            entries.retain(|(of, _), _| of != namespace);
+        }
+        entries.insert((namespace.to_owned(), entry.name.clone()), cached);
+    }
+
+    /// Forgets what is not in the namespace any more.
+    pub fn forget(&self, namespace: &str, objects: &NamespaceObjects) {
+        let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        entries.retain(|(of, name), _| of != namespace || objects.contains_key(&(Kind::Secret, name.clone())));
+    }
+
+    /// The keys in these places and the files of every public Secret of the namespace.
+    ///
+    /// A key that the watch does not show is asked for by name: the watch may lag behind, and a Secret that a person restored
+    /// may lack the labels it selects by. One that is found so is given its labels, if the object may use it (ADR 0041).
+    pub async fn read(
+        &self,
+        writer: &Writer,
+        namespace: &str,
+        objects: &NamespaceObjects,
+        locations: &BTreeMap<Identity, KeyLocation>,
+    ) -> Result<SecretContents, WriteError> {
+        let mut contents = SecretContents::default();
+        let mut left = PUBLIC_BYTES_MAX;
+        let mut charge = |bytes: usize| {
+            left = left.checked_sub(bytes).ok_or_else(|| WriteError::Refused {
+                what: "read certificates".to_owned(),
+                why: format!(
+                    "Secrets with the label {} hold more than 16 MiB; remove it from those of others",
+                    label::OWNER
+                ),
+            })?;
+            Ok::<_, WriteError>(())
+        };
+        let keys = locations.iter().map(|(identity, location)| async move {
+            (
+                identity.clone(),
+                self.key(writer, namespace, objects, identity, location).await,
+            )
+        });
+        let mut keys = stream::iter(keys.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
+        while let Some((identity, found)) = keys.next().await {
+            if let Some(found) = found? {
+                charge(found.provided_certificate.as_ref().map_or(0, String::len))?;
+                contents
+                    .provided_certificate
+                    .extend(found.provided_certificate.map(|pem| (identity.clone(), pem)));
+                contents.keys.insert(identity, found.state);
+            }
+        }
+        drop(keys);
+        let private: BTreeSet<&str> = locations.values().map(|location| location.secret.as_str()).collect();
+        let public = objects.iter().filter_map(|((kind, name), entry)| {
+            (*kind == Kind::Secret && !private.contains(name.as_str()) && is_certificate(entry)).then_some(entry)
+        });
+        let public =
+            public.map(|entry| async move { (entry.name.clone(), self.public(writer, namespace, entry).await) });
+        let mut public = stream::iter(public.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
+        while let Some((name, files)) = public.next().await {
+            if let Some(files) = files? {
+                charge(bytes_of(&files))?;
+                contents.public.insert(name, files);
+            }
+        }
+        Ok(contents)
+    }
+
+    async fn key(
+        &self,
+        writer: &Writer,
+        namespace: &str,
+        objects: &NamespaceObjects,
+        identity: &Identity,
+        location: &KeyLocation,
+    ) -> Result<Option<ObservedKey>, WriteError> {
+        let watched = objects.get(&(Kind::Secret, location.secret.clone()));
+        if let Some(found) = watched.and_then(|entry| self.cached_key(namespace, entry, identity)) {
+            return Ok(Some(found));
+        }
+        let Some(secret) = writer.secret(namespace, &location.secret).await? else {
+            return Ok(None);
+        };
+        let entry = Entry::of(&secret.metadata, Item::Secret(SecretMetadata::of(&secret.metadata)));
+        let state = key_state(identity, location, &secret);
+        let is_usable = matches!(state, KeyState::Present(_));
+        let provided_certificate =
+            (location.is_provided && is_usable).then(|| texts(&secret).remove(PROVIDED_CERTIFICATE_FILE));
+        let found = ObservedKey {
+            state,
+            provided_certificate: provided_certificate.flatten(),
+        };
+        let is_adopted = location.is_provided || watched.is_some() || is_labelled(&secret, identity);
+        if is_usable && !is_adopted {
+            crate::apply::adopt_key(writer, namespace, identity, &entry).await?;
+        }
+        self.insert(namespace, &entry, CachedContent::Key(identity.clone(), found.clone()));
+        Ok(Some(found))
+    }
+
+    async fn public(
+        &self,
+        writer: &Writer,
+        namespace: &str,
+        entry: &Entry,
+    ) -> Result<Option<Arc<PublicFiles>>, WriteError> {
+        if let Some(CachedContent::Public(files)) = self.cached(namespace, entry) {
+            return Ok(Some(files));
+        }
+        let Some(secret) = writer.secret(namespace, &entry.name).await? else {
+            return Ok(None);
+        };
+        let files = Arc::new(texts(&secret));
+        let read = Entry::of(&secret.metadata, Item::Secret(SecretMetadata::of(&secret.metadata)));
+        self.insert(namespace, &read, CachedContent::Public(Arc::clone(&files)));
+        Ok(Some(files))
+    }
+}
+
+/// Whether the Secret was created for certificates. Other Secrets are not read, even if they carry the operator's label.
+fn is_certificate(entry: &Entry) -> bool {
+    let Item::Secret(facts) = &entry.item else {
+        return false;
+    };
+    facts.labels.contains_key(label::OWNER) && !entry.name.ends_with("-key") && !entry.name.ends_with("-governance")
+}
+
+fn is_labelled(secret: &Secret, identity: &Identity) -> bool {
+    let wanted = names::labels(&names::owner_of(identity), None);
+    let found = secret.metadata.labels.clone().unwrap_or_default();
+    wanted.iter().all(|(key, value)| found.get(key) == Some(value))
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::name::{AgencyName, NodeName};
+
+    use super::*;
+    use crate::cache::LogicalTime;
+
+    #[test]
+    fn cached_secret_is_not_reused_for_another_object() {
+        let agency = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
+        let node = Identity::Node(NodeName::new("agency-a-ca").unwrap());
+        assert_eq!(names::key_secret(&agency), names::key_secret(&node));
+        let entry = Entry {
+            name: names::key_secret(&agency),
+            uid: "1".to_owned(),
+            resource_version: "1".to_owned(),
+            cached_at: LogicalTime::default(),
+            bytes: 0,
+            item: Item::Secret(SecretMetadata::default()),
+        };
+        let found = ObservedKey {
+            state: KeyState::Unreadable("as the agency's".to_owned()),
+            provided_certificate: None,
+        };
+        let secrets = SecretCache::default();
+        secrets.insert("a", &entry, CachedContent::Key(agency.clone(), found));
+        assert!(secrets.cached_key("a", &entry, &agency).is_some());
+        assert!(secrets.cached_key("a", &entry, &node).is_none());
+    }
+
+    #[test]
+    fn cache_stays_bounded_when_large_secrets_keep_coming() {
+        let secrets = SecretCache::default();
+        let files = Arc::new(PublicFiles::from([("junk".to_owned(), "x".repeat(1 << 20))]));
+        let mut entry = Entry::of(
+            &kube::core::ObjectMeta::default(),
+            Item::Secret(SecretMetadata::default()),
+        );
+        for number in 0..40 {
+            entry.name = number.to_string();
+            secrets.insert("a", &entry, CachedContent::Public(Arc::clone(&files)));
+            assert!(secrets.entries.lock().unwrap().len() <= 16);
+        }
+    }
+}
