@@ -5,12 +5,12 @@ crds:
   annotations: {}
 
 admissionPolicies:
-  # Refuse to delete live Nodes and Groups, definitions, and what is labelled althing.dev/keep, unless it is annotated althing.dev/allow-delete.
+  # Refuse to delete live Nodes and Groups, definitions, and objects labelled althing.dev/keep, unless they are annotated althing.dev/allow-delete.
   enabled: true
 
 userRoles:
   # ClusterRoles for people: althing-view and althing-edit extend view and edit; althing-governance is bound by hand.
   enabled: true
 
-# More labels of everything here.
+# Additional labels of all objects of the chart.
 commonLabels: {}

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: althing
-description: The Althing operator, which makes running ledgers of Consortium, Agency, Group and Node. Install althing-crds first.
+description: The Althing operator, which runs the ledgers that Consortium, Agency, Group and Node objects declare. Install althing-crds first.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

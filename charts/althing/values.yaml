@@ -1,29 +1,29 @@
-# The name of every object; the release's name and `-operator` unless given.
+# The name of every object; the release's name and `-operator` by default.
 fullnameOverride: ""
 
 # The operator's image. There is no public registry: push both images to your own and set `image.registry`.
 image:
-  # Of both images.
+  # The registry of both images.
   registry: localhost
   repository: althing/operator
-  # The chart's appVersion unless given.
+  # The chart's appVersion by default.
   tag: ""
-  # sha256:…; goes before the tag.
+  # sha256:…; takes precedence over the tag.
   digest: ""
   pullPolicy: IfNotPresent
 
-# What nodes run unless their manifest names an image.
+# The default image of nodes.
 nodeImage:
-  # Further images that nodes may run; a * at the end matches any rest. nodeImage's repository is always allowed.
+  # Further images that nodes may run; a * at the end matches any suffix. nodeImage's repository is always allowed.
   allowed: []
-  # image.registry unless given.
+  # image.registry by default.
   registry: ""
   repository: althing/node
-  # The chart's appVersion unless given.
+  # The chart's appVersion by default.
   tag: ""
   digest: ""
 
-# Of the operator's pods.
+# Pull secrets of the operator's pods.
 imagePullSecrets: []
 
 watch:
@@ -43,12 +43,12 @@ log:
 
 replicas: 1
 
-# The chain goes on without the operator, so an upgrade may stop it for a moment: two versions never act side by side.
+# The chain keeps running without the operator, so an upgrade may stop it for a moment: two versions never act side by side.
 strategy:
   type: Recreate
 
 leaderElection:
-  # By the Lease `althing-operator`. Needed by several replicas, and by one while it is replaced.
+  # Elect a leader by the Lease `althing-operator`. Needed by several replicas, and by one while it is replaced.
   enabled: true
 
 rbac:
@@ -56,11 +56,11 @@ rbac:
 
 serviceAccount:
   create: true
-  # The full name unless given.
+  # The full name by default.
   name: ""
   annotations: {}
 
-# More labels of everything here.
+# Additional labels of all objects of the chart.
 commonLabels: {}
 podLabels: {}
 podAnnotations: {}
@@ -110,7 +110,7 @@ topologySpreadConstraints: []
 
 podDisruptionBudget:
   enabled: false
-  # Of one replica, a number; a drain evicts it and the chain goes on without it.
+  # Of one replica, a number; a drain evicts it and the chain keeps running without it.
   maxUnavailable: 1
 
 networkPolicy:

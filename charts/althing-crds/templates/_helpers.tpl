@@ -1,4 +1,4 @@
-{{/* Labels of everything here. */}}
+{{/* Labels of all objects of the chart. */}}
 {{- define "althing-crds.labels" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}

@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. The series of nodes carry namespace, consortium, agency and node, as the chart's PodMonitor and
 # deploy/monitoring/prometheus.yaml put them there; `group` is the group's number, in series of the operator its Group's name.
-# Severities: critical wakes somebody, warning is for working hours, info is for the calendar.
+# Severities: critical pages the person on call, warning is for working hours, info is for planned work.
 groups:
   - name: althing-certificates
     rules:
@@ -14,15 +14,15 @@ groups:
           severity: info
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: "It should have been renewed by now. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin30days"
+          description: "It should have been renewed by now. A certificate cannot outlive its issuer. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin30days"
       - alert: AlthingRenewalNeeded
         expr: max by (namespace, kind, name) (althing_object_condition{type="RenewalNeeded"}) == 1
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "The chain certificate of {{ $labels.namespace }}/{{ $labels.name }} comes to its end, and no operator renews it"
-          description: "Have the next one issued and roll over to it. After its end no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
+          summary: "The chain certificate of {{ $labels.namespace }}/{{ $labels.name }} expires soon and is not renewed automatically"
+          description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
       - alert: AlthingCertificateExpiresIn7Days
         expr: |
           (max by (namespace, kind, name) (althing_certificate_not_after_seconds{kind!=""}) - time()) < 7 * 86400
@@ -32,14 +32,14 @@ groups:
           severity: warning
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
-          description: "Peers refuse a node with an expired certificate. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin7days"
+          description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin7days"
       - alert: AlthingCertificateExpiresToday
         expr: max by (namespace, kind, name) (althing_certificate_not_after_seconds{kind!=""}) - time() < 86400
         labels:
           severity: critical
         annotations:
           summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires within a day, or has expired"
-          description: "Peers refuse a node with an expired certificate. A certificate ends with its issuer at the latest. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpirestoday"
+          description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing why -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpirestoday"
 
       - alert: AlthingNodeHoldsOldCertificate
         expr: min by (namespace, consortium, agency, node, use) (althing_certificate_not_after_seconds{node!="", use!=""}) - time() < 7 * 86400
@@ -47,13 +47,13 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} shows a certificate ({{ $labels.use }}) that expires in {{ $value | humanizeDuration }}"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} presents a certificate ({{ $labels.use }}) that expires in {{ $value | humanizeDuration }}"
           description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n {{ $labels.namespace }}`. See docs/operations/alerts.md#althingnodeholdsoldcertificate"
 
   - name: althing-groups
     rules:
       - alert: AlthingQuorumAtRisk
-        # A group made to tolerate no fault is always at risk; when it stands still, AlthingGroupStalled tells.
+        # A group made to tolerate no fault is always at risk; AlthingGroupStalled fires when it stops.
         expr: |
           max by (namespace, group) (althing_quorum_at_risk) == 1
           unless on (namespace, group) althing_group_faults_tolerable == 0
@@ -61,8 +61,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "One more sealer away and {{ $labels.namespace }}/{{ $labels.group }} makes no blocks"
-          description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n {{ $labels.namespace }}` names them. See docs/operations/alerts.md#althingquorumatrisk"
+          summary: "Group {{ $labels.namespace }}/{{ $labels.group }} stops if one more sealer fails"
+          description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n {{ $labels.namespace }}` names them. See docs/operations/alerts.md#althingquorumatrisk"
       - alert: AlthingNoQuorum
         expr: |
           max by (namespace, consortium, group) (althing_sealers_live)
@@ -72,7 +72,7 @@ groups:
           severity: critical
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} has no quorum: {{ $value }} sealers are live"
-          description: "No block is made until more come back. `kubectl althing status -n {{ $labels.namespace }}` names those that are away. See docs/operations/alerts.md#althingnoquorum"
+          description: "No blocks are produced until more sealers are available. `kubectl althing status -n {{ $labels.namespace }}` lists the unavailable ones. See docs/operations/alerts.md#althingnoquorum"
       - alert: AlthingGroupStalled
         expr: |
           max by (namespace, consortium, group) (althing_block_height)
@@ -83,8 +83,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} makes no blocks although transactions wait"
-          description: "It has stood at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n {{ $labels.namespace }}` names the cause. See docs/operations/alerts.md#althinggroupstalled"
+          summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} produces no blocks although transactions are pending"
+          description: "It has been at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n {{ $labels.namespace }}` names the cause. See docs/operations/alerts.md#althinggroupstalled"
       - alert: AlthingGroupHalted
         expr: max by (namespace, consortium, agency, node, group) (althing_group_halted) == 1
         for: 1m
@@ -92,15 +92,15 @@ groups:
           severity: critical
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has halted group {{ $labels.group }}"
-          description: "Its disk is full, its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/operations/alerts.md#althinggrouphalted"
+          description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/operations/alerts.md#althinggrouphalted"
       - alert: AlthingRecoveryRefused
         expr: max by (namespace, consortium, agency, node, group) (althing_recovery_refused) == 1
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not follow the recovery document of group {{ $labels.group }}"
-          description: "The group stands still until a quorum of the document's sealers follows it. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} refuses the recovery document of group {{ $labels.group }}"
+          description: "The group produces no blocks until a quorum of the document's sealers accepts it. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - alert: AlthingGenesisDiffers
         expr: |
           max by (namespace, consortium, agency, node, group) (althing_genesis_differs) == 1
@@ -108,8 +108,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }}: group.{{ $labels.group }}.genesis is not what block 0 holds"
-          description: "Block 0 wins and the chain goes on. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap {{ $labels.node }}-config; `kubectl althing why -n {{ $labels.namespace }}` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }}: group.{{ $labels.group }}.genesis differs from block 0"
+          description: "The node uses block 0 and keeps running. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap {{ $labels.node }}-config; `kubectl althing why -n {{ $labels.namespace }}` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
       - alert: AlthingManyViewChanges
         expr: sum by (namespace, consortium, node, group) (increase(althing_view_changes_total[10m])) > 20
         for: 10m
@@ -117,16 +117,16 @@ groups:
           severity: warning
         annotations:
           summary: "Group {{ $labels.group }} changes its leader often, as seen by {{ $labels.namespace }}/{{ $labels.node }}"
-          description: "{{ $value | humanize }} rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad. `kubectl althing doctor -n {{ $labels.namespace }}` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
-      - alert: AlthingSealerLied
+          description: "{{ $value | humanize }} rounds of the last ten minutes ended without a block: a sealer is down or slow, or clocks or links are bad. `kubectl althing doctor -n {{ $labels.namespace }}` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
+      - alert: AlthingSealerEquivocated
         expr: |
           increase(althing_evidence_total[1h]) > 0
           or (althing_evidence_total > 0 unless max_over_time(althing_evidence_total[15m] offset 1h))
         labels:
           severity: critical
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} holds proof that a sealer of group {{ $labels.group }} signed two things at once"
-          description: "Either an identity runs twice or an agency is hostile. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerlied"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} holds proof that a sealer of group {{ $labels.group }} signed conflicting messages"
+          description: "Either an identity runs twice or an agency is hostile. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerequivocated"
 
   - name: althing-nodes
     rules:
@@ -144,7 +144,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no pod that runs"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no running pod"
           description: "`kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/operations/alerts.md#althingnodenotrunning"
       - alert: AlthingNodeVotedOut
         expr: max by (namespace, name) (althing_object_condition{type="VotedOut"}) == 1
@@ -152,10 +152,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Group {{ $labels.namespace }}/{{ $labels.name }} has voted an own node out"
+          summary: "Group {{ $labels.namespace }}/{{ $labels.name }} has voted a local node out"
           description: "The node no longer serves that group. `kubectl althing why -n {{ $labels.namespace }} group/{{ $labels.name }}` names it and the next step. See docs/operations/alerts.md#althingnodevotedout"
       - alert: AlthingNodeLagging
-        # A node that is cut off hears of no higher block, so members are also compared with the other nodes of their namespace.
+        # A node that is cut off receives no announcement of a higher block, so members are also compared with the other nodes of their namespace.
         # The offset allows for nodes being scraped at different moments.
         expr: |
           max by (namespace, consortium, agency, node, group) (althing_blocks_behind) > 10
@@ -167,7 +167,7 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} blocks behind in group {{ $labels.group }}"
-          description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}`. See docs/operations/alerts.md#althingnodelagging"
+          description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n {{ $labels.namespace }} node/{{ $labels.node }}`. See docs/operations/alerts.md#althingnodelagging"
       - alert: AlthingNodeAlone
         expr: |
           max by (namespace, consortium, agency, node) (althing_network_peers) == 0
@@ -185,7 +185,7 @@ groups:
           severity: warning
         annotations:
           summary: "The clock of {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} ms off the other sealers' of group {{ $labels.group }}"
-          description: "Blocks carry times that sealers check. Repair the time service of its machine, which `kubectl -n {{ $labels.namespace }} get pod {{ $labels.node }}-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
+          description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n {{ $labels.namespace }} get pod {{ $labels.node }}-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
       - alert: AlthingDiskSlow
         expr: |
           histogram_quantile(0.99, sum by (namespace, node, group, le) (rate(althing_commit_seconds_bucket[10m]))) > 0.5
@@ -194,7 +194,7 @@ groups:
           severity: warning
         annotations:
           summary: "Blocks are written slowly by {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
-          description: "One in a hundred takes {{ $value | humanizeDuration }}. Every block is synced before it counts: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
+          description: "The 99th percentile is {{ $value | humanizeDuration }}. Every block is synced to disk before it is acknowledged: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
       - alert: AlthingDiskFilling
         expr: |
           max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.15
@@ -226,7 +226,7 @@ groups:
           severity: warning
         annotations:
           summary: "No Althing operator answers"
-          description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
+          description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
       - alert: AlthingNamespaceWithoutOperator
         expr: |
           count by (namespace) (up{job="althing-node"})
@@ -237,7 +237,7 @@ groups:
           severity: warning
         annotations:
           summary: "No operator reconciles the nodes of {{ $labels.namespace }}"
-          description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
+          description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
       - alert: AlthingOperatorNotLeading
         expr: sum by (namespace) (althing_leader) == 0
         for: 5m
@@ -253,7 +253,7 @@ groups:
           severity: warning
         annotations:
           summary: "Namespace {{ $labels.namespace }} is too large to be reconciled"
-          description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
+          description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
       - alert: AlthingReconcileErrors
         expr: sum by (kind, reason) (rate(althing_reconcile_errors_total[10m])) > 0
         for: 30m
@@ -278,7 +278,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has not been ready for a while"
+          summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes"
           description: "`kubectl -n {{ $labels.namespace }} describe {{ $labels.kind }}.althing.dev {{ $labels.name }}` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
       - alert: AlthingRestartBlocked
         expr: max by (namespace, node, rule) (althing_disruption_blocked) == 1

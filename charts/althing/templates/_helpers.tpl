@@ -76,7 +76,7 @@ true
 {{- end -}}
 {{- end -}}
 
-{{/* What the operator may do in a namespace it watches. docs/operations/install.md says what each rule is for. */}}
+{{/* The operator's rights in a watched namespace. docs/operations/install.md says what each rule is for. */}}
 {{- define "althing.rules" -}}
 - apiGroups: [althing.dev]
   resources: [agencies, consortiums, ledgergroups, ledgernodes]

@@ -65,7 +65,7 @@ metadata:
   labels:
     {{- include "althing.labels" . | nindent 4 }}
 rules:
-  # What does not exist yet cannot be named.
+  # RBAC cannot restrict `create` by resource name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

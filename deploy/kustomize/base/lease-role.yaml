@@ -3,7 +3,7 @@ kind: Role
 metadata:
   name: althing-operator-lease
 rules:
-  # What does not exist yet cannot be named.
+  # RBAC cannot restrict `create` by resource name.
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [create]

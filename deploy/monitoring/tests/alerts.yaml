@@ -3,7 +3,7 @@ rule_files:
   - ../alerts.yaml
 evaluation_interval: 1m
 tests:
-  - name: quorum at risk is told after five minutes, not during an ordinary restart, nor of a group of two
+  - name: quorum at risk is reported after five minutes, not during an ordinary restart, nor of a group of two
     interval: 1m
     input_series:
       - series: althing_quorum_at_risk{namespace="trade", group="group-1"}
@@ -25,8 +25,8 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, group: group-1, severity: critical}
             exp_annotations:
-              summary: "One more sealer away and trade/group-1 makes no blocks"
-              description: "Bring the sealers back that are away; until then the operator restarts no other. `kubectl althing status -n trade` names them. See docs/operations/alerts.md#althingquorumatrisk"
+              summary: "Group trade/group-1 stops if one more sealer fails"
+              description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n trade` names them. See docs/operations/alerts.md#althingquorumatrisk"
 
   - name: a group that stands still with work to do is stalled, one without work is not
     interval: 1m
@@ -55,10 +55,10 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
-              summary: "Group 1 of trade in trade makes no blocks although transactions wait"
-              description: "It has stood at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n trade` names the cause. See docs/operations/alerts.md#althinggroupstalled"
+              summary: "Group 1 of trade in trade produces no blocks although transactions are pending"
+              description: "It has been at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n trade` names the cause. See docs/operations/alerts.md#althinggroupstalled"
 
-  - name: a group without quorum is told whether or not anybody wants a block
+  - name: a group without quorum is reported whether or not transactions are pending
     interval: 1m
     input_series:
       # node-0 sees three of four, then two; node-1, cut off itself, sees itself only.
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 of trade in trade has no quorum: 2 sealers are live"
-              description: "No block is made until more come back. `kubectl althing status -n trade` names those that are away. See docs/operations/alerts.md#althingnoquorum"
+              description: "No blocks are produced until more sealers are available. `kubectl althing status -n trade` lists the unavailable ones. See docs/operations/alerts.md#althingnoquorum"
 
   - name: a node that stays behind lags, one that catches up does not
     interval: 1m
@@ -98,9 +98,9 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 is 100 blocks behind in group 1"
-              description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n trade node/node-1`. See docs/operations/alerts.md#althingnodelagging"
+              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n trade node/node-1`. See docs/operations/alerts.md#althingnodelagging"
 
-  - name: a node that halts a group, and proof of a lie, are told at once
+  - name: a node that halts a group, and equivocation, are reported at once
     interval: 1m
     input_series:
       - series: althing_group_halted{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
@@ -118,21 +118,21 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 has halted group 1"
-              description: "Its disk is full, its ledger is damaged, its identity is not its own, or a certified block executes otherwise here. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althinggrouphalted"
+              description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althinggrouphalted"
       - eval_time: 15m
         alertname: AlthingRecoveryRefused
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
-              summary: "Node trade/node-1 does not follow the recovery document of group 1"
-              description: "The group stands still until a quorum of the document's sealers follows it. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+              summary: "Node trade/node-1 refuses the recovery document of group 1"
+              description: "The group produces no blocks until a quorum of the document's sealers accepts it. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
-        alertname: AlthingSealerLied
+        alertname: AlthingSealerEquivocated
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
-              summary: "Node trade/node-0 holds proof that a sealer of group 1 signed two things at once"
-              description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerlied"
+              summary: "Node trade/node-0 holds proof that a sealer of group 1 signed conflicting messages"
+              description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerequivocated"
 
   - name: a volume that fills, and one that is full
     interval: 1m
@@ -198,7 +198,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "No Althing operator answers"
-              description: "Ledgers go on without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
+              description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
 
   - name: an operator with a standby leads
     interval: 1m
@@ -212,7 +212,7 @@ tests:
         alertname: AlthingOperatorNotLeading
         exp_alerts: []
 
-  - name: a restart that waits too long, and objects that do not come right
+  - name: a restart that waits too long, and objects that stay unready
     interval: 1m
     input_series:
       - series: althing_disruption_blocked{namespace="trade", node="node-3", rule="QuorumFirst"}
@@ -250,8 +250,8 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
             exp_annotations:
-              summary: "The chain certificate of trade/trade comes to its end, and no operator renews it"
-              description: "Have the next one issued and roll over to it. After its end no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
+              summary: "The chain certificate of trade/trade expires soon and is not renewed automatically"
+              description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
       - eval_time: 20m
         alertname: AlthingObjectStalled
         exp_alerts:
@@ -264,7 +264,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
-              summary: "Node trade/node-0 has not been ready for a while"
+              summary: "Node trade/node-0 has not been ready for 15 minutes"
               description: "`kubectl -n trade describe Node.althing.dev node-0` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
 
   - name: nodes that are down, alone, late or slow
@@ -309,28 +309,28 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-2, group: "1", severity: warning}
             exp_annotations:
               summary: "The clock of trade/node-2 is 2500 ms off the other sealers' of group 1"
-              description: "Blocks carry times that sealers check. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
+              description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
       - eval_time: 30m
         alertname: AlthingDiskSlow
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-3, group: "1", severity: warning}
             exp_annotations:
               summary: "Blocks are written slowly by trade/node-3, group 1"
-              description: "One in a hundred takes 995ms. Every block is synced before it counts: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
+              description: "The 99th percentile is 995ms. Every block is synced to disk before it is acknowledged: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
       - eval_time: 30m
         alertname: AlthingManyViewChanges
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Group 1 changes its leader often, as seen by trade/node-0"
-              description: "50 rounds of the last ten minutes ended without a block: a sealer is away or slow, or clocks or links are bad. `kubectl althing doctor -n trade` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
+              description: "50 rounds of the last ten minutes ended without a block: a sealer is down or slow, or clocks or links are bad. `kubectl althing doctor -n trade` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
       - eval_time: 30m
         alertname: AlthingGenesisDiffers
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
-              summary: "Node trade/node-0: group.1.genesis is not what block 0 holds"
-              description: "Block 0 wins and the chain goes on. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing why -n trade` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
+              summary: "Node trade/node-0: group.1.genesis differs from block 0"
+              description: "The node uses block 0 and keeps running. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing why -n trade` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
       - eval_time: 50m
         alertname: AlthingReconcileErrors
         exp_alerts:
@@ -356,14 +356,14 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-0, severity: warning}
             exp_annotations:
-              summary: "Node trade/node-0 has no pod that runs"
+              summary: "Node trade/node-0 has no running pod"
               description: "`kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingnodenotrunning"
       - eval_time: 10m
         alertname: AlthingNodeVotedOut
         exp_alerts:
           - exp_labels: {namespace: trade, name: group-1, severity: warning}
             exp_annotations:
-              summary: "Group trade/group-1 has voted an own node out"
+              summary: "Group trade/group-1 has voted a local node out"
               description: "The node no longer serves that group. `kubectl althing why -n trade group/group-1` names it and the next step. See docs/operations/alerts.md#althingnodevotedout"
       - eval_time: 10m
         alertname: AlthingNamespaceOverBudget
@@ -371,7 +371,7 @@ tests:
           - exp_labels: {namespace: trade, severity: warning}
             exp_annotations:
               summary: "Namespace trade is too large to be reconciled"
-              description: "Its ledgers go on; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
+              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
 
   - name: the operator of one agency is gone while another runs
     interval: 1m
@@ -387,7 +387,7 @@ tests:
           - exp_labels: {namespace: port, severity: warning}
             exp_annotations:
               summary: "No operator reconciles the nodes of port"
-              description: "Its ledgers go on; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
+              description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
 
   - name: the only sealer needs no peer, and its observer does
     interval: 1m
@@ -425,7 +425,7 @@ tests:
           - exp_labels: {namespace: trade, node: cut, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/cut is 1300 blocks behind in group 1"
-              description: "It is slow, cut off, or still fetching. While it lags it counts as away when a restart is decided. Begin with `kubectl althing why -n trade node/cut`. See docs/operations/alerts.md#althingnodelagging"
+              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n trade node/cut`. See docs/operations/alerts.md#althingnodelagging"
 
   - name: a failed scrape does not make old evidence new an hour later
     interval: 1m
@@ -433,5 +433,5 @@ tests:
       - {series: 'althing_evidence_total{namespace="trade", node="node-0", group="1"}', values: 1x69 stale 1x70}
     alert_rule_test:
       - eval_time: 130m
-        alertname: AlthingSealerLied
+        alertname: AlthingSealerEquivocated
         exp_alerts: []

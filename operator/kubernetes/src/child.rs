@@ -134,13 +134,13 @@ impl Child {
 /// Whether a child is deleted with its owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Retention {
-    /// It goes with its owner: the owner is referenced as controller.
+    /// Garbage-collected with its owner, which is referenced as controller.
     Owned,
-    /// It stays: keys and certificates outlive manifests, so no owner is referenced.
+    /// Not garbage-collected: keys and certificates outlive manifests, so no owner is referenced.
     Unowned,
-    /// It stays and cannot be made again: the API server refuses its deletion until a person allows it.
+    /// Not garbage-collected, and irreplaceable: the API server refuses its deletion until a person allows it.
     Protected,
-    /// It goes with its owner, and is refused to everybody else as if it were kept.
+    /// Garbage-collected with its owner, and protected from any other deletion.
     OwnedAndProtected,
 }
 
@@ -156,7 +156,7 @@ pub struct ChildBuilder<'a> {
 }
 
 impl<'a> ChildBuilder<'a> {
-    /// The family of an object; none when the object is not there.
+    /// `None` if the object does not exist.
     pub fn of(manifests: &'a NamespaceManifests, object: &ObjectRef) -> Option<Self> {
         Some(Self {
             namespace: &manifests.namespace,

@@ -54,10 +54,10 @@ pub struct RunArguments {
     /// The name of this replica.
     #[arg(long, env = "POD_NAME", default_value = "althing-operator")]
     pub pod_name: String,
-    /// Namespaces that are reconciled at the same time, beside one whose last look was quick; each holds its objects in memory meanwhile.
+    /// The number of namespaces reconciled concurrently, plus one slot for namespaces that reconcile quickly. Memory use grows with it.
     #[arg(long, env = "ALTHING_CONCURRENCY", default_value_t = 4)]
     pub concurrency: usize,
-    /// Seconds after which a watch is begun anew. One whose connection is dead without a word is noticed after as long.
+    /// Seconds after which a watch is restarted. It also bounds the time to detect a dead connection.
     #[arg(long, env = "ALTHING_WATCH_SECONDS", default_value_t = 240, value_parser = clap::value_parser!(u32).range(1..=290))]
     pub watch_seconds: u32,
     /// Log filter: a level, or `tracing` directives such as `info,althing_kubernetes=debug`.
@@ -71,7 +71,7 @@ pub struct RunArguments {
 /// The form of log lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
     /// One JSON object a line.
     Json,

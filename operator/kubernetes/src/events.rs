@@ -38,8 +38,8 @@ impl Events {
         Self { client, reporter }
     }
 
-    /// Tells what has changed between two statuses of an object. An event that cannot be written is logged and forgotten:
-    /// the status says the same.
+    /// Reports what has changed between two statuses of an object. An event that cannot be written is logged and forgotten: the status
+    /// says the same.
     pub async fn publish_transitions(
         &self,
         namespace: &str,
@@ -64,7 +64,7 @@ impl Events {
         }
     }
 
-    /// Tells that the object's namespace is not reconciled.
+    /// Reports that the object's namespace is not reconciled.
     pub async fn publish_not_reconciled(
         &self,
         namespace: &str,
@@ -83,7 +83,7 @@ impl Events {
         self.publish(&event, &reference(namespace, uid, object), object).await;
     }
 
-    /// Tells that a node is being restarted.
+    /// Reports that a node is being restarted.
     pub async fn publish_restart(&self, namespace: &str, uid: &str, object: &ObjectRef, why: String) {
         let event = Event {
             type_: EventType::Normal,
@@ -107,7 +107,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
     }
 }
 
-/// The conditions whose transitions are told. Ready and Stalled tell what Reconciling would repeat.
+/// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
 const PUBLISHED_CONDITIONS: [ConditionType; 8] = [
     ConditionType::Ready,
     ConditionType::Stalled,
@@ -127,7 +127,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
             // The voters are read after the removal is seen.
             Some(old) if condition.kind == ConditionType::VotedOut => old.message != condition.message,
             Some(old) => old.status != condition.status || (is_abnormal(condition) && old.reason != condition.reason),
-            // Of a new object only what is wrong with it is news, and that it is ready.
+            // A new object gets events only for faults and for being ready.
             None => {
                 (is_abnormal(condition) && condition.reason != Reason::Progressing)
                     || (condition.kind == ConditionType::Ready && condition.status == ConditionStatus::True)
@@ -139,7 +139,7 @@ fn transitions(before: Option<&ObjectStatus>, after: &ObjectStatus) -> Vec<Event
         .iter()
         .filter(|condition| PUBLISHED_CONDITIONS.contains(&condition.kind))
         .filter(changed);
-    // A stalled object is told as stalled, not as unready too.
+    // A stalled object is reported as stalled, not as unready too.
     let is_stalled = after.is(ConditionType::Stalled);
     // A node that becomes ready and in sync at once gets one event.
     let became_ready = after.is(ConditionType::Ready) && !before.is_some_and(|it| it.is(ConditionType::Ready));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_transition_is_told_once_and_what_stays_is_not() {
+    fn a_transition_is_reported_once_and_what_stays_is_not() {
         let waiting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
         let wrong = Progress::Stalled(Obstacle::new(Reason::KeyMissing, "x"));
         assert_eq!(published(None, &waiting), ["ReferenceMissing"]);

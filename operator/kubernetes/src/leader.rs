@@ -1,4 +1,4 @@
-//! One replica works: whoever holds the Lease. A replica that loses it ends its process, so that nothing half done goes on.
+//! Leader election by a Lease. A replica that loses it exits, so that no write in progress continues.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ const GRACE_SECONDS: u64 = 10;
 /// Below the five minutes by which certificates are dated back.
 const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(4);
 
-/// How often a leader looks whether the Lease is there.
+/// How often the Lease is read, apart from its renewal.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a Lease that could not be read is left alone.
 const RETRY: Duration = Duration::from_secs(1);
@@ -35,7 +35,6 @@ pub enum Leadership {
     NoElection,
     /// The Lease is held, as far as this replica knows.
     Elected {
-        /// For asking the API server.
         client: Client,
         /// Where the Lease is.
         namespace: String,
@@ -58,8 +57,7 @@ impl std::fmt::Debug for Leadership {
 }
 
 impl Leadership {
-    /// Waits for the Lease. An API server that does not answer yet, or not yet allows it, is asked again: a process that ended
-    /// instead would only be started again later and later.
+    /// Waits for the Lease. Errors of the API server are retried, because exiting would lead to a growing crash-loop delay.
     pub async fn acquire(client: &Client, namespace: &str, identity: &str) -> anyhow::Result<Self> {
         let (held, renewal) = loop {
             let manager = match manager(client, namespace, identity).await {
@@ -226,7 +224,7 @@ fn check_clock(lease: &ObjectMeta, now: Timestamp) -> anyhow::Result<()> {
     }
 }
 
-/// Makes the Lease again when somebody deletes it while this replica leads: whoever renews it only knows how to change one.
+/// Recreates the Lease if it is deleted while this replica leads: the renewal task can only update it.
 ///
 /// Ends the election when the right to the Lease is gone, which the renewal only logs. An unreachable API server accepts no write either.
 async fn monitor_lease(

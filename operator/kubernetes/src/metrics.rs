@@ -144,7 +144,7 @@ impl Metrics {
         };
         registry.register(
             "certificate_not_after_seconds",
-            "End of the certificate of an object, in seconds since 1970",
+            "Expiry of the certificate of an object, in seconds since 1970",
             metrics.expiry.clone(),
         );
         registry.register(
@@ -159,7 +159,7 @@ impl Metrics {
         );
         registry.register(
             "group_faults_tolerable",
-            "Sealers that may fail: a group with 0 is at risk as it was made",
+            "Sealers that can fail without stopping the group; with 0 it is always at risk",
             metrics.tolerable.clone(),
         );
         registry.register(
@@ -179,12 +179,12 @@ impl Metrics {
         );
         registry.register(
             "reconcile_seconds",
-            "Duration of one look at a namespace",
+            "Duration of one reconciliation of a namespace",
             metrics.seconds.clone(),
         );
         registry.register(
             "node_running",
-            "1 while the container of an own node runs",
+            "1 while the container of a local node runs",
             metrics.running.clone(),
         );
         registry.register(
@@ -201,7 +201,7 @@ impl Metrics {
         self.leader.set(i64::from(is_leader));
     }
 
-    /// A look at a namespace has ended.
+    /// Records one reconciliation.
     pub fn record_duration(&self, seconds: f64) {
         self.seconds.observe(seconds);
     }
@@ -227,7 +227,7 @@ impl Metrics {
         self.errors.get_or_create(&failure.labels()).inc();
     }
 
-    /// Shows what a plan says of a namespace, and nothing else of it.
+    /// Replaces the series of a namespace with those of this plan.
     pub fn export(&self, plan: &NamespacePlan, observed: &Observed) {
         let namespace = plan.namespace.as_str();
         let mut now = ExportedSeries::default();

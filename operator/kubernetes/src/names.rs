@@ -41,7 +41,7 @@ pub mod label {
     pub const SERVES: &str = "serves.althing.dev/";
     /// On pods of applications: `true` lets them reach RPC, channel and metrics of the nodes of their namespace.
     pub const CLIENT: &str = "althing.dev/client";
-    /// `true` on what cannot be made again: the API server asks before it is deleted.
+    /// `true` on irreplaceable objects, which an admission policy protects from deletion.
     pub const KEEP: &str = althing_crds::KEEP_LABEL;
     /// The value of [`MANAGED_BY`].
     pub const ALTHING: &str = "althing";
@@ -58,13 +58,13 @@ pub mod annotation {
     /// On a node's ConfigMap and StatefulSet: the image that the node ran well last. It stays when the operator's default moves on, and when an image is taken
     /// out of the manifest.
     pub const IMAGE: &str = "althing.dev/image";
-    /// On children: the keys of the labels and annotations from `spec.template`, as JSON, so that they can be told from those of others.
+    /// On children: the keys of the labels and annotations from `spec.template`, as JSON, to distinguish them from those of others.
     pub const INHERITED: &str = "althing.dev/inherited";
     /// On the record of a group's genesis: the group has ended in this namespace.
     pub const ENDED: &str = "althing.dev/ended";
     /// On the ConfigMap of a node: the spec that was accepted last.
     pub const ACCEPTED: &str = "althing.dev/accepted";
-    /// On the volume claim of a node: the storage class that was asked for, as the API server fills in its default where there is none.
+    /// On the volume claim of a node: the storage class that was requested, as the API server fills in its default where there is none.
     pub const STORAGE_CLASS: &str = "althing.dev/storage-class";
     /// On a Node: its machine is being drained, where machines cannot be read. `false` says no.
     pub const EVICT: &str = "althing.dev/evict";
@@ -74,7 +74,7 @@ pub mod annotation {
 
 /// The key under which a key Secret holds the PKCS#8 PEM.
 pub const KEY_FILE: &str = "key.pem";
-/// The key of a pair that was bought, in a Secret of type `kubernetes.io/tls`.
+/// The key of a pair that was provided, in a Secret of type `kubernetes.io/tls`.
 pub const PROVIDED_KEY_FILE: &str = "tls.key";
 /// The key under which a certificate Secret holds the trusted chain certificates.
 pub const TRUST_FILE: &str = "ca.crt";

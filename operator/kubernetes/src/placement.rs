@@ -16,7 +16,7 @@ use crate::settings::Settings;
 /// All addresses of a pod.
 const EVERY_ADDRESS: &str = "0.0.0.0";
 
-/// The endpoints of the own nodes of a namespace. Pure: nothing is chosen that could move later.
+/// The endpoints of the local nodes of a namespace. Pure: nothing is chosen that could move later.
 pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveFacts) -> Placement {
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     let resources = serde_json::to_value(default_resources()).ok();
@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn somebody_elses_node_has_no_place_here() {
+    fn external_node_has_no_endpoint() {
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let mut spec = NodeSpec::of("b");
         spec.external = Some(ExternalNode {

@@ -1,4 +1,4 @@
-//! Which namespace is looked at next: each at most once at a time, a short pause gathers what changes together.
+//! The work queue of namespaces. Changes are debounced, and a namespace is never reconciled by two tasks at once.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
-/// How long changes of one namespace are gathered before it is looked at.
+/// How long changes of one namespace are gathered before it is reconciled.
 const DEBOUNCE: Duration = Duration::from_millis(100);
-/// A look at a namespace at rest takes some milliseconds.
+/// An idle namespace takes some milliseconds to reconcile.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// Namespaces that wait for a reconciliation.
@@ -23,7 +23,7 @@ pub struct Queue {
 struct QueueState {
     due: HashMap<String, Instant>,
     running: HashSet<String>,
-    /// Namespaces whose last look was slow.
+    /// Namespaces whose last reconciliation was slow.
     slow: HashSet<String>,
     /// So many of them run at a time: the driver has one more place, for the others.
     slow_max: Option<usize>,
@@ -79,7 +79,7 @@ impl Queue {
         queue
     }
 
-    /// Notes how long a look has taken, before [`Queue::done`].
+    /// Notes how long a reconciliation has taken, before [`Queue::done`].
     pub fn charge(&self, namespace: &str, took: Duration) {
         match took >= SLOW {
             true => self.inner().slow.insert(namespace.to_owned()),
@@ -96,13 +96,13 @@ impl Queue {
         self.push_after(namespace, DEBOUNCE);
     }
 
-    /// The namespace is to be looked at after this long, or sooner.
+    /// The namespace is to be reconciled after this long, or sooner.
     pub fn push_after(&self, namespace: &str, delay: Duration) {
         self.inner().push(namespace, Instant::now() + delay);
         self.changed.notify_one();
     }
 
-    /// Lets [`Queue::next`] look again.
+    /// Makes [`Queue::next`] check the queue again.
     pub fn wake(&self) {
         self.changed.notify_one();
     }

@@ -58,7 +58,7 @@ pub async fn run(arguments: RunArguments) -> anyhow::Result<()> {
     match tokio::time::timeout(GRACE, work).await {
         Ok(watch_exit) => watch_exit,
         Err(_) => bail!(
-            "what was under way did not finish within {} s; it is repeated at the next start",
+            "work in progress did not finish within {} s; it is repeated at the next start",
             GRACE.as_secs()
         ),
     }
@@ -152,7 +152,7 @@ async fn work(
 /// Returns when a watch has ended: whatever this process remembers is of a store that is no more.
 async fn watch_exit(watches: &mut JoinSet<StoreRestored>) -> anyhow::Result<()> {
     match watches.join_next().await {
-        Some(Ok(restored)) => bail!("{restored}; this process ends, so that nothing later is remembered"),
+        Some(Ok(restored)) => bail!("{restored}; this process ends to discard its cache"),
         other => bail!("a watch has ended: {other:?}"),
     }
 }

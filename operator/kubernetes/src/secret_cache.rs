@@ -12,7 +12,7 @@ use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
 use crate::secrets::{KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SecretContents, key_state, texts};
 
-/// Reads on their way at the same time.
+/// Reads in flight at the same time.
 const CONCURRENCY: usize = 16;
 
 /// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
@@ -96,8 +96,8 @@ impl SecretCache {
 
     /// The keys in these places and the files of every public Secret of the namespace.
     ///
-    /// A key that the watch does not show is asked for by name: the watch may lag behind, and a Secret that a person restored
-    /// may lack the labels it selects by. One that is found so is given its labels, if the object may use it (ADR 0041).
+    /// A key that the watch does not show is requested by name: the watch may lag behind, and a Secret that a person restored may lack
+    /// the labels it selects by. One that is found so is given its labels, if the object may use it (ADR 0041).
     pub async fn read(
         &self,
         writer: &Writer,

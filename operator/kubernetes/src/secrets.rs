@@ -12,16 +12,16 @@ use k8s_openapi::api::core::v1::Secret;
 
 use crate::names::{self, label};
 
-/// The names of the files a key may be in: the operator's own, and that of a pair bought from a certificate authority.
+/// The files that may hold a key: the operator's own, and that of a user-provided TLS Secret.
 const KEY_FILES: [&str; 2] = [names::KEY_FILE, names::PROVIDED_KEY_FILE];
-/// The certificate of a bought pair.
+/// The certificate of a provided pair.
 pub const PROVIDED_CERTIFICATE_FILE: &str = "tls.crt";
 
 /// Where the key of an identity is.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyLocation {
     pub secret: String,
-    /// Whether a person brought it (`spec.registrar.secretName`): then it is read, and never labelled or made.
+    /// Whether a person provided it (`spec.registrar.secretName`): then it is read, and never labelled or made.
     pub is_provided: bool,
     /// The public half in its object's status: a nodeID, an account or a certificate.
     pub recorded: Option<String>,
@@ -101,7 +101,7 @@ pub struct SecretContents {
     pub keys: BTreeMap<Identity, KeyState>,
     /// Everything else, by the name of the Secret.
     pub public: BTreeMap<String, Arc<PublicFiles>>,
-    /// The certificate beside a key that a person brought.
+    /// The certificate beside a key that a person provided.
     pub provided_certificate: BTreeMap<Identity, String>,
 }
 

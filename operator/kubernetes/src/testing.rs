@@ -112,14 +112,14 @@ impl Fixture {
                 self.execute(step);
             }
             self.observed.statuses = plan.statuses.clone();
-            let is_at_rest = plan.is_empty();
+            let is_at_rest = plan.is_at_rest();
             self.plan = Some(plan);
             self.observed.accepted = self
                 .plan
                 .iter()
                 .flat_map(|plan| plan.desired.accepted.clone())
                 .collect();
-            if is_empty {
+            if is_at_rest {
                 return;
             }
         }

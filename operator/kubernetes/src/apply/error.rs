@@ -21,7 +21,7 @@ pub enum WriteError {
         /// The API server's message.
         why: String,
     },
-    /// Somebody else wrote at the same time, or what was written about is another object by now.
+    /// Another client wrote at the same time, or what was written about is another object by now.
     #[error("{what}: it changed meanwhile: {why}")]
     Conflict {
         /// The target of the write.
@@ -79,12 +79,12 @@ impl WriteError {
         }
     }
 
-    /// Whether people should see it on the object: a conflict is over with the next look.
+    /// Whether the object's status reports it. A conflict is resolved by the next reconciliation.
     pub const fn is_user_visible(&self) -> bool {
         !matches!(self, Self::Conflict { .. })
     }
 
-    /// From what the client said.
+    /// Classifies an error of the client.
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         let what = what.to_owned();
         match error {
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_an_authorizer_speaks_of_rights() {
+    fn rbac_denial_is_distinguished_from_admission() {
         let lacking = "services is forbidden: User \"system:serviceaccount:a:b\" cannot create resource \"services\" in API group \"\" in the namespace \"trade\"";
         assert!(is_rbac_denial(lacking));
         for message in [

@@ -1,4 +1,4 @@
-//! The one writer: every write to the API server is in this room.
+//! The writes of children, keys and statuses to the API server.
 //!
 //! ```text
 //! keys, records ──POST──▶ made once, "already exists" is read back

@@ -16,7 +16,7 @@ use zeroize::Zeroizing;
 use super::{WriteError, Writer};
 use crate::secrets::{self, KeyLocation};
 
-/// Signs for one namespace during one look at it.
+/// Signs for one namespace during one round of writes.
 #[derive(Debug)]
 pub(super) struct Signer<'a> {
     writer: &'a Writer,
@@ -42,7 +42,7 @@ impl<'a> Signer<'a> {
         }
     }
 
-    /// The private key of an identity. Read once for all certificates of this look.
+    /// The private key of an identity, read once per round.
     async fn key(&self, what: &str, identity: &Identity) -> Result<Arc<PrivateKey>, WriteError> {
         let mut keys = self.keys.lock().await;
         if let Some(key) = keys.get(identity) {

@@ -1,6 +1,6 @@
 //! The steps that make what cannot be made twice, or must be made by a key: keys, requests, certificates, records.
 //!
-//! Steps of one sort do not depend on each other and go out side by side; sorts follow each other in the plan's order.
+//! Steps of one kind are independent and run concurrently; kinds run in the plan's order.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ use crate::lower::LoweringContext;
 use crate::names;
 use crate::secrets::KeyLocation;
 
-/// Writes on their way at the same time.
+/// Writes in flight at the same time.
 const CONCURRENCY: usize = 16;
 
 /// A step that failed.
@@ -110,7 +110,7 @@ impl StepExecutor<'_> {
         })
     }
 
-    /// POSTs a new key. "Already exists" is read back by the next look, and never overwritten (spec/safety.md 1).
+    /// POSTs a new key. "Already exists" is read back by the next reconciliation, and never overwritten (spec/safety.md 1).
     async fn make_key(&self, order: &KeyOrder) -> Result<(), WriteError> {
         let name = names::key_secret(&order.identity);
         let pem = new_key(order.kind).map_err(|why| WriteError::Missing {
@@ -206,7 +206,7 @@ impl StepExecutor<'_> {
             .and_then(|found| found.data)
             .and_then(|mut data| data.remove(names::GENESIS_FILE));
         match text.as_deref() == Some(document) {
-            // The same record by an operator before this one: the watch will bring it.
+            // A previous operator wrote the same record, and the watch has not delivered it yet.
             true => Ok(()),
             false => Err(WriteError::Refused {
                 what,
@@ -229,7 +229,7 @@ pub fn object_of(step: &Step) -> Option<ObjectRef> {
     }
 }
 
-/// Gives a key that a person put back the labels it had, so that it is watched again. Its content is not touched.
+/// Labels a restored key, so that it is watched again. Its content is not touched.
 pub(crate) async fn adopt_key(
     writer: &Writer,
     namespace: &str,

@@ -1,4 +1,4 @@
-//! Writes, one at a time, each with a deadline; what comes back goes into the world, so that the next look sees it.
+//! Requests with a timeout each. Responses to writes are cached, so that the next round does not depend on the watch.
 
 use std::fmt::Display;
 use std::future::Future;
@@ -25,7 +25,7 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 /// A kind of object in one namespace.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// Under which kind the world keeps it.
+    /// The kind under which it is cached.
     pub kind: Kind,
     /// How the API server serves it.
     pub resource: ApiResource,
@@ -84,7 +84,7 @@ impl std::fmt::Debug for Writer {
 }
 
 impl Writer {
-    /// A writer that tells this world.
+    /// A writer that stores responses in `cache`.
     pub const fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
         Self { client, cache }
     }
@@ -283,7 +283,7 @@ impl Writer {
         }
     }
 
-    /// Reads a whole pod; the world keeps only some facts of it.
+    /// Reads a whole pod; the cache keeps only some facts of it.
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
         let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
@@ -301,7 +301,7 @@ impl Writer {
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
-    /// Reads a Secret; `None` if it does not exist. The metadata of a Secret that the operator manages is stored in the world.
+    /// Reads a Secret; `None` if it does not exist.
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
         self.read(namespace, &(), name).await
     }
@@ -328,7 +328,7 @@ pub(super) async fn with_timeout<T>(
         })
 }
 
-/// An answer of the API server as the world keeps it.
+/// Converts a response of the API server to a cache entry.
 fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
     fn typed<T: serde::de::DeserializeOwned>(object: &DynamicObject) -> Option<T> {
         serde_json::from_value(serde_json::to_value(object).ok()?).ok()

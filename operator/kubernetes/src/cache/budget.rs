@@ -10,7 +10,7 @@ use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
 const OBJECT_BYTES: usize = 1 << 10;
-/// The same for a manifest, which costs time at every look.
+/// The same for a manifest, which costs time at every reconciliation.
 const MANIFEST_BYTES: usize = 16 << 10;
 /// The objects that are made for one Node, roughly.
 const CHILDREN: usize = 10;
@@ -82,7 +82,7 @@ fn template_copies(objects: &NamespaceObjects) -> usize {
     largest.values().sum::<usize>() * owners * CHILDREN
 }
 
-/// Children are kept as text and parsed only for a look, so a part of that cost counts.
+/// Children are kept as text and parsed only for a reconciliation, so a part of that cost counts.
 fn of_text(text: &str) -> usize {
     text.len().max(json::cost(text) / 4)
 }

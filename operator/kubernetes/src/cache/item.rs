@@ -1,4 +1,4 @@
-//! One watched object, cut down to what is asked of it.
+//! Cache entries: watched objects, reduced to the fields that the operator reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -109,7 +109,7 @@ impl Item {
     }
 }
 
-/// The order in which the world takes things in.
+/// A counter that orders the operations of the cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogicalTime(pub(super) u64);
 
@@ -123,7 +123,6 @@ pub struct Entry {
     pub uid: String,
     /// Its version. Comparable as a number since Kubernetes 1.35; where it is none, the newest to arrive wins.
     pub resource_version: String,
-    /// When the world took it in.
     pub cached_at: LogicalTime,
     /// Its part of the namespace's budget.
     pub bytes: usize,
@@ -220,8 +219,7 @@ impl SecretMetadata {
     }
 }
 
-/// The entry of a child. Managed fields are cut away, and the status of all but a volume claim: they are large and nobody asks
-/// for them.
+/// The entry of a child. Managed fields and the status (except a volume claim's) are dropped: they are large and unused.
 pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
     object.metadata.managed_fields = None;
     if kind != ChildKind::PersistentVolumeClaim
@@ -286,7 +284,7 @@ pub struct ObservedPod {
     pub machine: Option<String>,
     /// Whether it is being deleted.
     pub is_terminating: bool,
-    /// Whether its container runs, as far as the kubelet has said.
+    /// Whether its container runs, as far as the kubelet has reported.
     pub is_running: bool,
     /// Whether it is ready.
     pub is_ready: bool,
@@ -304,7 +302,7 @@ pub struct ObservedPod {
     pub unschedulable: Option<String>,
 }
 
-/// Characters of a container's last line that are told.
+/// The reported length of a container's last log line.
 const LOG_LINE_CHARS_MAX: usize = 300;
 
 impl ObservedPod {
@@ -451,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_is_told_with_the_last_plain_line_without_its_time() {
+    fn crash_reports_the_last_plain_line_without_its_time() {
         let last = |text: &str| last_log_line(text);
         let plain = "2026-01-01T00:00:00Z  INFO one\n2026-01-01T00:00:01Z ERROR no such port\n\n";
         assert_eq!(last(plain).as_deref(), Some("ERROR no such port"));

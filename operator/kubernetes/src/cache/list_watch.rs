@@ -1,7 +1,7 @@
 //! Watches that begin anew with a complete list: soon after each interruption, and every ten minutes.
 //!
-//! When the API server's store is put back to an earlier day, versions begin again at the copy's, and a watch that goes on from a later one is
-//! silent until that has been passed. Such a restore interrupts every connection, so the next list shows it.
+//! A restore of etcd resets resource versions, and a watch that resumes from a later version receives nothing until that is reached
+//! again. A restore also interrupts every connection, so the next list detects it.
 
 use std::fmt::{self, Debug, Display};
 use std::pin::Pin;
@@ -16,7 +16,7 @@ use tokio::time::{Instant, Sleep};
 
 use crate::response::is_too_long;
 
-/// The longest that a watch goes on from one list.
+/// The longest time between two full lists.
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
@@ -24,7 +24,7 @@ const RELIST_DELAY: Duration = Duration::from_secs(5);
 /// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
 const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
 
-/// The API server's store was put back while this process ran.
+/// The API server's store was restored while this process ran.
 #[derive(Debug)]
 pub struct StoreRestored {
     /// An object that shows it.
@@ -40,7 +40,7 @@ impl Display for StoreRestored {
         let Self { object, before, now } = self;
         write!(
             f,
-            "the API server's store was put back to an earlier day: {object} had version {before} and has {now} again"
+            "the API server's store was restored from a backup: {object} had version {before} and has {now} again"
         )
     }
 }
@@ -114,7 +114,7 @@ where
         }
     }
 
-    /// The next event; `Event::Init` comes before each list is asked for.
+    /// The next event; `Event::Init` comes before each list is requested.
     pub(super) async fn next(&mut self) -> watcher::Result<watcher::Event<K>> {
         loop {
             tokio::select! {

@@ -1,4 +1,4 @@
-//! The cache of watched objects: one shelf per namespace, so that a reconciliation reads a consistent snapshot.
+//! The cache of watched objects: one map per namespace, so that a reconciliation reads a consistent snapshot.
 //!
 //! Invariants: it holds no private keys (Secrets are watched as metadata); an older version of an object never replaces a newer one, so a
 //! lagging watch does not hide the operator's writes; warnings about a pod are dropped once the pod appears.

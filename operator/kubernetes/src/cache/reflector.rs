@@ -1,4 +1,4 @@
-//! One watch of one kind: its objects go into the world, and their namespaces into the queue.
+//! One watch of one kind: its objects go into the cache, and their namespaces into the queue.
 //!
 //! In a watch of all namespaces every change waits behind the bytes before it. A namespace that sends large objects, or exceeds its budget, is
 //! therefore moved to a watch of its own for as long as the process runs (ADR 0046).

@@ -18,11 +18,11 @@ pub struct ObjectCache {
     /// Of each namespace.
     pub budget: MemoryBudget,
     by_namespace: Mutex<HashMap<String, NamespaceObjects>>,
-    /// The objects that were deleted last. An answer to a write may come after the news that its object is gone.
+    /// Recently deleted objects. The response to a write may arrive after the deletion event of its object.
     tombstones: Mutex<VecDeque<Tombstone>>,
     /// The kinds of a listed namespace whose last list was forbidden.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
-    /// How much was taken in.
+    /// The next [`LogicalTime`].
     clock: AtomicU64,
     /// The machines, where they are watched.
     machines: Mutex<Arc<BTreeMap<String, ObservedMachine>>>,
@@ -66,7 +66,7 @@ impl ObjectCache {
         })
     }
 
-    /// The present: whatever was taken in before is earlier.
+    /// Advances the clock: the result is later than that of every cached entry.
     pub fn now(&self) -> LogicalTime {
         LogicalTime(self.clock.fetch_add(1, Ordering::AcqRel))
     }
@@ -96,8 +96,8 @@ impl ObjectCache {
         same.any(|tombstone| !is_newer(&entry.resource_version, &tombstone.version))
     }
 
-    /// The version that was known of an object before a complete list was asked for, where the list has an older one. A list is never older
-    /// than what was known before it, so the store itself was put back.
+    /// The version that was known of an object before a complete list was requested, where the list has an older one. A list is never
+    /// older than what was known before it, so the store itself was restored.
     pub fn version_before(&self, namespace: &str, entry: &Entry, list_started: LogicalTime) -> Option<String> {
         if matches!(entry.kind(), Kind::Warning(_)) {
             // Many events are kept under the name of one object.
@@ -120,7 +120,7 @@ impl ObjectCache {
             .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())
     }
 
-    /// Takes an object in; false when it was deleted, a newer version of it is there already, or this very one, or a warning is of the past.
+    /// Returns false if the object was deleted, is cached at this or a newer version, or is an obsolete warning.
     pub fn put(&self, namespace: &str, mut entry: Entry) -> bool {
         entry.cached_at = self.now();
         let mut by_namespace = self.by_namespace();
@@ -147,8 +147,8 @@ impl ObjectCache {
         is_changed
     }
 
-    /// Takes in the answer to a write. One with what somebody else changed in a manifest meanwhile is left to the watch: it is news there, and
-    /// lets the namespace be looked at again.
+    /// Caches the response to a write. If it contains another client's change to a manifest, it is left to the watch, which then enqueues
+    /// the namespace.
     pub fn put_written(&self, namespace: &str, entry: Entry) {
         let known = self.entry(namespace, entry.kind(), &entry.name);
         if known.is_none_or(|known| !entry.is_changed_since(&known)) {
@@ -156,7 +156,7 @@ impl ObjectCache {
         }
     }
 
-    /// Forgets an object whose deletion, at this version, the watch has told.
+    /// Removes an object after a deletion event, and leaves a tombstone at this version.
     pub fn record_deletion(&self, namespace: &str, kind: Kind, name: &str, uid: &str, version: &str) -> bool {
         {
             let mut tombstones = self.tombstones();
@@ -189,8 +189,8 @@ impl ObjectCache {
         is_same
     }
 
-    /// After a complete list of one kind: whatever was not listed, and known before the list was asked for, is gone.
-    /// Returns the namespaces that lost something.
+    /// After a complete list of one kind: whatever was not listed, and known before the list was requested, is gone. Returns the
+    /// namespaces that lost something.
     pub fn retain(
         &self,
         covers: impl Fn(&str) -> bool,
@@ -216,7 +216,7 @@ impl ObjectCache {
         changed
     }
 
-    /// Notes what keeps new pods from a machine; true when that is news.
+    /// Returns whether the machine has changed.
     pub fn set_machine(&self, machine: &str, facts: ObservedMachine) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_comes_after_the_deletion_brings_nothing_back() {
+    fn write_response_is_ignored_after_the_deletion() {
         let cache = ObjectCache::default();
         cache.put("a", entry("s", "1", "10"));
         assert!(cache.record_deletion("a", Kind::Secret, "s", "1", "12"));

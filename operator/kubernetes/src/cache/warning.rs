@@ -50,9 +50,9 @@ impl WarningKind {
 pub struct WarningEvent {
     /// The uid of the object.
     pub object: String,
-    /// When it was said last.
+    /// The time of the latest occurrence.
     pub at: Timestamp,
-    /// The sentence of who refused it.
+    /// The event's note, truncated.
     pub message: String,
 }
 
@@ -65,7 +65,7 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
         names::node_of_pod(name)?;
     }
     let note = event.note.as_deref().filter(|note| !note.is_empty())?;
-    // "create Pod p in StatefulSet s failed error: " is known from where it is said; what follows is the API server's.
+    // The prefix "create Pod p in StatefulSet s failed error: " is redundant; the rest is the API server's message.
     let message = note.split_once(" failed error: ").map_or(note, |(_, refusal)| refusal);
     let series = event.series.as_ref().map(|series| series.last_observed_time.0);
     let last = event.deprecated_last_timestamp.as_ref().map(|time| time.0);

@@ -35,11 +35,11 @@ const PAGE: u32 = 20;
 /// The watches of one operator.
 #[derive(Debug)]
 pub struct Watches {
-    /// The tasks; one ends only when it sees that the store was put back.
+    /// The tasks; one ends only when it sees that the store was restored.
     pub tasks: JoinSet<StoreRestored>,
     /// Watches that have not had their first complete list.
     outstanding: Arc<AtomicUsize>,
-    /// Told of each first list.
+    /// Notified at the end of each first list.
     first_list: Arc<Notify>,
 }
 
@@ -188,7 +188,7 @@ impl WatchBuilder {
         self.watches.tasks.spawn(reflector.run(Some(first)));
     }
 
-    /// Machines are only asked whether they take new pods: before a drain, the budget of one node at a time is opened.
+    /// Watches whether machines accept new pods: for a drain, the budget of one node at a time is opened.
     fn machines(&mut self) {
         let mut list_watch = ListWatch::new(cluster_api::<Machine>(&self.client), self.all());
         let (cache, queue) = (Arc::clone(&self.cache), Arc::clone(&self.queue));
@@ -201,7 +201,7 @@ impl WatchBuilder {
                         .for_each(|namespace| queue.push(namespace));
                 }
             };
-            // A machine that a complete list lacks was deleted while nobody watched.
+            // A machine that a complete list lacks was deleted while the watch was interrupted.
             let mut unlisted = std::collections::BTreeMap::new();
             loop {
                 match list_watch.next().await {

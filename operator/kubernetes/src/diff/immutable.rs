@@ -1,4 +1,4 @@
-//! Fields the API server lets nobody change: a write of them would be refused at every attempt, for ever.
+//! Immutable fields: the API server would refuse every write that changes them.
 
 use std::cmp::Ordering;
 

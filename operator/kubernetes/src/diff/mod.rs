@@ -4,7 +4,7 @@
 //! children (crate::lower) ─┐        ┌─ apply      missing, or a field we want differs
 //! live ────────────────────┼─▶ writes ┼─ delete     ours, its owner was lowered completely, and no longer wanted
 //!                          │        ├─ conflicts  what the API server would refuse for ever
-//!                          │        ├─ taken      somebody else's object of that name
+//!                          │        ├─ taken      another owner's object of that name
 //!                          │        └─ leaving    being deleted: it is made again when it is gone
 //! ```
 //!
@@ -45,7 +45,7 @@ pub struct Writes {
     pub delete: Vec<Delete>,
     /// Differences that no write can repair.
     pub conflicts: Vec<Conflict>,
-    /// Names that are somebody else's.
+    /// Names that are another owner's.
     pub taken: Vec<NameTaken>,
     /// Children that are wanted and being deleted at present, with their owners.
     pub terminating: Vec<(ChildKind, String, ObjectRef)>,
@@ -100,7 +100,7 @@ fn selects_volume(field: &str) -> bool {
     field.starts_with("spec.") || field.ends_with(annotation::STORAGE_CLASS)
 }
 
-/// A difference the API server lets nobody make good.
+/// A difference in an immutable field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{kind} {name}: {field} differs and cannot be changed; {remedy}")]
 pub struct Conflict {
@@ -113,7 +113,7 @@ pub struct Conflict {
     pub remedy: &'static str,
 }
 
-/// A name that is somebody else's.
+/// A name that is another owner's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[error("{kind} {name} is {by}; it is not touched: {remedy}")]
 pub struct NameTaken {
@@ -210,7 +210,7 @@ impl Writes {
         }
     }
 
-    /// A pod is not made from somebody else's Secret or ConfigMap: whose name is taken gets no new StatefulSet.
+    /// A pod is not made from another owner's Secret or ConfigMap: whose name is taken gets no new StatefulSet.
     fn withhold_pods(&mut self) {
         let lacking: BTreeSet<&Owner> = self.taken.iter().map(|taken| &taken.owner).collect();
         self.apply

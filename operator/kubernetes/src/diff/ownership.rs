@@ -4,14 +4,14 @@ use super::LiveChild;
 use crate::child::{Child, ChildKind};
 use crate::names::label;
 
-/// How a live object stands to the child that should have its name.
+/// Whether a live object is the desired child of the same name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ownership {
     /// It is the child, however somebody edited it.
     Owned,
     /// It is being deleted.
     Terminating,
-    /// It is somebody else's: who, in words.
+    /// It is another owner's: who, in words.
     Foreign(String),
 }
 
@@ -41,7 +41,7 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
 pub fn remedy(child: &Child) -> String {
     let owner = &child.owner.object;
     if child.kind != ChildKind::PersistentVolumeClaim {
-        return format!("rename {owner}, or remove what is in the way");
+        return format!("rename {owner}, or remove the conflicting object");
     }
     let labels = [
         (label::MANAGED_BY, label::ALTHING),

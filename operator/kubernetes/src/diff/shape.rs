@@ -22,7 +22,7 @@ pub(super) fn list_keys(kind: ChildKind, path: &str) -> Option<&'static [&'stati
 /// The policy for live keys or elements that the desired object lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Extras {
-    /// Others may have their say here.
+    /// Other clients may add entries.
     Tolerated,
     /// They are drift, but for these, which the API server or an administrator fills in.
     Drift(&'static [&'static str]),

@@ -17,7 +17,7 @@ use crate::child::ChildKind;
 use crate::names;
 use crate::observe::child;
 
-/// How long the result of a dry run stands. No watch reports that a policy has changed.
+/// How long the result of a dry run is valid. No watch reports that a policy has changed.
 const VALIDITY: SignedDuration = SignedDuration::from_secs(10);
 
 /// The dry runs of one namespace.
@@ -49,7 +49,7 @@ impl DryRuns {
         passed.is_some_and(|run| successor(snapshot, node).as_ref() == Some(&run.pod))
     }
 
-    /// Notes that the present pod may not be deleted. That stands as long as a dry run, and the node takes nobody's turn meanwhile.
+    /// The refusal is valid as long as a dry run. Until then the node does not block the restarts of others.
     pub(super) fn record_refused_deletion(&mut self, node: &NodeName, error: &WriteError) {
         if let Some(run) = self.0.get_mut(node) {
             run.refusal = Some(format!(
@@ -59,10 +59,10 @@ impl DryRuns {
         }
     }
 
-    /// Tries the next pods of the nodes that are due, side by side. Returns whether the picture is outdated: a refusal has changed, or
+    /// Tries the next pods of the nodes that are due, concurrently. Returns whether the snapshot is outdated: a refusal has changed, or
     /// time has passed in a request.
     ///
-    /// Ages are counted at the start of the look, so that a slow webhook is waited for once and not in every round.
+    /// Ages are counted at the start of the reconciliation, so that a slow webhook is waited for once and not in every round.
     pub(super) async fn refresh(&mut self, writer: &Writer, snapshot: &NamespaceSnapshot, started: Timestamp) -> bool {
         let namespace = snapshot.cached.manifests.namespace.as_str();
         let refused = self.refusals();

@@ -35,7 +35,7 @@ impl Backoff {
         entry.is_none_or(|entry| now >= entry.until || entry.content != keccak256(content))
     }
 
-    /// It failed; and what people are told of it, on which object, until it succeeds.
+    /// Doubles the delay, or resets it if the content has changed. `status` is reported until the entry is removed.
     pub(super) fn record_failure(
         &mut self,
         key: BackoffKey,
@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_of_a_failure_is_told_until_it_is_over() {
+    fn the_reason_of_a_failure_is_reported_until_it_is_over() {
         let status = |text: &str| {
             let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
             (ObjectRef::Node(NodeName::new("n").unwrap()), progress)

@@ -34,9 +34,8 @@ pub struct Context {
     pub secrets: SecretCache,
     /// The latest reports of the nodes.
     pub reports: ReportCache,
-    /// For asking them.
+    /// The TLS credentials for requests to nodes.
     pub clients: TlsConfigCache,
-    /// For telling people.
     pub events: Events,
     pub metrics: Metrics,
     /// The operator's startup settings.
@@ -53,7 +52,7 @@ pub struct Context {
 #[derive(Debug, Default)]
 pub struct RetryStates(Mutex<HashMap<String, RetryState>>);
 
-/// The failures of one namespace, which one look leaves to the next.
+/// The failures of one namespace, carried from one reconciliation to the next.
 #[derive(Debug, Default)]
 pub struct RetryState {
     /// Objects and steps that failed.
@@ -65,13 +64,13 @@ pub struct RetryState {
 }
 
 impl RetryStates {
-    /// Of one namespace. It is looked at by one task at a time, which puts it back.
+    /// Removing the state is safe, because the queue hands a namespace to one task at a time.
     pub fn take(&self, namespace: &str) -> RetryState {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.remove(namespace).unwrap_or_default()
     }
 
-    /// Keeps it until the next look.
+    /// Keeps it until the next reconciliation.
     pub fn put(&self, namespace: &str, state: RetryState) {
         if !(state.backoff.is_empty() && state.incomplete.is_empty() && state.dry_runs.is_empty()) {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -81,7 +80,7 @@ impl RetryStates {
 }
 
 impl Context {
-    /// Whether objects of a namespace were dropped. The first time it is logged, and told in an event of its Consortium.
+    /// Whether objects of a namespace were dropped. The first time it is logged, and reported in an event of its Consortium.
     pub(super) async fn is_over_budget(&self, namespace: &str, objects: &NamespaceObjects) -> bool {
         let refusal = self.cache.budget.refusal(objects);
         let is_changed = self.metrics.set_over_budget(namespace, refusal.is_some());
@@ -123,7 +122,7 @@ impl Context {
     }
 }
 
-/// The namespaces that had another operator's mark when they were last looked at, each with that operator's namespace.
+/// The namespaces that had another operator's mark when they were last reconciled, each with that operator's namespace.
 #[derive(Debug, Default)]
 pub struct ForeignNamespaces(Mutex<HashMap<String, String>>);
 

@@ -29,7 +29,7 @@ impl Failures {
         }
     }
 
-    /// Something needs a person.
+    /// Overrides any earlier failure of the object.
     pub(super) fn record_stall(&mut self, object: &ObjectRef, reason: Reason, message: String) {
         let progress = Progress::Stalled(Obstacle::new(reason, message));
         self.failed.insert(object.clone(), progress);
@@ -47,7 +47,7 @@ impl Failures {
         }
     }
 
-    /// Something is said beside everything else.
+    /// Adds notes to the message of the Ready condition.
     pub(super) fn note(&mut self, object: ObjectRef, notes: Vec<String>) {
         if !notes.is_empty() {
             self.notes.insert(object, notes);

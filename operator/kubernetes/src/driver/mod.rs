@@ -1,4 +1,4 @@
-//! The driver: takes one namespace after the other from the queue and brings it one look closer to its manifests.
+//! Takes namespaces from the queue and reconciles them.
 
 mod admission;
 mod backoff;

@@ -50,7 +50,7 @@ pub(super) async fn replace(reconciliation: &mut Reconciliation<'_>, snapshot: &
     }
 }
 
-/// The pod of a step, when deleting it brings the process the step wants.
+/// The pod of a step, if deleting it results in the desired process.
 fn outdated<'a>(snapshot: &'a NamespaceSnapshot, step: &'a Step) -> Option<OutdatedPod<'a>> {
     let (process, is_restart) = match step {
         Step::StartProcess(process) => (process, false),
@@ -66,7 +66,7 @@ fn outdated<'a>(snapshot: &'a NamespaceSnapshot, step: &'a Step) -> Option<Outda
     (is_restart || is_stuck_on_old_template(snapshot, pod, process, set)).then_some(OutdatedPod {
         process,
         entry,
-        // As the kubelet said last: a pod that nothing is known of but its name may well run.
+        // Only the kubelet's status counts: a pod with an unreadable annotation may still be running.
         is_proven_stopped: !pod.is_running,
     })
 }
@@ -120,13 +120,13 @@ pub(super) fn has_wanted_template(snapshot: &NamespaceSnapshot, node: &NodeName)
     wanted.any(|process| process.node == *node && successor(snapshot, process).is_some())
 }
 
-/// Asks every node again and plans again: what was true some seconds ago is not enough to take a node away.
+/// Polls and plans again: reports that are seconds old cannot justify a restart.
 async fn is_still_allowed(reconciliation: &Reconciliation<'_>, pod: &OutdatedPod<'_>) -> bool {
     polling::poll_now(reconciliation.context, reconciliation.namespace.as_str()).await;
     reconciliation
         .context
         .reports
-        .mark_unanswered_silent(reconciliation.namespace.as_str());
+        .mark_unresponsive(reconciliation.namespace.as_str());
     let fresh = match reconciliation.take_snapshot().await {
         Ok(Some(fresh)) => fresh,
         Ok(None) => return false,
@@ -191,7 +191,7 @@ fn reason(snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) -> String {
         .iter()
         .find(|disruption| disruption.node == pod.process.node);
     match (pod.is_proven_stopped, disruption.map(|disruption| disruption.reason)) {
-        (true, _) => "its pod runs nothing and is made again as its manifest says".to_owned(),
+        (true, _) => "its pod is not running and is recreated from the manifest".to_owned(),
         (false, Some(DisruptionReason::ContainerChanged)) => {
             "the image or the resources of its container changed".to_owned()
         }

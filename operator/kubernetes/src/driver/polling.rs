@@ -1,4 +1,4 @@
-//! Nodes are asked in rounds, apart from reconciliation, so that one that does not answer holds nobody up.
+//! Polls nodes outside of reconciliation, so that an unresponsive node does not delay it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -31,7 +31,7 @@ use crate::{json, names};
 
 /// The pause between two rounds.
 const TICK: Duration = Duration::from_millis(200);
-/// In the first of so many rounds, all namespaces are asked.
+/// Idle namespaces are polled once in this many ticks.
 const IDLE_TICKS: u32 = 25;
 /// The namespaces of one round are spread over this time, so that their connections are not all open at once.
 const SPREAD: Duration = Duration::from_secs(1);
@@ -39,12 +39,12 @@ const SPREAD: Duration = Duration::from_secs(1);
 const STARTUP_PERIOD: SignedDuration = SignedDuration::from_secs(15);
 /// How long the nodes of one namespace may take together.
 const TIMEOUT: Duration = Duration::from_secs(15);
-/// Nodes of one namespace asked at the same time.
+/// Nodes of one namespace polled at the same time.
 const CONCURRENCY: usize = 32;
-/// Bytes of memory for the answers of one namespace, divided among its own nodes.
+/// Bytes of memory for the answers of one namespace, divided among its local nodes.
 const ANSWERS_BYTES: usize = 24 << 20;
 
-/// Asks until `stop`: at most every 200 ms, every second or every five, by each namespace's [`PollRate`].
+/// Polls until `stop`: at most every 200 ms, every second or every five, by each namespace's [`PollRate`].
 pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     let due = |round: u32| {
         let mut namespaces = context.cache.namespaces();
@@ -59,7 +59,7 @@ pub async fn poll_nodes(context: Arc<Context>, stop: CancellationToken) {
     stop.run_until_cancelled(rounds).await;
 }
 
-/// Starts the questions of each namespace that is due, unless its last ones are still open. No namespace waits for another.
+/// Polls each namespace that is due, unless its last poll is still running. No namespace waits for another.
 async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll: impl Fn(String) -> F) {
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -86,7 +86,6 @@ async fn schedule<F: Future<Output = ()>>(due: impl Fn(u32) -> Vec<String>, poll
     }
 }
 
-/// The pace for a namespace as it is now.
 pub(super) fn poll_rate(snapshot: &NamespaceSnapshot) -> PollRate {
     let (observed, plan) = (&snapshot.state.observed, &snapshot.plan);
     let pod = |node: &NodeName| match &snapshot.objects.get(&(Kind::Pod, names::pod(node)))?.item {
@@ -120,7 +119,7 @@ async fn poll_and_enqueue(context: Arc<Context>, namespace: String) {
     let _ = requests.await;
 }
 
-/// Asks every running node of a namespace; true when the answers are news.
+/// Polls every running node of a namespace. Returns whether the result can change the plan.
 pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     let Ok(name) = Namespace::new(namespace) else {
         return false;
@@ -145,7 +144,7 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     context.reports.set(namespace, poll)
 }
 
-/// The answers behind these doors; none when the Secrets with the credentials cannot be read.
+/// `None` if the Secrets with the credentials cannot be read.
 async fn answers(
     context: &Context,
     manifests: &NamespaceManifests,
@@ -180,7 +179,7 @@ async fn answers(
     })
 }
 
-/// Where an own node that runs is reached.
+/// The address of a running local node, and the identities of both sides.
 pub(super) struct NodeEndpoint {
     agency: AgencyName,
     /// The identity that it shows there.
@@ -188,10 +187,9 @@ pub(super) struct NodeEndpoint {
     address: RpcAddress,
 }
 
-/// Where the own nodes that run are reached.
 pub(super) type NodeEndpoints = BTreeMap<NodeName, NodeEndpoint>;
 
-/// The own nodes that run and that nobody can ask, because their agency's manifest is gone: nothing is known of them.
+/// Running local nodes that cannot be polled, because their Agency is missing.
 fn nodes_without_agency(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> BTreeSet<NodeName> {
     let runs = |node: &NodeName| {
         let pod = objects.get(&(Kind::Pod, names::pod(node)));
@@ -202,7 +200,7 @@ fn nodes_without_agency(manifests: &NamespaceManifests, objects: &NamespaceObjec
     orphans.map(|(node, _)| node.clone()).filter(runs).collect()
 }
 
-/// Where the own nodes of a namespace are reached now.
+/// The endpoints of the running local nodes.
 pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &NamespaceObjects) -> NodeEndpoints {
     let namespace = &manifests.namespace;
     let own = manifests
@@ -311,7 +309,7 @@ impl<'a> NodeClient<'a> {
         collect_concurrently(requests).await
     }
 
-    /// The door of a node, and the credentials that open it.
+    /// The TLS configuration and the address for a request to a node.
     pub(super) async fn resolve(self, node: &NodeName) -> Result<(Arc<ClientConfig>, &'a RpcAddress), RequestError> {
         let not_running = || RequestError::Answer(format!("Node {node} does not run"));
         let NodeEndpoint {

@@ -1,4 +1,4 @@
-//! One look at a namespace: observe, plan, write what is missing, look again until nothing is; then say how it stands.
+//! Reconciles a namespace: observes, plans and writes until nothing differs, then reports the status.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,23 +22,23 @@ use crate::metrics::Failure;
 use crate::names;
 use crate::node_client::PollRate;
 
-/// Rounds of one look: keys, certificates of three levels, records, children; and as many again for what others do meanwhile.
+/// Rounds of one reconciliation: keys, certificates of three levels, records, children; and as many again for what others do meanwhile.
 const ROUNDS_MAX: usize = 16;
-/// When a namespace at rest is looked at again, give or take a fifth, so that many do not come together.
+/// Jittered by a fifth, so that idle namespaces are not all due at once.
 const REQUEUE_IDLE: Duration = Duration::from_secs(600);
-/// When to look again at what no watch will tell: a Secret that a person may restore.
+/// While waiting for a change that no watch reports, such as a restored Secret.
 const REQUEUE_UNWATCHED: Duration = Duration::from_secs(5);
-/// When to look again while something waits for what may not come: then it goes on without.
+/// While an object is Reconciling: its wait may time out without an event.
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
-/// When to look again while a node starts or waits for its turn, a lease is held, or a dry run stands.
+/// While a node starts or waits for a restart, a lease is held, or a dry run is valid.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
 
-/// Looks at a namespace once. Returns when to look again if nothing happens before.
+/// Reconciles a namespace once. Returns the delay after which to requeue it.
 pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
     let name = match Namespace::new(namespace) {
         Ok(name) => name,
         Err(error) => {
-            warn!("the manifests of a namespace are passed over: {error}");
+            warn!("the manifests of a namespace are skipped: {error}");
             return None;
         }
     };
@@ -114,7 +114,7 @@ impl Reconciliation<'_> {
                 continue;
             }
             let refusals = self.dry_runs.refusals();
-            // One refused deletion a look, so that statuses are written however many pods a policy protects.
+            // One refused deletion per reconciliation, so that statuses are written however many pods a policy protects.
             if !was_refused {
                 pods::replace(self, &snapshot).await;
             }
@@ -132,7 +132,7 @@ impl Reconciliation<'_> {
         Some(Duration::from_secs(1))
     }
 
-    /// The API server cannot be read: nothing is planned on half a picture.
+    /// The API server cannot be read, and a partial snapshot must not be planned on.
     fn back_off_read(&mut self, error: &WriteError) -> Duration {
         warn!(namespace = %self.namespace, "{error}");
         self.context.metrics.count_failure(Failure::Namespace(error));
@@ -141,7 +141,7 @@ impl Reconciliation<'_> {
         self.backoff.next(now).unwrap_or(REQUEUE_UNWATCHED)
     }
 
-    /// Writes statuses and events, shows metrics, and says when to look again.
+    /// Writes statuses and events and exports metrics. Returns the requeue delay.
     async fn report(&mut self, snapshot: &NamespaceSnapshot) -> Duration {
         let mut plan = snapshot.plan.clone();
         self.failures.add_unresolved(&self.backoff);
@@ -151,7 +151,7 @@ impl Reconciliation<'_> {
         self.context.metrics.export(&plan, &snapshot.state.observed);
         for unreadable in &snapshot.cached.unreadable {
             let (kind, name, why) = (unreadable.kind, &unreadable.name, &unreadable.why);
-            warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is passed over: {why}");
+            warn!(namespace = %self.namespace, "{kind:?} {name} cannot be read and is skipped: {why}");
             self.context.metrics.count_failure(Failure::UnreadableManifest(kind));
         }
         if !snapshot.awaits_first_poll {
@@ -164,7 +164,7 @@ impl Reconciliation<'_> {
             let stalled = status.condition(ConditionType::Stalled);
             stalled.is_some_and(|condition| matches!(condition.reason, Reason::KeyMissing | Reason::KeyUnreadable))
         });
-        // A pair that a person brought is not watched, and may be missing or wrong in many ways.
+        // A pair that a person provided is not watched, and may be missing or wrong in many ways.
         let awaits_pair = plan.statuses.iter().any(|status| {
             let mut provided = snapshot
                 .state

@@ -18,7 +18,7 @@ pub(super) struct NamespaceSnapshot {
     pub(super) cached: CachedManifests,
     pub(super) state: ObservedState,
     pub(super) plan: NamespacePlan,
-    /// Whether nodes run that nobody has asked since the operator began: the last one wrote down more than is known now.
+    /// Whether running nodes have not been polled since the operator started. Existing statuses are then more accurate than new ones.
     pub(super) awaits_first_poll: bool,
     pub(super) now: Timestamp,
 }

@@ -66,7 +66,7 @@ impl Reconciliation<'_> {
         let mut state = self.read_state(&objects, &cached.manifests, now).await?;
         let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = &in_force.manifests {
-            // Another spec holds than the one that is written: keys, records and places are looked for as it has them.
+            // An earlier accepted spec is in force, and may refer to other keys and records.
             state = self.read_state(&objects, manifests, now).await?;
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);

@@ -1,4 +1,4 @@
-//! Statuses, and the events that tell their transitions.
+//! Statuses, and the events that report their transitions.
 
 use std::time::Duration;
 
@@ -13,12 +13,12 @@ use crate::apply::Target;
 use crate::cache::Kind;
 use crate::metrics::Failure;
 
-/// Statuses on their way at the same time.
+/// Statuses in flight at the same time.
 const CONCURRENCY: usize = 8;
 /// When a status that could not be written is tried again.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// Writes the statuses that are not there yet, and tells their transitions. None depends on another.
+/// Writes the statuses that are not there yet, and reports their transitions. None depends on another.
 pub(super) async fn write(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,
@@ -33,7 +33,7 @@ pub(super) async fn write(
     writes.collect::<()>().await;
 }
 
-/// Writes one status, then tells what it changed.
+/// Writes one status, then reports what it changed.
 async fn write_status(
     reconciliation: &Reconciliation<'_>,
     snapshot: &NamespaceSnapshot,

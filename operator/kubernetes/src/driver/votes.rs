@@ -13,8 +13,7 @@ use crate::metrics::Failure;
 use crate::names;
 use crate::node_client::{RequestError, send};
 
-/// Brings what the plan has an agency do. It is done when a chain shows it, which the next round of questions tells; until then it is
-/// brought again, which does nothing twice.
+/// Submits the planned acts. They are idempotent, and are submitted again until a poll finds them on the chain.
 pub(super) async fn cast(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     if snapshot.plan.acts.is_empty() {
         return;
@@ -65,7 +64,7 @@ async fn submit(
     let secret = secret.ok_or_else(|| refused(&format!("Secret {name} is missing; put it back from a backup")))?;
     let key = crate::secrets::private_key(&identity, &secret).map_err(|error| refused(&error))?;
     let node =
-        best_source(&snapshot.state.observed.reports, group).ok_or_else(|| refused(&"no own node is in sync"))?;
+        best_source(&snapshot.state.observed.reports, group).ok_or_else(|| refused(&"no local node is in sync"))?;
     let client = NodeClient {
         context: reconciliation.context,
         namespace: reconciliation.namespace.as_str(),

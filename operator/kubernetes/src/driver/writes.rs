@@ -22,11 +22,11 @@ use crate::diff::{self, Apply, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
-/// Writes on their way at the same time.
+/// Writes in flight at the same time.
 const CONCURRENCY: usize = 16;
 
 impl Reconciliation<'_> {
-    /// Writes what is missing; returns the wanted children when nothing was written, so that the picture still holds.
+    /// Writes what is missing; returns the wanted children when nothing was written, so that the snapshot still holds.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Option<Vec<Child>> {
         let live = &snapshot.state.live;
         let mut open_budgets = open_budgets(&snapshot.plan);

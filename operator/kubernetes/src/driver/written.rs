@@ -1,4 +1,4 @@
-//! The children that one look has written, so that a child which somebody changes back is not written in a loop.
+//! The children that one reconciliation has written, so that a child which somebody changes back is not written in a loop.
 
 use std::collections::BTreeMap;
 

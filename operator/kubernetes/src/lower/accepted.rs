@@ -1,5 +1,5 @@
-//! ConfigMap with the spec of an object that was accepted last: it holds where the manifest is changed into one that does not work. A node's
-//! stands on the ConfigMap that the node has anyway.
+//! ConfigMap with the last accepted spec of an object, which stays in force while the manifest is invalid. A node's is an annotation of
+//! its existing ConfigMap.
 
 use std::collections::BTreeMap;
 

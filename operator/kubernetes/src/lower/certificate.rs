@@ -18,8 +18,7 @@ use crate::names::{self, MountedIdentity};
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const END: &str = "-----END CERTIFICATE-----";
 
-/// The first certificate of a PEM text: the leaf of a certificate Secret, which also holds who issued it. A text without a
-/// certificate is given back as it is: whoever reads it says what is wrong with it.
+/// The first certificate of a PEM chain. A text without one is returned unchanged, so that its parser reports the error.
 pub fn leaf(pem: &str) -> &str {
     let first = || {
         let from = pem.find(BEGIN)?;

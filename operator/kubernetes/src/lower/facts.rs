@@ -34,7 +34,7 @@ pub struct LiveFacts {
 pub struct Volume {
     /// Its storage class.
     pub class: Option<String>,
-    /// The size that was asked for.
+    /// The size that was requested.
     pub request: String,
     /// The size that it has.
     pub capacity: Option<String>,

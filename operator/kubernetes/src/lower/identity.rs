@@ -1,4 +1,4 @@
-//! ServiceAccount: who a node's pod is to the API server. It has no token, so it is nobody.
+//! ServiceAccount of a node's pod. Its token is not mounted.
 
 use serde_json::{Map, json};
 
@@ -6,7 +6,7 @@ use super::node::NodeContext;
 use crate::child::{Child, ChildKind, Retention};
 use crate::names;
 
-/// A ServiceAccount of the node's own. Users may add `imagePullSecrets` to it: what is not said here is left alone.
+/// Users may add `imagePullSecrets` to it: fields that are not set here are left alone.
 pub(super) fn service_account(node: &NodeContext<'_>) -> Child {
     let content = Map::from_iter([("automountServiceAccountToken".to_owned(), json!(false))]);
     node.builder.child(

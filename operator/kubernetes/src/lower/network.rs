@@ -1,7 +1,6 @@
 //! NetworkPolicy of a node: p2p open to all, because TLS decides there; everything else by label.
 //!
-//! Outgoing everything is allowed: peers are wherever other agencies have them, behind whatever ports and proxies. It is said here so that
-//! a namespace which denies everything by default lets the node dial them.
+//! All egress is allowed, because peers may be at any address and port. The rule is explicit for namespaces that deny by default.
 
 use std::collections::BTreeMap;
 

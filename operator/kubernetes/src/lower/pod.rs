@@ -30,7 +30,7 @@ pub(super) mod port {
     pub(in crate::lower) const METRICS: &str = "metrics";
 }
 
-/// The user and group of both images: nobody's.
+/// The unprivileged user and group of both images.
 const USER: i64 = 65532;
 /// The node's own files; `althing_operator::plan::Folders::in_container` knows them too.
 const CONFIG_FOLDER: &str = "/etc/althing";
@@ -44,7 +44,7 @@ const GRACE_SECONDS: i64 = 60;
 /// The labels of machines by which pods are spread.
 const HOSTNAME: &str = "kubernetes.io/hostname";
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// Groups by which a pod is spread: each costs the scheduler a look at every pod.
+/// Each group by which a pod is spread costs the scheduler a pass over all pods.
 const SPREAD_GROUPS_MAX: usize = 16;
 
 /// The name of the container that is the node; others may add more.
@@ -203,7 +203,7 @@ fn container(node: &NodeContext<'_>, image: &str) -> Container {
             read_only_root_filesystem: Some(true),
             ..SecurityContext::default()
         }),
-        // Why a node refused to start is its last line, which then stands in the pod's status.
+        // A node that refuses to start logs the reason last, which puts it into the pod's status.
         termination_message_policy: Some("FallbackToLogsOnError".to_owned()),
         volume_mounts: Some(vec![
             mount(CONFIG_VOLUME, CONFIG_FOLDER, Some(true)),

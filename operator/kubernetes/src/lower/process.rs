@@ -5,8 +5,7 @@ use althing_operator::plan::{Container, Ports, Process, ProcessGroup};
 use althing_types::{B256, NodeId};
 use serde::{Deserialize, Serialize};
 
-/// A [`Process`] without its groups: those a running node takes up from its files, so that they are asked from the node
-/// itself and never make another pod.
+/// A [`Process`] without its groups. A running node loads those from its files, so they must not change the pod template.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct PodProcess {

@@ -50,7 +50,7 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Child {
     )
 }
 
-/// The size to ask for: the manifest's if it is more than the volume has, also where more was asked for before and never came true. Else
+/// The size to ask for: the manifest's if it is more than the volume has, also where more was requested before and never came true. Else
 /// nothing is to be changed: no API server takes less than there is.
 fn size(storage: Option<&NodeStorage>, live: Option<&Volume>) -> String {
     let requested = storage.and_then(|storage| storage.size.as_deref()).unwrap_or(SIZE);

@@ -1,4 +1,4 @@
-//! Asking one node: one connection under TLS, which trusts what the agency's clients trust and shows its admin certificate.
+//! Requests to one node, each on its own TLS connection with the agency's admin certificate.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -37,7 +37,7 @@ use crate::{json, names};
 /// How long a node may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Why a node was not asked, or did not answer.
+/// A request to a node that was not sent or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
     /// The agency has no usable admin certificate yet.
@@ -52,7 +52,6 @@ pub enum RequestError {
     /// The connection broke.
     #[error("{0}")]
     Http(#[from] hyper::Error),
-    /// Nothing within the patience.
     #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
     /// The node refused, or answered something else.
@@ -95,7 +94,7 @@ struct StatusResponse {
     error: Option<Value>,
 }
 
-/// Asks one node where it stands.
+/// Calls `althing_status`.
 pub async fn fetch_report(tls: Arc<ClientConfig>, address: &RpcAddress) -> Result<NodeReport, RequestError> {
     let payload = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
     let response: StatusResponse = post(tls, address, "/", &payload).await?;
@@ -106,7 +105,7 @@ pub async fn fetch_report(tls: Arc<ClientConfig>, address: &RpcAddress) -> Resul
     }
 }
 
-/// Asks one node what holds on a chain.
+/// Reads the governance state of a group.
 pub async fn fetch_chain(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -117,7 +116,7 @@ pub async fn fetch_chain(
     )?)
 }
 
-/// Asks one node for the removals in its newest blocks.
+/// Reads the removals in a node's newest blocks.
 pub async fn fetch_removals(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -128,7 +127,7 @@ pub async fn fetch_removals(
     Ok(rpc::parse_removals(&answer)?)
 }
 
-/// Brings transactions to one node.
+/// Submits transactions to one node.
 pub async fn send(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
@@ -177,8 +176,8 @@ pub struct AdminCredentials {
     pub key: PrivateKey,
 }
 
-/// Asks a node over a connection that somebody else made, such as a port-forward: without `admin` only what whoever reaches the port
-/// may ask. `trust` is what the agency's clients trust in PEM, `host` a name in the listener's certificate. It takes as long as it takes.
+/// Sends a request over an existing stream, such as a port-forward, without a timeout. Without `admin` the client is anonymous. `trust`
+/// holds the roots in PEM, and `host` is a name in the listener's certificate.
 pub async fn request_over<S>(
     stream: S,
     trust: &str,
@@ -232,12 +231,12 @@ where
         let body = Limited::new(response.into_body(), limit).collect().await;
         Ok::<_, RequestError>(body.map_err(|error| answer(&error))?.to_bytes())
     };
-    // The connection moves the bytes; it ends with the answer, or tells why there is none.
+    // hyper makes progress only while the connection future is polled.
     tokio::pin!(connection);
     tokio::pin!(round_trip);
     let bytes = tokio::select! {
         bytes = &mut round_trip => bytes?,
-        // A node that closes at once leaves the end of the connection to nobody, and that is no matter once the answer is here.
+        // The node may close abruptly after its response; that error counts only if the response is incomplete.
         ended = &mut connection => match round_trip.await {
             Ok(bytes) => bytes,
             Err(error) => return Err(ended.err().map_or(error, RequestError::from)),
@@ -299,7 +298,7 @@ impl TlsConfigCache {
 }
 
 fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
-    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is no key".to_owned())?;
+    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is not valid PEM".to_owned())?;
     tls_builder(trust)?
         .with_client_auth_cert(certificates(chain)?, key)
         .map_err(|error| error.to_string())
@@ -311,7 +310,7 @@ fn tls_builder(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCer
     for root in certificates(trust)? {
         roots
             .add(root)
-            .map_err(|error| format!("what its clients trust: {error}"))?;
+            .map_err(|error| format!("invalid root certificate for clients: {error}"))?;
     }
     let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()

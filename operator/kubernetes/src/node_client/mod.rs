@@ -1,9 +1,7 @@
-//! Asking nodes where they stand: `althing_status` over TLS, with the admin certificate of their agency; asking one node of each
-//! group what holds on its chain, and bringing it what own agencies do there.
+//! The client for nodes: fetches `althing_status` and chain state and submits transactions, with the agency's admin certificate.
 //!
-//! Nodes are asked at their pods' addresses under the names in their certificates, so that neither the cluster's DNS nor a
-//! Service without ready endpoints stands in between. A node that does not answer has no report, and counts as down for
-//! everybody but itself.
+//! It connects to pod addresses and verifies the names in certificates, so that it depends neither on DNS nor on ready endpoints. A node
+//! that does not answer has no report, and counts as down when the restart of another is decided.
 
 mod client;
 mod reports;

@@ -9,10 +9,9 @@ use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::report::{GroupReport, NodeReport};
 
-/// Everything the nodes of a namespace said in one round.
+/// The responses of a namespace's nodes in one round.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PollResult {
-    /// Where each of them stands.
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
@@ -20,13 +19,13 @@ pub struct PollResult {
     pub removals: BTreeMap<GroupName, Removals>,
     /// The uid of the pod that answered last for each node, in this round or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
-    /// Nodes that were asked and did not answer in this round.
+    /// Nodes that were polled and did not answer in this round.
     pub unanswered: BTreeSet<NodeName>,
     /// Those of them that did not answer in the round before either.
-    pub silent: BTreeSet<NodeName>,
+    pub unresponsive: BTreeSet<NodeName>,
 }
 
-/// How often the nodes of a namespace are asked.
+/// How often the nodes of a namespace are polled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PollRate {
     /// A pod has just started, and its node is not known to be in sync.
@@ -55,15 +54,15 @@ impl ReportCache {
         locked(&self.newest).get(namespace).cloned().unwrap_or_default()
     }
 
-    /// Whether a namespace's nodes were asked since the operator began.
+    /// Whether a namespace's nodes were polled since the operator began.
     pub fn was_polled(&self, namespace: &str) -> bool {
         locked(&self.newest).contains_key(namespace)
     }
 
-    /// Takes in the answers of one round; true when they say something that a plan asks about.
+    /// Stores the result of one round. Returns whether it can change the plan.
     pub fn set(&self, namespace: &str, mut poll: PollResult) -> bool {
         let mut newest = locked(&self.newest);
-        poll.silent = match newest.get(namespace) {
+        poll.unresponsive = match newest.get(namespace) {
             Some(before) => poll.unanswered.intersection(&before.unanswered).cloned().collect(),
             // These nodes have not answered since the operator started.
             None => poll.unanswered.clone(),
@@ -76,10 +75,10 @@ impl ReportCache {
         before.is_none_or(|before| stable_part(&before) != stable)
     }
 
-    /// From now on a node that did not answer the last time counts as silent: one question more would be too late for whoever decides now.
-    pub fn mark_unanswered_silent(&self, namespace: &str) {
+    /// Counts a node as unresponsive after a single missed poll. A restart that is decided now cannot wait for the second.
+    pub fn mark_unresponsive(&self, namespace: &str) {
         if let Some(poll) = locked(&self.newest).get_mut(namespace) {
-            poll.silent.clone_from(&poll.unanswered);
+            poll.unresponsive.clone_from(&poll.unanswered);
         }
     }
 
@@ -89,12 +88,12 @@ impl ReportCache {
         locked(&self.poll_rates).remove(namespace);
     }
 
-    /// Sets how often a namespace's nodes are asked.
+    /// Sets how often a namespace's nodes are polled.
     pub fn set_poll_rate(&self, namespace: &str, poll_rate: PollRate) {
         locked(&self.poll_rates).insert(namespace.to_owned(), poll_rate);
     }
 
-    /// How often a namespace's nodes are asked.
+    /// How often a namespace's nodes are polled.
     pub fn poll_rate(&self, namespace: &str) -> PollRate {
         locked(&self.poll_rates).get(namespace).copied().unwrap_or_default()
     }
@@ -129,7 +128,7 @@ fn stable_part(poll: &PollResult) -> PollResult {
         removals: poll.removals.clone(),
         pods: poll.pods.clone(),
         unanswered: BTreeSet::new(),
-        silent: poll.silent.clone(),
+        unresponsive: poll.unresponsive.clone(),
     }
 }
 
@@ -138,7 +137,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_new_block_is_no_news_and_a_silent_node_is() {
+    fn missing_report_is_a_change_and_a_new_block_is_not() {
         let node = NodeName::new("n").unwrap();
         let report = |height| PollResult {
             reports: BTreeMap::from([(node.clone(), node_report(height))]),
@@ -151,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_silent_when_it_was_asked_in_vain_twice() {
+    fn node_is_unresponsive_after_two_missed_polls() {
         let node = NodeName::new("n").unwrap();
         let unanswered = || PollResult {
             unanswered: BTreeSet::from([node.clone()]),
@@ -159,25 +158,25 @@ mod tests {
         };
         let reports = ReportCache::default();
         reports.set("a", unanswered());
-        assert!(reports.of("a").silent.contains(&node), "nobody has ever heard it");
+        assert!(reports.of("a").unresponsive.contains(&node), "nobody has ever heard it");
         reports.set("a", PollResult::default());
         reports.set("a", unanswered());
-        assert!(reports.of("a").silent.is_empty(), "one question may be lost");
-        reports.mark_unanswered_silent("a");
+        assert!(reports.of("a").unresponsive.is_empty(), "one question may be lost");
+        reports.mark_unresponsive("a");
         assert!(
-            reports.of("a").silent.contains(&node),
+            reports.of("a").unresponsive.contains(&node),
             "whoever decides now cannot ask again"
         );
         reports.set("a", PollResult::default());
         reports.set("a", unanswered());
         assert!(reports.set("a", unanswered()), "and this is news");
-        assert!(reports.of("a").silent.contains(&node));
+        assert!(reports.of("a").unresponsive.contains(&node));
         reports.set("a", PollResult::default());
-        assert!(reports.of("a").silent.is_empty());
+        assert!(reports.of("a").unresponsive.is_empty());
     }
 
     #[test]
-    fn pace_is_dropped_when_its_namespace_is_forgotten() {
+    fn poll_rate_is_dropped_when_its_namespace_is_forgotten() {
         let reports = ReportCache::default();
         reports.set_poll_rate("a", PollRate::Starting);
         reports.set_poll_rate("b", PollRate::Waiting);

@@ -15,7 +15,7 @@ use crate::lower::PodProcess;
 use crate::names;
 use crate::secrets::SecretContents;
 
-/// Every child on the shelf. A Secret is put together from its metadata and what was read of it; keys have no content here.
+/// Every child in the cache. A Secret is put together from its metadata and what was read of it; keys have no content here.
 pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> LiveChildren {
     let live = objects.values().filter_map(|entry| match &entry.item {
         Item::Child(kind, text, _) => LiveChild::parse(*kind, &entry.name, text).ok(),
@@ -28,8 +28,8 @@ pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> L
 /// How long a node is ready with another image before that is the one it keeps.
 const PROVEN_AFTER: SignedDuration = SignedDuration::from_mins(5);
 
-/// The image of every node that runs it, and runs it well where another one was `kept` before. As its pod was asked for: another image in the
-/// pod is somebody's edit.
+/// The image of every node that runs it, and runs it well where another one was `kept` before. As its pod was requested: another image in
+/// the pod is somebody's edit.
 pub fn proven_images(
     objects: &NamespaceObjects,
     kept: &BTreeMap<NodeName, String>,

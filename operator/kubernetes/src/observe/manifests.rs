@@ -1,4 +1,4 @@
-//! The manifests of a namespace among everything on its shelf.
+//! The manifests among the cached objects of a namespace.
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,7 @@ pub struct UnreadableManifest {
     pub why: String,
 }
 
-/// Sorts a shelf.
+/// Separates readable from unreadable manifests.
 pub fn collect_manifests(namespace: Namespace, objects: &NamespaceObjects) -> CachedManifests {
     let mut cached = CachedManifests {
         manifests: NamespaceManifests::new(namespace),

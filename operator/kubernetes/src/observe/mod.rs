@@ -50,7 +50,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         restarts: pods.restarts(),
         queries_nodes: true,
         machines: pods.machines(),
-        unresponsive: input.poll.silent.clone(),
+        unresponsive: input.poll.unresponsive.clone(),
         unconfirmed: pods.unconfirmed(),
         ended: ended(input.objects),
         keeps_group_files: false,

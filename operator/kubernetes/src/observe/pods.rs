@@ -1,4 +1,4 @@
-//! Pods → processes: what each runs with, whether it lives, what stands in its way.
+//! Pods → processes: their settings, their state, and obstacles to starting or replacing them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +23,8 @@ use crate::names;
 /// How long a pod runs before it is restarted for a group that has halted on it: the cause may be gone.
 const HALT_RESTART_DELAY: SignedDuration = SignedDuration::from_mins(30);
 
-/// How long a new volume may take to be provisioned and bound before its absence is a trouble. Of a thousand claims made at once, most took
-/// over a minute. A provisioner's own warning is told at once.
+/// How long a new volume may take to be provisioned and bound before its absence is a trouble. Of a thousand claims made at once, most
+/// took over a minute. A provisioner's own warning is reported at once.
 const PROVISIONING_GRACE: SignedDuration = SignedDuration::from_mins(3);
 /// The scheduler's words for a claim that is not bound yet, which every new claim of a class with immediate binding is at first.
 const UNBOUND: &str = "unbound immediate PersistentVolumeClaims";
@@ -200,7 +200,7 @@ impl PodObserver<'_> {
         Some(Obstruction { kind, message })
     }
 
-    /// The reason for which the next pod of a withheld node may not start, if there is one.
+    /// The reason why the next pod of an incompletely written node may not start, if there is one.
     fn unfit_successor(&self, node: &NodeName, pod: &ObservedPod, incomplete: &IncompleteNode) -> Option<String> {
         if let Some(object) = self.missing_object(node) {
             return Some(format!("its next pod needs {object}, which is missing"));
@@ -294,7 +294,7 @@ impl PodObserver<'_> {
         }
         let taint = closed.untolerated_taint(&pod.tolerations)?;
         Some(format!(
-            "machine {machine} takes no new pods while it has the taint {0}:{1}, and its volume may be bound there: end what the taint is for, or kubectl taint nodes {machine} {0}-",
+            "machine {machine} takes no new pods while it has the taint {0}:{1}, and its volume may be bound there: resolve the cause of the taint, or kubectl taint nodes {machine} {0}-",
             taint.key, taint.effect
         ))
     }
@@ -325,7 +325,7 @@ impl PodObserver<'_> {
         })
     }
 
-    /// Of a pod that is not there: why the API server does not let it be made, as the StatefulSet's controller was told.
+    /// The API server's refusal of a missing pod, from the events of its StatefulSet.
     fn refused(&self, node: &NodeName) -> Option<PodProblem> {
         let warning = self.warning_of_child(WarningKind::PodCreation, ChildKind::StatefulSet, &names::node(node))?;
         Some(PodProblem {
@@ -334,8 +334,8 @@ impl PodObserver<'_> {
         })
     }
 
-    /// Of a pod without a machine: what the scheduler says. Volumes are often bound only when their pod has a machine, so that a
-    /// claim that waits is no sign; where the scheduler speaks of volumes or is silent, the claim's own warning is the cause.
+    /// The reason why a pod has no machine. A pending claim is no evidence, because volumes are often bound only after scheduling. The
+    /// claim's warning is used if the scheduler's message is missing or mentions volumes.
     fn scheduling_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
         let why = pod.unschedulable.as_deref();
         if let Some(why) = why.filter(|why| !mentions_volumes(why)) {
@@ -377,7 +377,7 @@ impl PodObserver<'_> {
     }
 }
 
-/// How the scheduler words that volumes are in the way. Room on a machine's own disk (`ephemeral-storage`) is none of them.
+/// These mark a scheduler's message as being about volumes. `ephemeral-storage` must not match.
 const VOLUME_KEYWORDS: [&str; 4] = ["volume", "pvc", "storageclass", "free storage"];
 
 fn mentions_volumes(message: &str) -> bool {
@@ -409,7 +409,7 @@ fn container_failure(pod: &ObservedPod) -> Option<PodProblem> {
     Some(PodProblem { kind, message })
 }
 
-/// A container that waits or has ended is proven stopped; one that was running when it was last heard of is not.
+/// A waiting or terminated container is proven stopped; one that was last reported as running is not.
 const fn state(pod: &ObservedPod) -> ProcessState {
     match (pod.is_running, pod.is_ready && !pod.is_terminating) {
         (true, true) => ProcessState::Ready,

@@ -31,7 +31,7 @@ const QUOTA: &str =
 const BEFORE: &str = "2026-06-01T12:00:00Z";
 const AFTER: &str = "2026-06-01T12:00:05Z";
 
-/// The objects of node-0, in the world.
+/// The objects of node-0, in the cache.
 struct NodeFixture {
     cache: ObjectCache,
     manifests: NamespaceManifests,
@@ -160,7 +160,7 @@ fn a_pod_without_room_is_unschedulable_though_its_claim_waits() {
 }
 
 #[test]
-fn a_volume_that_the_scheduler_misses_is_told_as_the_volume() {
+fn a_volume_that_the_scheduler_misses_is_reported_as_the_volume() {
     for why in [
         "persistentvolumeclaim \"node-0-data\" not found",
         "0/1 nodes are available: 1 node(s) didn't find available persistent volumes to bind.",
@@ -186,7 +186,7 @@ fn unbound_claim_is_a_trouble_only_when_it_lasts() {
 }
 
 #[test]
-fn the_claim_s_own_warning_is_told_until_it_is_bound() {
+fn the_claim_s_own_warning_is_reported_until_it_is_bound() {
     let mut node_0 = NodeFixture::new();
     node_0.warn_of_claim();
     assert_eq!(node_0.trouble(), None, "the pod may still be refused or scheduled");
@@ -212,7 +212,7 @@ fn pod_has_no_trouble_when_volume_is_pending_without_warning() {
 }
 
 #[test]
-fn a_refused_pod_is_told_in_the_words_of_the_api_server() {
+fn a_refused_pod_is_reported_in_the_words_of_the_api_server() {
     let mut node_0 = NodeFixture::new();
     assert_eq!(node_0.trouble(), None);
     node_0.refuse("set-1", BEFORE);
@@ -258,7 +258,7 @@ fn a_refusal_of_another_object_of_the_name_is_no_trouble() {
 }
 
 #[test]
-fn a_pod_that_cannot_start_is_told_in_the_kubelets_words() {
+fn a_pod_that_cannot_start_is_reported_in_the_kubelets_words() {
     let mut node_0 = NodeFixture::new();
     node_0.run(BEFORE);
     let note = "MountVolume.SetUp failed for volume \"key\" : secret \"node-0-key\" not found";

@@ -178,7 +178,7 @@ fn joining_a_group_changes_only_where_the_next_pod_is_placed() {
 #[test]
 fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
     let secret = |name| (ChildKind::Secret, name);
-    // A node's certificate is a fact that its agency signs for others; what its listener shows clients is nobody else's business.
+    // An agency attests a node's certificate, but not that of its listener.
     let signed = (ChildKind::ConfigMap, "agency-a-attestations");
     let (own, listener) = (Identity::Node(node("node-0")), Identity::Listener(node("node-0")));
     for (edition, identity, expected) in [
