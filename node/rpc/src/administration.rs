@@ -7,8 +7,8 @@ use althing_types::{B256, GroupId, NodeId};
 use serde::Serialize;
 
 use crate::backend::{CertificateStatus, GroupStatus, NodeStatus};
-use crate::methods::Work;
 use crate::session::{Answer, Call};
+use crate::work::Work;
 
 /// The methods and how each is answered.
 pub(crate) static METHODS: &[(&str, Work)] = &[("althing_status", Work::Now(status))];

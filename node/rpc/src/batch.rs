@@ -1,19 +1,20 @@
-//! Batches: one deadline for the whole, raw transactions into the pool together, receipts waited for together.
+//! Batches: one deadline for the whole, and one bound on the memory of its answers.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use jsonrpsee::core::middleware::{Batch, BatchEntry, BatchEntryErr, RpcServiceT};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
 use jsonrpsee::types::{ErrorObjectOwned, Id, Request};
-use serde_json::value::RawValue;
 use tokio::time::Instant;
 
-use crate::dispatch::{SUBMIT, answer, no_session, observe, raw_transaction, response, session_of, submit};
+use crate::dispatch::{answer, authorized_method, no_session, observe, params_of, response, session_of};
 use crate::error::{RpcError, UNAVAILABLE};
-use crate::eth::{RECEIPT, wait_for_receipts};
 use crate::limits::Limits;
+use crate::methods::method;
 use crate::session::{Answer, Session};
 use crate::shares::{Place, Shares};
+use crate::work::{Params, Work};
 
 /// A piece of the room for answers, bytes; shorter answers need none.
 const PIECE_BYTES: usize = 128 << 10;
@@ -25,8 +26,8 @@ pub(crate) fn room(limits: &Limits) -> Shares {
 
 type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
 
-/// Answers a batch in order. Work goes in another order: transactions are submitted, then receipts that are about to
-/// exist are waited for, then everything but the receipts is answered, then they.
+/// Returns the answers in the order of the batch, but computes them in another: [`Work::Batched`], the waits of [`Work::ReadAfter`], all other
+/// calls, and last the reads of [`Work::ReadAfter`].
 ///
 /// So a receipt is never older than a block number of the same batch: a client that reads "no receipt" beside a block
 /// number and waits for a higher one cannot miss its block.
@@ -45,19 +46,18 @@ where
     let _passage = session.gate.enter();
     let deadline = Instant::now() + session.limits().request_timeout;
     let limit = session.limits().response_bytes as usize;
-    let mut submitted = submit_together(&session, &entries, deadline).await.into_iter();
-    wait_for_receipts(&session, parameters(&entries, RECEIPT), deadline).await;
+    let mut batched = run_batch_handlers(&session, group_by_method(&session, &entries), deadline).await;
     let mut answers = Answers::new(limit);
-    let mut receipts = Vec::new();
+    let mut deferred = Vec::new();
     for entry in entries {
         if !answers.may_grow(&session) {
             break;
         }
         match entry {
-            Ok(BatchEntry::Call(request)) if request.method == RECEIPT => receipts.push((answers.reserve(), request)),
+            Ok(BatchEntry::Call(request)) if is_deferred(&request) => deferred.push((answers.reserve(), request)),
             Ok(BatchEntry::Call(request)) => {
                 let place = answers.reserve();
-                let response = match (request.method == SUBMIT).then(|| submitted.next()).flatten() {
+                let response = match batched.get_mut(&*request.method).and_then(VecDeque::pop_front) {
                     Some(result) => response(request, result, limit),
                     None => answer(&*inner, &session, request, deadline).await,
                 };
@@ -70,7 +70,7 @@ where
             }
         }
     }
-    for (place, request) in receipts {
+    for (place, request) in deferred {
         if !answers.may_grow(&session) {
             break;
         }
@@ -106,32 +106,50 @@ fn malformed(error: BatchEntryErr<'_>) -> MethodResponse {
     MethodResponse::error(id, error)
 }
 
-/// The parameters of the calls of one method.
-fn parameters<'a>(entries: &'a [Entry<'_>], method: &'static str) -> impl Iterator<Item = Option<&'a RawValue>> {
-    let of_method = |entry: &'a Entry<'_>| -> Option<&'a Request<'_>> {
-        match entry {
-            Ok(BatchEntry::Call(request)) => Some(request),
-            _ => None,
+/// The authorized calls of a batch, by the name of their method.
+type Calls<'a> = BTreeMap<&'static str, (Work, Vec<Params<'a>>)>;
+
+fn group_by_method<'a>(session: &Session, entries: &'a [Entry<'_>]) -> Calls<'a> {
+    let mut calls = Calls::new();
+    for entry in entries {
+        if let Ok(BatchEntry::Call(request)) = entry
+            && let Some(method) = authorized_method(session, request)
+        {
+            let (_, params) = calls.entry(method.name).or_insert_with(|| (method.work, Vec::new()));
+            params.push(params_of(request));
         }
-    };
-    entries
-        .iter()
-        .filter_map(of_method)
-        .filter(move |request| request.method == method)
-        .map(|request| request.params.as_deref())
+    }
+    calls
 }
 
-/// Submits every raw transaction of a batch in one call; answers in the order of the batch.
-async fn submit_together(session: &Arc<Session>, entries: &[Entry<'_>], deadline: Instant) -> Vec<Answer> {
-    let began = Instant::now();
-    let parsed = parameters(entries, SUBMIT)
-        .map(|params| raw_transaction(session, params.map(RawValue::get)))
-        .collect();
-    let answers = submit(session, parsed, deadline).await;
-    for answer in &answers {
-        observe(session, SUBMIT, answer, began.elapsed());
+/// Runs the handlers that take all calls of their method at once. Returns the answers of [`Work::Batched`] by method, in the order of the batch.
+async fn run_batch_handlers(
+    session: &Arc<Session>,
+    calls: Calls<'_>,
+    deadline: Instant,
+) -> BTreeMap<&'static str, VecDeque<Answer>> {
+    let mut batched = BTreeMap::new();
+    for (name, (work, params)) in &calls {
+        if let Work::Batched(handler) = work {
+            let began = Instant::now();
+            let answers = handler(session, params, deadline).await;
+            for answer in &answers {
+                observe(session, name, answer, began.elapsed());
+            }
+            batched.insert(*name, answers.into());
+        }
     }
-    answers
+    // Waits come second: a batch may request the receipt of a transaction that it submits.
+    for (work, params) in calls.values() {
+        if let Work::ReadAfter(wait, _) = work {
+            wait(session, params, deadline).await;
+        }
+    }
+    batched
+}
+
+fn is_deferred(request: &Request<'_>) -> bool {
+    method(&request.method).is_some_and(|method| matches!(method.work, Work::ReadAfter(..)))
 }
 
 /// The answers of a batch, each at its place, bounded together.

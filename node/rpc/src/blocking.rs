@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::backend::Cancel;
+use althing_types::{B256, Bytes};
+use tokio::time::Instant;
+
+use crate::backend::{Cancel, GroupBackend, SubmitError};
 use crate::error::{INTERNAL, RpcError, UNAVAILABLE};
 use crate::session::Session;
 use crate::shares::{Place, Shares};
@@ -25,6 +28,20 @@ pub(crate) async fn run<T: Send + 'static>(
         tracing::error!(error = %failed, "an RPC handler failed");
         Err(RpcError::new(INTERNAL, "internal error"))
     })
+}
+
+/// The pool's answers, in the order given. Signatures are verified in one of the places for that.
+pub(crate) async fn hand_to_pool(
+    session: &Arc<Session>,
+    group: Arc<dyn GroupBackend>,
+    transactions: Vec<Bytes>,
+    deadline: Instant,
+) -> Result<Vec<Result<B256, SubmitError>>, RpcError> {
+    let submitted = run(session, &session.shared.submissions, move |session, _| {
+        Ok(group.submit(session.client_number(), transactions))
+    });
+    let done = tokio::time::timeout_at(deadline, submitted).await;
+    done.unwrap_or_else(|_| Err(session.timed_out()))
 }
 
 async fn enter(session: &Session, places: &Shares) -> Option<Place> {

@@ -7,7 +7,7 @@ use hyper::body::Body as _;
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
-use crate::request::{refusal, unreadable};
+use crate::http_error::{refusal, unreadable};
 use crate::session::Shared;
 use crate::shares::{Asker, Place};
 

@@ -2,29 +2,25 @@
 
 use std::borrow::Cow;
 use std::future::Future;
-use std::iter;
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_types::{B256, Bytes};
 use jsonrpsee::core::middleware::{Batch, Notification, RpcServiceT};
 use jsonrpsee::server::{MethodResponse, ResponsePayload};
 use jsonrpsee::types::{ErrorObjectOwned, Request};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
-use crate::backend::{Cancel, GroupBackend, SubmitError};
+use crate::backend::Cancel;
 use crate::batch::answer_batch;
 use crate::blocking;
-use crate::error::{INTERNAL, METHOD_NOT_FOUND, OVERSIZED, RpcError, UNAVAILABLE};
-use crate::eth::{RECEIPT, hold_accepted, wait_for_receipts};
-use crate::fisco::send_raw;
-use crate::methods::{Method, Work, method};
+use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError};
+use crate::methods::{Method, method};
 use crate::metrics::{OTHER, Outcome};
-use crate::session::{Answer, Call, Session, json};
+use crate::session::{Answer, Call, Session};
 use crate::shares::Shares;
 use crate::types::check_shape;
-use crate::websocket::OVER_LONG;
+use crate::work::{Handler, Params, Work};
 
 /// Bytes of a response beside its result: version, id, braces.
 const ENVELOPE_BYTES: usize = 256;
@@ -63,8 +59,12 @@ where
             };
             let _passage = session.gate.enter();
             let deadline = Instant::now() + session.limits().request_timeout;
-            if request.method == RECEIPT {
-                wait_for_receipts(&session, iter::once(request.params.as_deref()), deadline).await;
+            if let Some(Method {
+                work: Work::ReadAfter(wait, _),
+                ..
+            }) = authorized_method(&session, &request)
+            {
+                wait(&session, &[params_of(&request)], deadline).await;
             }
             let response = answer(&*inner, &session, request, deadline).await;
             session.gate.unread.add(response.as_json().get().len());
@@ -95,76 +95,16 @@ pub(crate) fn no_session(request: Request<'_>) -> MethodResponse {
     )
 }
 
-/// The method that hands a whole batch to the pool at once.
-pub(crate) const SUBMIT: &str = "eth_sendRawTransaction";
-
-/// The one parameter of [`SUBMIT`].
-pub(crate) fn raw_transaction(session: &Session, params: Option<&str>) -> Result<Bytes, RpcError> {
-    let call = Call::new(session, params, Cancel::default())?;
-    call.arguments.required(0, "raw transaction")
+pub(crate) fn params_of<'a>(request: &'a Request<'_>) -> Params<'a> {
+    request.params.as_deref().map(RawValue::get)
 }
 
-/// Hands transactions to the pool and puts its answers where the readable ones stood.
-pub(crate) async fn submit(
-    session: &Arc<Session>,
-    parsed: Vec<Result<Bytes, RpcError>>,
-    deadline: Instant,
-) -> Vec<Answer> {
-    let mut answers: Vec<Option<Answer>> = Vec::with_capacity(parsed.len());
-    let mut transactions = Vec::with_capacity(parsed.len());
-    for item in parsed {
-        match item {
-            Ok(raw) => {
-                transactions.push(raw);
-                answers.push(None);
-            }
-            Err(error) => answers.push(Some(Err(error))),
-        }
-    }
-    let mut results = pool_answers(session, transactions, deadline).await.into_iter();
-    let missing = || Err(RpcError::new(INTERNAL, "the pool gave no answer"));
-    answers
-        .into_iter()
-        .map(|answer| answer.or_else(|| results.next()).unwrap_or_else(missing))
-        .collect()
+/// The method of a request, if it exists and the client may call it. [`answer`] reports the other cases.
+pub(crate) fn authorized_method(session: &Session, request: &Request<'_>) -> Option<Method> {
+    method(&request.method).filter(|method| method.authorize(session).is_ok())
 }
 
-async fn pool_answers(session: &Arc<Session>, transactions: Vec<Bytes>, deadline: Instant) -> Vec<Answer> {
-    let count = transactions.len();
-    if count == 0 {
-        return Vec::new();
-    }
-    let group = match session.group() {
-        Ok(group) => group,
-        Err(error) => return vec![Err(error); count],
-    };
-    let arrived = Instant::now();
-    let results = match hand_to_pool(session, Arc::clone(&group), transactions, deadline).await {
-        Ok(results) => results,
-        Err(error) => return vec![Err(error); count],
-    };
-    if session.may_cache {
-        let accepted = results.iter().flatten().copied().collect();
-        hold_accepted(session, &*group, accepted, arrived, deadline).await;
-    }
-    results.into_iter().map(|result| json(&result?)).collect()
-}
-
-/// The pool's answers, in the order given. Signatures are verified in one of the places for that.
-pub(crate) async fn hand_to_pool(
-    session: &Arc<Session>,
-    group: Arc<dyn GroupBackend>,
-    transactions: Vec<Bytes>,
-    deadline: Instant,
-) -> Result<Vec<Result<B256, SubmitError>>, RpcError> {
-    let submitted = blocking::run(session, &session.shared.submissions, move |session, _| {
-        Ok(group.submit(session.client_number(), transactions))
-    });
-    let done = tokio::time::timeout_at(deadline, submitted).await;
-    done.unwrap_or_else(|_| Err(timed_out(session)))
-}
-
-/// Answers one request from the table. Waiting for receipts is left to the caller.
+/// Answers one request from the table. The wait of [`Work::ReadAfter`] is left to the caller.
 pub(crate) async fn answer<'a, S>(
     inner: &S,
     session: &Arc<Session>,
@@ -176,43 +116,31 @@ where
 {
     let began = Instant::now();
     let limit = session.limits().response_bytes as usize;
-    let Some(Method {
-        name,
-        work,
-        administrative,
-    }) = method(&request.method)
-    else {
-        let result = Err(match request.method == OVER_LONG {
-            true => RpcError::new(
-                OVERSIZED,
-                format!("the request is longer than {} bytes", session.limits().body_bytes),
-            ),
-            false => RpcError::no_method(&request.method),
-        });
+    let Some(method @ Method { name, work, .. }) = method(&request.method) else {
+        let result = Err(RpcError::no_method(&request.method));
         observe(session, OTHER, &result, began.elapsed());
         return response(request, result, limit);
     };
-    if administrative && let Err(refused) = session.access.administer(name) {
+    if let Err(refused) = method.authorize(session) {
         let result = Err(refused);
         observe(session, name, &result, began.elapsed());
         return response(request, result, limit);
     }
-    let params = request.params.as_deref().map(RawValue::get);
+    let params = params_of(&request);
     let result = match work {
         Work::Now(handler) => match tokio::time::timeout_at(deadline, session.gate.unread.room()).await {
             Ok(()) => Call::new(session, params, Cancel::default()).and_then(|call| handler(&call)),
-            Err(_) => Err(timed_out(session)),
+            Err(_) => Err(session.timed_out()),
         },
-        Work::Read(handler) => run(session, &session.shared.reads, handler, params, deadline).await,
-        Work::Compute(handler) => run(session, &session.shared.computations, handler, params, deadline).await,
-        Work::Submit => {
-            let raw = raw_transaction(session, params);
-            let mut answers = submit(session, vec![raw], deadline).await;
-            answers
-                .pop()
-                .unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the pool gave no answer")))
+        Work::Read(handler) | Work::ReadAfter(_, handler) => {
+            run(session, &session.shared.reads, handler, params, deadline).await
         }
-        Work::SubmitToGroup => send_raw(session, params, deadline).await,
+        Work::Compute(handler) => run(session, &session.shared.computations, handler, params, deadline).await,
+        Work::Async(handler) => handler(session, params, deadline).await,
+        Work::Batched(handler) => {
+            let answer = handler(session, &[params], deadline).await.pop();
+            answer.unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the handler gave no answer")))
+        }
         Work::Transport => match transport_refusal(session, params) {
             Some(error) => Err(error),
             None => {
@@ -221,7 +149,7 @@ where
                     .await
                     .is_err()
                 {
-                    return response(request, Err(timed_out(session)), limit);
+                    return response(request, Err(session.timed_out()), limit);
                 }
                 let response = inner.call(request).await;
                 let outcome = if response.is_success() {
@@ -239,7 +167,7 @@ where
 }
 
 /// Why the transport need not be asked: no notifications over plain HTTP, parameters too deep.
-fn transport_refusal(session: &Session, params: Option<&str>) -> Option<RpcError> {
+fn transport_refusal(session: &Session, params: Params<'_>) -> Option<RpcError> {
     if !session.websocket {
         return Some(RpcError::new(
             METHOD_NOT_FOUND,
@@ -253,8 +181,8 @@ fn transport_refusal(session: &Session, params: Option<&str>) -> Option<RpcError
 async fn run(
     session: &Arc<Session>,
     places: &Shares,
-    handler: fn(&Call<'_>) -> Answer,
-    params: Option<&str>,
+    handler: Handler,
+    params: Params<'_>,
     deadline: Instant,
 ) -> Answer {
     let params = params.map(str::to_owned);
@@ -262,21 +190,14 @@ async fn run(
         handler(&Call::new(session, params.as_deref(), cancel)?)
     });
     let done = tokio::time::timeout_at(deadline, work).await;
-    done.unwrap_or_else(|_| Err(timed_out(session)))
-}
-
-const TIMED_OUT: &str = "request timed out";
-
-pub(crate) fn timed_out(session: &Session) -> RpcError {
-    let seconds = session.limits().request_timeout.as_secs_f64();
-    RpcError::new(UNAVAILABLE, format!("{TIMED_OUT} after {seconds} s"))
+    done.unwrap_or_else(|_| Err(session.timed_out()))
 }
 
 /// Counts a request.
 pub(crate) fn observe(session: &Session, name: &'static str, result: &Answer, took: Duration) {
     let outcome = match result {
         Ok(_) => Outcome::Ok,
-        Err(error) if error.code == UNAVAILABLE && error.message.starts_with(TIMED_OUT) => Outcome::Timeout,
+        Err(error) if error.is_timeout => Outcome::Timeout,
         Err(_) => Outcome::Error,
     };
     session.shared.metrics.observe(name, outcome, took);

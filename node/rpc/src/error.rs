@@ -39,6 +39,8 @@ pub(crate) struct RpcError {
     pub(crate) message: String,
     /// The data; always a string, since some clients fail on an object.
     pub(crate) data: Option<String>,
+    /// Selects the outcome in metrics: timeouts share their code with other errors.
+    pub(crate) is_timeout: bool,
 }
 
 impl RpcError {
@@ -48,6 +50,7 @@ impl RpcError {
             code,
             message: message.into(),
             data: None,
+            is_timeout: false,
         }
     }
 
@@ -132,6 +135,7 @@ impl From<CallFailure> for RpcError {
                     None => "execution reverted".to_owned(),
                 },
                 data: Some(output.to_string()),
+                is_timeout: false,
             },
             CallFailure::Halted { reason, .. } | CallFailure::Refused(reason) => Self::new(SERVER, reason),
         }

@@ -4,9 +4,9 @@
 //! TCP ─▶ TLS? ─▶ server: connections, paths, CORS ─▶ transport: HTTP bodies, WebSocket messages, batches
 //!                                                         │
 //!                             batch ─▶ dispatch: table, deadline, where it runs, count
-//!                                       │                 │                  │
-//!                    eth, fisco, administration: handlers   raw transactions   subscriptions
-//!                                       └────────┬────────┴──────────────────┘
+//!                                       │                                    │
+//!                    eth, fisco, administration: handlers              subscriptions
+//!                                       └────────┬───────────────────────────┘
 //!                                   backend: NodeBackend, GroupBackend (the shell implements them)
 //! ```
 //!
@@ -31,9 +31,11 @@ mod fisco;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
 mod gate;
+mod http_error;
 mod limits;
 mod methods;
 mod metrics;
+mod origins;
 mod path;
 mod read_turns;
 mod request;
@@ -45,8 +47,10 @@ mod token;
 mod types;
 mod unread;
 mod websocket;
+mod work;
 
 pub use client::{Client, ListenerTls};
 pub use limits::Limits;
-pub use server::{Origins, ServeConfig, ServeError, ServerHandle, serve};
+pub use origins::Origins;
+pub use server::{ServeConfig, ServeError, ServerHandle, serve};
 pub use token::AdminToken;

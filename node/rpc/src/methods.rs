@@ -3,38 +3,44 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use crate::session::{Answer, Call};
-
-/// How a method is answered.
-#[derive(Clone, Copy)]
-pub(crate) enum Work {
-    /// At once, on the runtime's thread: it costs microseconds, whatever the ledger holds.
-    Now(fn(&Call<'_>) -> Answer),
-    /// On a blocking thread, among the reads.
-    Read(fn(&Call<'_>) -> Answer),
-    /// On a blocking thread, among the computations.
-    Compute(fn(&Call<'_>) -> Answer),
-    /// Into the pool, a whole batch at once.
-    Submit,
-    /// Into the pool of the group that the parameters name.
-    SubmitToGroup,
-    /// By the transport: subscriptions.
-    Transport,
-}
+use crate::error::{OVERSIZED, RpcError};
+use crate::session::{Answer, Call, Session};
+use crate::websocket::OVER_LONG;
+use crate::work::Work;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Method {
     /// Its name, also the metric's label.
     pub(crate) name: &'static str,
-    /// How it is answered.
     pub(crate) work: Work,
     /// Whether it is for administrators only.
-    pub(crate) administrative: bool,
+    administrative: bool,
+}
+
+impl Method {
+    /// Fails if the method is administrative and the client is no administrator.
+    pub(crate) fn authorize(&self, session: &Session) -> Result<(), RpcError> {
+        match self.administrative {
+            true => session.access.administer(self.name),
+            false => Ok(()),
+        }
+    }
+}
+
+/// Requests that the listener itself generates.
+static GENERATED: &[(&str, Work)] = &[(OVER_LONG, Work::Now(refuse_over_long))];
+
+fn refuse_over_long(call: &Call<'_>) -> Answer {
+    let limit = call.limits().body_bytes;
+    Err(RpcError::new(
+        OVERSIZED,
+        format!("the request is longer than {limit} bytes"),
+    ))
 }
 
 static TABLE: LazyLock<HashMap<&'static str, Method>> = LazyLock::new(|| {
     let open = crate::eth::METHODS.iter().chain(crate::fisco::METHODS);
-    let open = open.map(|row| (row, false));
+    let open = open.chain(GENERATED).map(|row| (row, false));
     let closed = crate::administration::METHODS
         .iter()
         .chain(crate::fisco::ADMINISTRATIVE);

@@ -1,4 +1,4 @@
-//! One HTTP request before the transport sees it: its path, its origin, what it must name; and refusals beside JSON-RPC.
+//! Validates the path, origin and method of an HTTP request, and attaches its session.
 
 use std::sync::Arc;
 
@@ -7,8 +7,9 @@ use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::backend::GroupUnavailable;
 use crate::connection::Connection;
-use crate::error::{INVALID_REQUEST, NOT_FOUND, OVERSIZED, RpcError};
+use crate::error::{INVALID_REQUEST, NOT_FOUND, RpcError};
 use crate::eth::{MissedHeads, may_cache};
+use crate::http_error::refusal;
 use crate::path::Path;
 use crate::session::Session;
 
@@ -81,26 +82,4 @@ pub(crate) fn prepare(
     };
     request.extensions_mut().insert(Arc::new(session));
     Ok(request)
-}
-
-/// An answer beside JSON-RPC, with its error as the body.
-pub(crate) fn refusal(status: StatusCode, error: &RpcError) -> HttpResponse {
-    let mut response = HttpResponse::new(HttpBody::from(error_json(error)));
-    *response.status_mut() = status;
-    response
-        .headers_mut()
-        .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    response
-}
-
-/// The body of a refusal.
-pub(crate) fn error_json(error: &RpcError) -> String {
-    serde_json::json!({"jsonrpc": "2.0", "id": null, "error": {"code": error.code, "message": error.message}})
-        .to_string()
-}
-
-/// Replaces the transport's internal error for a body without a declared length that is too long or truncated.
-pub(crate) fn unreadable(limit: u32) -> HttpResponse {
-    let error = format!("the body is longer than {limit} bytes, or its chunks are malformed");
-    refusal(StatusCode::PAYLOAD_TOO_LARGE, &RpcError::new(OVERSIZED, error))
 }

@@ -8,7 +8,6 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::error::{INTERNAL, RpcError};
-use crate::session::Answer;
 
 /// A result of more bytes is long.
 const LONG_BYTES: usize = 1 << 20;
@@ -26,7 +25,7 @@ struct Buffer<'a> {
 
 impl ResultBuffers {
     /// The JSON of `value`; the transport's error for an oversized answer as soon as it has more than `limit` bytes.
-    pub(crate) fn write(&self, value: &(impl Serialize + ?Sized), limit: usize) -> Answer {
+    pub(crate) fn write(&self, value: &(impl Serialize + ?Sized), limit: usize) -> Result<Box<RawValue>, RpcError> {
         let mut buffer = Buffer {
             bytes: Vec::with_capacity(128),
             limit,

@@ -27,10 +27,11 @@ use crate::dispatch::Dispatch;
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, HexIds, ReceiptWaits, ToldNonces, subscriptions};
 use crate::gate::Gate;
+use crate::http_error::error_json;
 use crate::limits::Limits;
 use crate::metrics::{Metrics, Refusal};
+use crate::origins::Origins;
 use crate::read_turns::ReadTurns;
-use crate::request::error_json;
 use crate::result_buffer::ResultBuffers;
 use crate::session::Shared;
 use crate::shares::{Asker, Shares};
@@ -49,26 +50,6 @@ pub struct ServeConfig {
     /// Which web pages may ask.
     pub origins: Origins,
     pub limits: Limits,
-}
-
-/// Which web pages a browser lets ask this listener (CORS).
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Origins {
-    /// All of them, as wallets need it.
-    #[default]
-    Any,
-    /// These, such as `https://wallet.example`.
-    Only(Vec<String>),
-}
-
-impl Origins {
-    /// Whether pages of this origin are let in.
-    pub(crate) fn accept(&self, origin: &HeaderValue) -> bool {
-        match self {
-            Self::Any => true,
-            Self::Only(list) => list.iter().any(|accepted| accepted.as_bytes() == origin.as_bytes()),
-        }
-    }
 }
 
 /// Why a listener cannot start.

@@ -9,14 +9,14 @@ use serde_json::value::RawValue;
 
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
-use crate::error::{INTERNAL, NOT_FOUND, RpcError};
+use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, MissedHeads, ReceiptWaits, ToldNonces};
 use crate::gate::Gate;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
+use crate::origins::Origins;
 use crate::read_turns::ReadTurns;
 use crate::result_buffer::ResultBuffers;
-use crate::server::Origins;
 use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
@@ -114,7 +114,15 @@ impl Session {
         self.shared.numbers.hash_one(&self.asker)
     }
 
-    /// The bounds.
+    /// The error of a request that missed its deadline.
+    pub(crate) fn timed_out(&self) -> RpcError {
+        let seconds = self.limits().request_timeout.as_secs_f64();
+        RpcError {
+            is_timeout: true,
+            ..RpcError::new(UNAVAILABLE, format!("request timed out after {seconds} s"))
+        }
+    }
+
     pub(crate) fn limits(&self) -> &Limits {
         &self.shared.limits
     }

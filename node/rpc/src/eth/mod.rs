@@ -3,6 +3,7 @@
 mod block;
 mod call;
 mod fees;
+mod filter_store;
 mod filters;
 mod logs;
 mod node;
@@ -10,16 +11,17 @@ mod objects;
 mod pool;
 mod receipt_wait;
 mod state;
+mod submit;
 mod subscribe;
 mod told_nonces;
 mod transaction;
 
-pub(crate) use filters::FilterStore;
-pub(crate) use receipt_wait::{MissedHeads, RECEIPT, ReceiptWaits, wait as wait_for_receipts};
+pub(crate) use filter_store::FilterStore;
+pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
-pub(crate) use told_nonces::{ToldNonces, hold as hold_accepted, may_cache};
+pub(crate) use told_nonces::{ToldNonces, may_cache};
 
-use crate::methods::Work::{self, Compute, Now, Read, Submit, Transport};
+use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Transport};
 
 /// The methods and how each is answered.
 pub(crate) static METHODS: &[(&str, Work)] = &[
@@ -45,7 +47,7 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_getUncleByBlockNumberAndIndex", Now(block::uncle)),
     ("eth_getUncleByBlockHashAndIndex", Now(block::uncle)),
     ("eth_getBlockReceipts", Read(block::receipts)),
-    ("eth_sendRawTransaction", Submit),
+    ("eth_sendRawTransaction", Batched(submit::send_raw)),
     ("eth_getTransactionByHash", Read(transaction::by_hash)),
     ("eth_getTransactionByBlockHashAndIndex", Read(transaction::by_index)),
     ("eth_getTransactionByBlockNumberAndIndex", Read(transaction::by_index)),
@@ -58,7 +60,10 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
         "eth_getRawTransactionByBlockNumberAndIndex",
         Read(transaction::raw_by_index),
     ),
-    (RECEIPT, Read(transaction::receipt)),
+    (
+        "eth_getTransactionReceipt",
+        ReadAfter(transaction::wait_for_receipts, transaction::receipt),
+    ),
     ("eth_getBalance", Now(state::balance)),
     ("eth_getTransactionCount", Now(state::transaction_count)),
     ("eth_getCode", Read(state::code)),

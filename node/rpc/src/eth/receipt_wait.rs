@@ -12,19 +12,14 @@ use std::time::Duration;
 use althing_types::{B256, GroupId};
 use parking_lot::Mutex;
 use prometheus_client::metrics::gauge::Gauge;
-use serde_json::value::RawValue;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::backend::{Cancel, GroupBackend, GroupEvent};
+use crate::backend::{GroupBackend, GroupEvent};
 use crate::limits::Limits;
 use crate::metrics::Metrics;
-use crate::session::{Call, Session};
-
-/// The method that waits.
-pub(crate) const RECEIPT: &str = "eth_getTransactionReceipt";
 
 /// The waits of one listener.
 pub(crate) struct ReceiptWaits {
@@ -143,34 +138,6 @@ async fn tell_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()
     }
 }
 
-/// Waits, under one deadline, for the pending transactions named in these receipt requests. Malformed parameters are left for the handler
-/// to report.
-pub(crate) async fn wait<'a>(
-    session: &Arc<Session>,
-    parameters: impl Iterator<Item = Option<&'a RawValue>>,
-    deadline: Instant,
-) {
-    let hash = |raw: Option<&RawValue>| {
-        let call = Call::new(session, raw.map(RawValue::get), Cancel::default()).ok()?;
-        call.arguments.required(0, "transaction hash").ok()
-    };
-    let hashes: Vec<B256> = parameters.filter_map(hash).collect();
-    if hashes.is_empty() {
-        return;
-    }
-    let Ok(group) = session.group() else { return };
-    let next = group.head().height + 1;
-    let asked = hashes.clone();
-    let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
-    if settled && session.websocket {
-        for hash in &asked {
-            // A transaction that is still pending may end up in any block from `next` on.
-            let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
-            session.missed_heads.note(first, Instant::now());
-        }
-    }
-}
-
 /// A subscription to heads that begins this long after a wait is taken to be begun because of it.
 const REMEMBERED: Duration = Duration::from_secs(2);
 
@@ -184,7 +151,7 @@ pub(crate) struct MissedHeads(Mutex<Option<(u64, Instant)>>);
 
 impl MissedHeads {
     /// A wait ended now that began when `next` was the next block.
-    fn note(&self, next: u64, now: Instant) {
+    pub(super) fn note(&self, next: u64, now: Instant) {
         let mut noted = self.0.lock();
         let earlier = noted.filter(|(_, at)| now.duration_since(*at) < REMEMBERED);
         *noted = Some((earlier.map_or(next, |(earlier, _)| earlier.min(next)), now));

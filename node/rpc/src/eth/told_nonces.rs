@@ -6,14 +6,11 @@
 use std::num::NonZeroUsize;
 use std::time::Duration;
 
-use althing_types::{Address, B256, GroupId};
+use althing_types::{Address, GroupId};
 use http::{HeaderMap, header};
 use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::time::Instant;
-
-use crate::backend::GroupBackend;
-use crate::session::Session;
 
 /// Accounts that are remembered at most; the oldest gives way.
 const ACCOUNTS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
@@ -48,30 +45,9 @@ impl ToldNonces {
     }
 
     /// Whether the nonce was told lately. True once for each time: a client that counts on by itself is not held again.
-    fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
+    pub(super) fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
         let told = self.0.lock().pop(&(group, account));
         told.is_some_and(|at| now.duration_since(at) < REMEMBERED)
-    }
-}
-
-/// Returns when the client may hear that these transactions, which arrived at `arrived`, are accepted.
-pub(crate) async fn hold(
-    session: &Session,
-    group: &dyn GroupBackend,
-    mut hashes: Vec<B256>,
-    arrived: Instant,
-    deadline: Instant,
-) {
-    let (shared, id) = (&session.shared, group.info().group);
-    // The sender of one that has left the pool already would take a read of the disk. A single one is held, since ethers sends no more.
-    let is_single = hashes.len() == 1;
-    hashes.retain(|hash| {
-        let pending = group.pending_transaction(hash);
-        pending.map_or(is_single, |it| shared.told_nonces.take(id, it.sender, arrived))
-    });
-    if !hashes.is_empty() {
-        shared.receipt_waits.settle(group, hashes, deadline).await;
-        tokio::time::sleep_until(deadline.min(arrived + shared.limits.client_cache)).await;
     }
 }
 

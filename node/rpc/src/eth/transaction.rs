@@ -1,13 +1,18 @@
 //! Transactions and receipts.
 
-use althing_types::{B256, Bytes, RecoveredTransaction};
+use std::sync::Arc;
 
-use crate::backend::TransactionLocation;
+use althing_types::{B256, Bytes, RecoveredTransaction};
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+
+use crate::backend::{Cancel, TransactionLocation};
 use crate::error::RpcError;
 use crate::eth::block::named;
 use crate::eth::objects::{ReceiptObject, TransactionObject};
-use crate::session::{Answer, Call};
+use crate::session::{Answer, Call, Session};
 use crate::types::Quantity;
+use crate::work::Params;
 
 /// The transaction that a call names by its hash, with its place in a block; without one while it waits in the pool.
 fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<TransactionLocation>)>, RpcError> {
@@ -57,7 +62,7 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     call.answer(&raw)
 }
 
-/// `eth_getTransactionReceipt`: null until mined; an error only when it has expired. That a pending one was waited for is [`super::receipt_wait`].
+/// `eth_getTransactionReceipt`: null until mined; an error only when it has expired. Runs after [`wait_for_receipts`].
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
@@ -66,4 +71,39 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
         return Err(RpcError::expired());
     }
     call.answer(&found.as_ref().map(ReceiptObject::new))
+}
+
+/// Waits, under one deadline, for the pending transactions named in these receipt requests. Malformed parameters are left for the handler
+/// to report.
+pub(super) fn wait_for_receipts<'a>(
+    session: &'a Arc<Session>,
+    calls: &'a [Params<'a>],
+    deadline: Instant,
+) -> BoxFuture<'a, ()> {
+    let hash = |params: &Params<'_>| {
+        let call = Call::new(session, *params, Cancel::default()).ok()?;
+        call.arguments.required(0, "transaction hash").ok()
+    };
+    Box::pin(wait_for_commits(
+        session,
+        calls.iter().filter_map(hash).collect(),
+        deadline,
+    ))
+}
+
+async fn wait_for_commits(session: &Session, hashes: Vec<B256>, deadline: Instant) {
+    if hashes.is_empty() {
+        return;
+    }
+    let Ok(group) = session.group() else { return };
+    let next = group.head().height + 1;
+    let asked = hashes.clone();
+    let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
+    if settled && session.websocket {
+        for hash in &asked {
+            // A transaction that is still pending may end up in any block from `next` on.
+            let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
+            session.missed_heads.note(first, Instant::now());
+        }
+    }
 }

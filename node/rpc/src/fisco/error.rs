@@ -63,6 +63,7 @@ pub(super) fn refused(why: &SubmitError) -> RpcError {
             code: INTERNAL,
             message: format!("{}: {why}", status_name(status)),
             data: Some(status.to_string()),
+            is_timeout: false,
         },
     }
 }

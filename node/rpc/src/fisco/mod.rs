@@ -11,9 +11,7 @@ mod result;
 mod status;
 mod transaction;
 
-pub(crate) use transaction::send_raw;
-
-use crate::methods::Work::{self, Compute, Now, Read, SubmitToGroup};
+use crate::work::Work::{self, Async, Compute, Now, Read};
 
 /// The methods and how each is answered.
 pub(crate) static METHODS: &[(&str, Work)] = &[
@@ -47,7 +45,7 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("getPendingTransactions", Read(transaction::pending)),
     ("getPendingTxSize", Now(transaction::pending_size)),
     ("call", Compute(transaction::call)),
-    ("sendRawTransaction", SubmitToGroup),
+    ("sendRawTransaction", Async(transaction::send_raw)),
 ];
 
 /// The methods for administrators.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use althing_types::{Address, B256, Bytes, U256};
+use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
-
 use tokio::time::Instant;
 
 use crate::backend::{CallContext, CallFailure, CallOutcome, CallRequest, Cancel, GroupBackend};
-use crate::dispatch::hand_to_pool;
+use crate::blocking::hand_to_pool;
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
@@ -16,6 +16,7 @@ use crate::fisco::parameters::{Decimal, block, group, height, height_of_hash};
 use crate::fisco::result::halt_status;
 use crate::session::{Answer, Call, Session, json};
 use crate::types::Quantity;
+use crate::work::Params;
 
 /// `getTransactionByHash`: null when it is in no block.
 pub(super) fn by_hash(call: &Call<'_>) -> Answer {
@@ -70,18 +71,20 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
 }
 
 /// `sendRawTransaction`: in FISCO's format or in one of Ethereum's. The answer is the hash, which promises nothing yet.
-pub(crate) async fn send_raw(session: &Arc<Session>, params: Option<&str>, deadline: Instant) -> Answer {
-    // The parsed call borrows the request and must not be held while waiting for the pool.
-    let (group, raw) = {
-        let call = Call::new(session, params, Cancel::default())?;
-        let raw: Bytes = call.arguments.required(1, "rlp")?;
-        (group(&call)?, raw)
-    };
-    match hand_to_pool(session, group, vec![raw], deadline).await?.pop() {
-        Some(Ok(hash)) => json(&hash),
-        Some(Err(why)) => Err(error::refused(&why)),
-        None => Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer")),
-    }
+pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadline: Instant) -> BoxFuture<'a, Answer> {
+    Box::pin(async move {
+        // The parsed call borrows the request and must not be held while waiting for the pool.
+        let (group, raw) = {
+            let call = Call::new(session, params, Cancel::default())?;
+            let raw: Bytes = call.arguments.required(1, "rlp")?;
+            (group(&call)?, raw)
+        };
+        match hand_to_pool(session, group, vec![raw], deadline).await?.pop() {
+            Some(Ok(hash)) => json(&hash),
+            Some(Err(why)) => Err(error::refused(&why)),
+            None => Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer")),
+        }
+    })
 }
 
 /// `getPendingTransactions`.
