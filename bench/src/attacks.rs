@@ -7,9 +7,9 @@ use althing_e2e::{Edition, Member};
 use anyhow::{Context, ensure};
 use clap::{Args, ValueEnum};
 
-use crate::Options;
 use crate::chain::Chain;
 use crate::latency::{Load, under_load};
+use crate::options::Options;
 use crate::report::{self, milliseconds, quantile};
 
 /// Honest transfers a second.
@@ -60,14 +60,14 @@ pub(crate) async fn run(options: &Options, settings: &Settings) -> anyhow::Resul
     Ok(())
 }
 
-struct Seen {
+struct Measurement {
     load: Load,
     /// The most that a node had, bytes.
     memory: u64,
     health: String,
 }
 
-async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Seen> {
+async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Measurement> {
     let mut chain = Chain::beside(1, Edition::Standard, options.accounts).await?;
     let mut attacker = Attacker::new(&chain.consortium).await?;
     if let Some(attack) = attack {
@@ -88,7 +88,7 @@ async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Se
             }
         }
     };
-    attacker.goes_on().await?;
+    attacker.ensure_running().await?;
     let mut health = vec![];
     for member in &chain.members {
         health.push(match (member.is_alive(), member.page("/readyz").await) {
@@ -104,7 +104,7 @@ async fn measure(options: &Options, attack: Option<Attack>) -> anyhow::Result<Se
         }
     }
     health.dedup();
-    Ok(Seen {
+    Ok(Measurement {
         load,
         memory,
         health: health.join(", "),

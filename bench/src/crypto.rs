@@ -10,7 +10,7 @@ use althing_crypto::{SmSuite, Suite};
 use althing_e2e::cache;
 use anyhow::{Context, ensure};
 
-use crate::Options;
+use crate::options::Options;
 use crate::report;
 
 /// How long each of the two works in a run.
@@ -29,7 +29,7 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
         SmSuite.verify_node(&public_key, &digest, &signature).is_ok(),
         "a signature that does not hold"
     );
-    let (mut verify, mut hash) = (Compared::default(), Compared::default());
+    let (mut verify, mut hash) = (Timings::default(), Timings::default());
     for _ in 0..options.runs {
         verify
             .ours
@@ -49,12 +49,12 @@ pub(crate) fn run(options: &Options) -> anyhow::Result<()> {
 
 /// Microseconds of each run.
 #[derive(Default)]
-struct Compared {
+struct Timings {
     ours: Vec<f64>,
     peer: Vec<f64>,
 }
 
-impl Compared {
+impl Timings {
     fn show(&self, what: &str) -> anyhow::Result<()> {
         let (ours, peer) = (report::median(&self.ours), report::median(&self.peer));
         let (ours, peer) = (ours.context("no run")?, peer.context("no run")?);

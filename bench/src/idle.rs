@@ -6,8 +6,9 @@ use althing_e2e::token;
 use anyhow::Context;
 
 use crate::chain::Chain;
+use crate::load;
+use crate::options::Options;
 use crate::report::{self, milliseconds};
-use crate::{Options, load};
 
 /// Transactions of one run.
 const SAMPLES: u64 = 60;

@@ -10,9 +10,10 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::chain::Chain;
+use crate::load;
+use crate::options::Options;
 use crate::report::{self, milliseconds, quantile};
 use crate::token::{self, Signed};
-use crate::{Options, load};
 
 /// Assumed throughput when it was not measured before.
 const THROUGHPUT: f64 = 3000.0;

@@ -9,7 +9,7 @@
 //! crypto      SM2 and SM3 beside OpenSSL 4
 //! peers       the same load on public peers, and our figures by theirs
 //! attacks     what honest clients see while a member or a client attacks the group
-//! scale       the operator with a thousand Nodes on a real API server, their pods played
+//! scale       the operator with a thousand Nodes on a real API server, their pods simulated
 //! ```
 //!
 //! Everything is medians over `--runs`. The load is signed before the clock starts.
@@ -22,6 +22,7 @@ mod idle;
 mod latency;
 mod load;
 mod memory;
+mod options;
 mod peers;
 mod report;
 mod restart;
@@ -29,11 +30,9 @@ mod scale;
 mod throughput;
 mod token;
 
-use std::time::Duration;
+use clap::{Parser, Subcommand};
 
-use clap::{Args, Parser, Subcommand};
-
-use althing_e2e::Edition;
+use crate::options::Options;
 
 // The node's allocator, because the part `gas` runs the node's code in this process.
 #[global_allocator]
@@ -47,66 +46,6 @@ struct Cli {
     part: Part,
     #[command(flatten)]
     options: Options,
-}
-
-/// Options common to all benchmarks.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct Options {
-    /// How long a load is sustained
-    #[arg(long, global = true, default_value_t = 60)]
-    seconds: u64,
-    /// How often each part is run; the figures are medians
-    #[arg(long, global = true, default_value_t = 3)]
-    runs: usize,
-    /// The edition of the group
-    #[arg(long, global = true, value_enum, default_value_t = Edition::Standard)]
-    edition: Edition,
-    /// Transactions in one JSON-RPC batch
-    #[arg(long, global = true, default_value_t = 100)]
-    batch: usize,
-    /// Accounts that send, each in the order of its nonces
-    #[arg(long, global = true, default_value_t = 200)]
-    accounts: usize,
-    /// Transfers a second to sign for the throughput run; more than the group takes
-    #[arg(long, global = true, default_value_t = 6000)]
-    offered: u64,
-    /// Transfers a second of the latency run; half the measured throughput when not given
-    #[arg(long, global = true)]
-    rate: Option<u64>,
-    /// Gas of a block of geth; 40000000 are about 1,100 transfers, about as many as a block of ours has
-    #[arg(long, global = true, default_value_t = 40_000_000)]
-    gas_limit: u64,
-    /// Transactions of the restart run
-    #[arg(long, global = true, default_value_t = 100_000)]
-    transactions: u64,
-}
-
-impl Options {
-    fn duration(&self) -> Duration {
-        Duration::from_secs(self.seconds)
-    }
-
-    /// Transfers that each account signs before a load, so that they outlast it.
-    fn signed_by_each(&self) -> u64 {
-        (self.offered * (self.seconds + load::WARM_UP.as_secs())).div_ceil(self.accounts as u64)
-    }
-
-    /// The options that show a load's figures again.
-    fn of_a_load(&self) -> String {
-        let Self {
-            seconds,
-            batch,
-            accounts,
-            offered,
-            runs,
-            edition,
-            ..
-        } = self;
-        let edition = edition.word().to_lowercase();
-        format!(
-            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --offered {offered} --runs {runs}"
-        )
-    }
 }
 
 #[derive(Clone, Debug, Subcommand)]

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use althing_e2e::{Consortium, Manifests, Member};
 use anyhow::Context;
 
-use crate::{Options, load, report};
+use crate::options::Options;
+use crate::{load, report};
 
 /// How long the groups have been idle when memory is read.
 const IDLE: Duration = Duration::from_secs(15);

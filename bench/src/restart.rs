@@ -7,7 +7,8 @@ use anyhow::Context;
 
 use crate::chain::Chain;
 use crate::load::{Counter, Senders, bodies};
-use crate::{Options, report, token};
+use crate::options::Options;
+use crate::{report, token};
 
 /// Longest time to make the history, and to start.
 const PATIENCE: Duration = Duration::from_secs(600);

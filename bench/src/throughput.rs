@@ -8,8 +8,9 @@ use anyhow::{Context, ensure};
 
 use crate::chain::Chain;
 use crate::load::{self, Counter, Senders, WARM_UP, bodies};
+use crate::options::Options;
 use crate::report::{self, Figures};
-use crate::{Options, token};
+use crate::token;
 
 /// In transactions per second.
 const TARGET: &str = "at least 3000";
@@ -63,7 +64,7 @@ pub(crate) async fn editions(options: &Options) -> anyhow::Result<()> {
 
 async fn measure(options: &Options) -> anyhow::Result<Run> {
     let chain = Chain::start(options.edition, options.accounts).await?;
-    let signed = token::sign_all(&chain.accounts, 0, options.signed_by_each(), chain.token);
+    let signed = token::sign_all(&chain.accounts, 0, options.transfers_per_account(), chain.token);
     let queues = bodies(&signed, options.accounts, chain.clients.len(), options.batch);
     drop(signed);
     let reader = chain.clients.first().context("a node")?.clone();
@@ -199,7 +200,7 @@ fn show(options: &Options, runs: &[Run]) -> anyhow::Result<Figures> {
         }
         report::figure(part, "refused by a pool, last run", &last.refused.to_string(), "")?;
     }
-    report::command("throughput", &options.of_a_load())?;
+    report::command("throughput", &options.load_arguments())?;
     Ok(Figures {
         per_second,
         node_micros,

@@ -23,7 +23,7 @@ enum Command {
     /// Start it, or say that it is up
     Up {
         #[command(flatten)]
-        which: Which,
+        which: ClusterOptions,
         /// The number that its address ranges are made from, 0 to 15; the first that is free when not given
         #[arg(long)]
         number: Option<u8>,
@@ -34,24 +34,24 @@ enum Command {
     /// Stop it and remove all of it, half-made or whole
     Down {
         #[command(flatten)]
-        which: Which,
+        which: ClusterOptions,
     },
     /// Give it images, as docker-archive or OCI tar files; without any, those that scripts/images.sh built
     Load {
         #[command(flatten)]
-        which: Which,
+        which: ClusterOptions,
         /// The files
         images: Vec<PathBuf>,
     },
     /// Print the path of its kubeconfig
     Kubeconfig {
         #[command(flatten)]
-        which: Which,
+        which: ClusterOptions,
     },
 }
 
 #[derive(Args)]
-struct Which {
+struct ClusterOptions {
     /// The cluster's name
     #[arg(long, default_value = "althing")]
     name: String,
@@ -60,7 +60,7 @@ struct Which {
     state: Option<PathBuf>,
 }
 
-impl Which {
+impl ClusterOptions {
     fn layout(&self) -> anyhow::Result<Layout> {
         Layout::new(&self.name, self.state.as_deref())
     }

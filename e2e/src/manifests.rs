@@ -18,7 +18,7 @@ pub enum Edition {
 
 impl Edition {
     /// As a manifest says it.
-    pub const fn word(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Standard => "Standard",
             Self::Sm => "SM",
@@ -96,7 +96,7 @@ impl Manifests {
 
     /// The documents.
     pub fn render(&self) -> String {
-        let mut text = HEAD.replace("EDITION", self.edition.word());
+        let mut text = HEAD.replace("EDITION", self.edition.as_str());
         for node in 0..self.nodes {
             let _ = write!(
                 text,

@@ -1,7 +1,7 @@
 //! Pages of the documentation, followed word by word from an empty folder.
 //!
 //! ```text
-//! docs/operations/*.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Desk (an empty folder, the programs on the path) types them
+//! docs/operations/*.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Shell (an empty folder, the programs on the path) runs them
 //! ```
 
 use std::ffi::OsString;
@@ -92,29 +92,29 @@ fn depth(heading: &str) -> usize {
 /// Where somebody sits who follows the documentation: an empty folder, but for what of a checkout the pages name, and the
 /// programs they name.
 #[derive(Debug)]
-pub struct Desk {
+pub struct Shell {
     folder: TempDir,
     environment: Vec<(OsString, OsString)>,
 }
 
-impl Desk {
+impl Shell {
     /// One with `althing` and kubectl's plugin; what is started there has a state and ports that nobody else has.
     pub fn new() -> anyhow::Result<Self> {
         let folder = tempfile::Builder::new().prefix("althing-pages-").tempdir()?;
-        let mut desk = Self {
+        let mut shell = Self {
             folder,
             environment: Vec::new(),
         };
-        for own in [desk.folder(), desk.programs()] {
+        for own in [shell.folder(), shell.programs()] {
             std::fs::create_dir(own)?;
         }
-        std::os::unix::fs::symlink(repository().join("deploy"), desk.folder().join("deploy"))?;
-        desk.set("ALTHING_STATE", desk.state());
-        desk.set("ALTHING_PORT_OFFSET", ports::free_offset()?.to_string());
+        std::os::unix::fs::symlink(repository().join("deploy"), shell.folder().join("deploy"))?;
+        shell.set("ALTHING_STATE", shell.state());
+        shell.set("ALTHING_PORT_OFFSET", ports::free_offset()?.to_string());
         for program in ["althing", "kubectl-althing"] {
-            desk.lay(program, &binary(program)?)?;
+            shell.install(program, &binary(program)?)?;
         }
-        Ok(desk)
+        Ok(shell)
     }
 
     /// Where the commands are typed.
@@ -130,8 +130,8 @@ impl Desk {
         self.folder.path().join("state")
     }
 
-    /// Lays a program there, under this name.
-    pub fn lay(&self, name: &str, program: &Path) -> anyhow::Result<()> {
+    /// Makes a program available under this name.
+    pub fn install(&self, name: &str, program: &Path) -> anyhow::Result<()> {
         let link = self.programs().join(name);
         std::os::unix::fs::symlink(program, &link).with_context(|| format!("link {}", link.display()))
     }
@@ -141,8 +141,8 @@ impl Desk {
         self.environment.push((variable.into(), value.into()));
     }
 
-    /// Types commands into one shell, which stops at the first that fails; gives what they printed.
-    pub async fn types(&self, commands: &str, patience: Duration) -> anyhow::Result<String> {
+    /// Runs commands in one shell, which stops at the first that fails; returns their output.
+    pub async fn run_commands(&self, commands: &str, patience: Duration) -> anyhow::Result<String> {
         let mut path = self.programs().into_os_string();
         if let Some(rest) = std::env::var_os("PATH") {
             path.push(":");
@@ -158,7 +158,7 @@ impl Desk {
     }
 }
 
-impl Drop for Desk {
+impl Drop for Shell {
     fn drop(&mut self) {
         stop_all(&self.state());
     }
@@ -190,8 +190,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_command_that_fails_is_named_and_ends_the_shell() {
-        let desk = Desk::new().unwrap();
-        let said = desk.types("cd /\nexpr 1 - 1\necho on\n", Duration::from_secs(9)).await;
+        let shell = Shell::new().unwrap();
+        let said = shell
+            .run_commands("cd /\nexpr 1 - 1\necho on\n", Duration::from_secs(9))
+            .await;
         let said = said.unwrap_err().to_string();
         assert!(
             said.contains("stopped at: expr 1 - 1") && !said.contains("\non\n"),

@@ -37,12 +37,12 @@ impl Session {
             host: host.to_owned(),
             path: format!("/group/{group}"),
         };
-        session.asks().await?;
+        session.request_height().await?;
         Ok(session)
     }
 
-    /// Asks over it; gives the height of the group.
-    pub async fn asks(&mut self) -> anyhow::Result<u64> {
+    /// Requests the height of the group over this connection.
+    pub async fn request_height(&mut self) -> anyhow::Result<u64> {
         let ask = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_blockNumber", "params": []});
         let request = Request::post(&self.path)
             .header("host", &self.host)

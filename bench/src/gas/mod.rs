@@ -71,15 +71,15 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     let mut over = 0;
     for state in states {
         let folder = tempfile::tempdir()?;
-        let scene = Scene::new(folder.path(), state, &cases)?;
+        let fixture = Fixture::new(folder.path(), state, &cases)?;
         // Building the ledger frees some 400 MiB. The allocator would return them later, within the time of whichever case runs then.
         mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
-            let took = scene.fills_a_block(number).with_context(|| case.name.clone())?;
+            let took = fixture.fills_a_block(number).with_context(|| case.name.clone())?;
             let is_over = took.total() > BUDGET;
             over += usize::from(is_over);
             let sign = if is_over { "  OVER" } else { "" };
-            let Took { execution, root } = took;
+            let BlockTiming { execution, root } = took;
             let (execution, root) = (report::milliseconds(execution), report::milliseconds(root));
             report::line(&format!(
                 "gas         {state:<8}{:<28}{execution:>11}{root:>11}{sign}",
@@ -104,17 +104,17 @@ fn processor_time() -> Duration {
     )
 }
 
-struct Scene {
+struct Fixture {
     ledger: Ledger,
     rules: Rules,
 }
 
-struct Took {
+struct BlockTiming {
     execution: Duration,
     root: Duration,
 }
 
-impl Took {
+impl BlockTiming {
     fn total(&self) -> Duration {
         self.execution + self.root
     }
@@ -188,7 +188,7 @@ fn state_with_rights(genesis: &Genesis, rules: &Rules) -> anyhow::Result<ChangeS
     Ok(changes)
 }
 
-impl Scene {
+impl Fixture {
     /// A ledger whose block 0 has the code of every case, and many words in the storage of each that reads them.
     fn new(folder: &std::path::Path, state: &str, cases: &[Case]) -> anyhow::Result<Self> {
         let suite: Arc<dyn Suite> = Arc::new(StandardSuite);
@@ -224,7 +224,7 @@ impl Scene {
     }
 
     /// Executes a block with one transaction that does it until its gas is gone.
-    fn fills_a_block(&self, case: usize) -> anyhow::Result<Took> {
+    fn fills_a_block(&self, case: usize) -> anyhow::Result<BlockTiming> {
         let genesis = self.ledger.genesis();
         let block = context(genesis, 1);
         let state = self.ledger.state_latest();
@@ -248,7 +248,7 @@ impl Scene {
         let execution = processor_time().saturating_sub(began);
         let executed = match executed {
             Err(ExecutionError::Cancelled) => {
-                return Ok(Took {
+                return Ok(BlockTiming {
                     execution,
                     root: Duration::ZERO,
                 });
@@ -272,7 +272,7 @@ impl Scene {
         self.ledger.prepare(None, PROTOCOL_VERSION, &executed.changes)?;
         // One transaction uses a part of a block.
         let whole = block.limits.block_gas_max() as f64 / executed.gas_used as f64;
-        Ok(Took {
+        Ok(BlockTiming {
             execution: execution.mul_f64(whole),
             root: began.elapsed().mul_f64(whole),
         })

@@ -4,12 +4,12 @@ use althing_e2e::{Rpc, repository};
 use anyhow::{Context, ensure};
 use tokio::process::Command;
 
-use crate::Options;
+use crate::options::Options;
 use crate::peers::Peer;
 use crate::peers::process::{Process, free_ports};
 
 /// One-line description of the measured setup.
-pub(super) const WHAT: &str = "anvil 1.7.1: 1 process in memory, no gossip, no other signers, nothing on disk";
+pub(super) const DESCRIPTION: &str = "anvil 1.7.1: 1 process in memory, no gossip, no other signers, nothing on disk";
 
 const PROGRAM: &str = "e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
 /// anvil keeps all it ever mined in memory: a shorter load says the same.

@@ -20,7 +20,7 @@ use crate::peers::Peer;
 use crate::peers::process::{Process, free_ports};
 
 /// One-line description of the measured setup.
-pub(super) const WHAT: &str =
+pub(super) const DESCRIPTION: &str =
     "geth 1.13.15: 4 Clique signers, 1 s period, no London: legacy transactions at price 0, no base fee";
 
 /// Where `scripts/setup.sh peers` puts it, in the cache folder.
@@ -43,7 +43,7 @@ pub(super) async fn start(gas_limit: u64) -> anyhow::Result<Peer> {
     std::fs::write(folder.path().join(PASSWORD), "")?;
     let (mut processes, mut clients) = (Vec::new(), Vec::new());
     for (number, signer) in signers.iter().enumerate() {
-        let home = Home {
+        let home = DataFolder {
             program: &program,
             folder: &folder,
             data: folder.path().join(format!("signer-{number}")),
@@ -129,14 +129,14 @@ fn genesis_of(signers: &[Address], gas_limit: u64) -> Value {
 }
 
 /// A signer's data folder, and the program that works in it.
-struct Home<'a> {
+struct DataFolder<'a> {
     program: &'a Path,
     folder: &'a TempDir,
     data: PathBuf,
     gas_limit: u64,
 }
 
-impl Home<'_> {
+impl DataFolder<'_> {
     fn command(&self) -> Command {
         let mut command = Command::new(self.program);
         command.arg("--datadir").arg(&self.data);

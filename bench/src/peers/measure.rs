@@ -10,9 +10,10 @@ use anyhow::{Context, ensure};
 use serde_json::json;
 
 use crate::load::{self, Counter, Senders, WARM_UP, bodies};
+use crate::options::Options;
 use crate::peers::Peer;
 use crate::report::{self, Figures};
-use crate::{Options, chain, token};
+use crate::{chain, token};
 
 /// Longest wait for a block, and for all nodes to have the same one.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -22,16 +23,16 @@ pub(super) async fn run(options: &Options, peer: &Peer, title: &str) -> anyhow::
     let clients = &peer.clients;
     let reader = clients.first().context("a node")?;
     let (token, accounts) = chain::prepare(reader, althing_e2e::Edition::Standard, options.accounts).await?;
-    let signed = token::sign_all(&accounts, 0, options.signed_by_each(), token);
+    let signed = token::sign_all(&accounts, 0, options.transfers_per_account(), token);
     let queues = bodies(&signed, options.accounts, clients.len(), options.batch);
     drop(signed);
     let counter = Counter::start(reader.clone()).await?;
     let senders = Senders::start(queues, clients, &counter)?;
     load::until(Instant::now() + WARM_UP).await;
 
-    let begin = Moment::of_the_next_block(peer, reader).await?;
+    let begin = BlockSample::of_the_next_block(peer, reader).await?;
     load::until(begin.at + options.duration()).await;
-    let end = Moment::of_the_next_block(peer, reader).await?;
+    let end = BlockSample::of_the_next_block(peer, reader).await?;
     ensure!(
         !senders.is_done(),
         "everything was sent before the time was over: raise --offered"
@@ -53,13 +54,13 @@ pub(super) async fn run(options: &Options, peer: &Peer, title: &str) -> anyhow::
 }
 
 /// Clock, height and processor time when a block arrived.
-struct Moment {
+struct BlockSample {
     at: Instant,
     height: u64,
     cpu: Duration,
 }
 
-impl Moment {
+impl BlockSample {
     async fn of_the_next_block(peer: &Peer, reader: &Rpc) -> anyhow::Result<Self> {
         let old = reader.height().await?;
         let what = format!("a block above {old} at {}", reader.url());
@@ -88,7 +89,7 @@ async fn all_have_the_same(clients: &[Rpc], height: u64) -> anyhow::Result<()> {
 }
 
 /// Transactions in the blocks after `begin` up to `end`, as the chain is now.
-async fn included(reader: &Rpc, begin: &Moment, end: &Moment) -> anyhow::Result<u64> {
+async fn included(reader: &Rpc, begin: &BlockSample, end: &BlockSample) -> anyhow::Result<u64> {
     let mut sum = 0;
     for height in begin.height + 1..=end.height {
         let params = json!([format!("{height:#x}")]);
@@ -97,7 +98,7 @@ async fn included(reader: &Rpc, begin: &Moment, end: &Moment) -> anyhow::Result<
     Ok(sum)
 }
 
-fn difference(begin: &Moment, end: &Moment, included: u64) -> anyhow::Result<Figures> {
+fn difference(begin: &BlockSample, end: &BlockSample, included: u64) -> anyhow::Result<Figures> {
     ensure!(
         included > 0,
         "no transfer was included from block {} to {}",
@@ -117,12 +118,12 @@ mod tests {
 
     #[test]
     fn processor_time_is_divided_among_what_was_included() {
-        let begin = Moment {
+        let begin = BlockSample {
             at: Instant::now(),
             height: 10,
             cpu: Duration::from_secs(3),
         };
-        let end = Moment {
+        let end = BlockSample {
             at: begin.at + Duration::from_secs(4),
             height: 14,
             cpu: Duration::from_secs(5),

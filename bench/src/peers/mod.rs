@@ -17,8 +17,9 @@ use althing_e2e::Rpc;
 use anyhow::Context;
 use tempfile::TempDir;
 
+use crate::options::Options;
+use crate::peers::process::Process;
 use crate::report::{self, Figures};
-use crate::{Options, peers::process::Process};
 
 /// The name of this part in what is printed.
 const PART: &str = "peers";
@@ -45,7 +46,7 @@ impl Peer {
 pub(crate) async fn run(options: &Options, ours: Figures) -> anyhow::Result<()> {
     match repeat(options, "geth", || geth::start(options.gas_limit)).await {
         Ok(theirs) => {
-            report::line(&format!("{PART:<11} {}", geth::WHAT))?;
+            report::line(&format!("{PART:<11} {}", geth::DESCRIPTION))?;
             show("geth", theirs, "of all four")?;
             ratios("geth", ours, theirs)?;
         }
@@ -53,13 +54,13 @@ pub(crate) async fn run(options: &Options, ours: Figures) -> anyhow::Result<()> 
     }
     match repeat(&anvil::shorter(options), "anvil", anvil::start).await {
         Ok(theirs) => {
-            report::line(&format!("{PART:<11} {}", anvil::WHAT))?;
+            report::line(&format!("{PART:<11} {}", anvil::DESCRIPTION))?;
             show("anvil", theirs, "of its process")?;
         }
         Err(why) => not_run("anvil", &why)?,
     }
     let gas_limit = options.gas_limit;
-    report::command(PART, &format!("{} --gas-limit {gas_limit}", options.of_a_load()))
+    report::command(PART, &format!("{} --gas-limit {gas_limit}", options.load_arguments()))
 }
 
 /// Starts, measures and stops a peer as often as asked; gives the medians.

@@ -51,12 +51,12 @@ impl Process {
             async move { (ended.is_some() || rpc.height().await.is_ok()).then_some(ended) }
         };
         let ended = until_some(&what, PATIENCE, look).await?;
-        ensure!(ended.is_none(), "it ended instead of answering: {}", self.said());
+        ensure!(ended.is_none(), "it ended instead of answering: {}", self.log_tail());
         Ok(())
     }
 
     /// The end of its log, in one line.
-    fn said(&self) -> String {
+    fn log_tail(&self) -> String {
         let text = std::fs::read_to_string(&self.log).unwrap_or_default();
         let skipped = text.chars().count().saturating_sub(SAID_MAX);
         text.chars()

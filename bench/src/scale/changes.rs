@@ -12,11 +12,11 @@ use kube::core::DynamicObject;
 use kube::{Api, Client};
 use serde_json::json;
 
-use super::place::MANAGER;
 use super::shape::{Shape, resource};
+use super::testbed::MANAGER;
 
 /// A watch over one ConfigMap.
-type Seen = BoxStream<'static, kube::Result<WatchEvent<ConfigMap>>>;
+type ConfigMapWatch = BoxStream<'static, kube::Result<WatchEvent<ConfigMap>>>;
 
 /// How long one change may take.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -82,7 +82,7 @@ async fn change(client: &Client, number: usize, namespace: &str, node: &str) -> 
 }
 
 /// True when the change is seen, false when the watch ends before.
-async fn arrives(seen: &mut Seen, stranger: &str) -> anyhow::Result<bool> {
+async fn arrives(seen: &mut ConfigMapWatch, stranger: &str) -> anyhow::Result<bool> {
     while let Some(event) = seen.try_next().await? {
         if let WatchEvent::Modified(child) = event
             && holds(&child, stranger)

@@ -8,8 +8,8 @@ mod changes;
 mod figures;
 mod nodes;
 mod operator;
-mod place;
 mod shape;
+mod testbed;
 mod volumes;
 
 use std::collections::BTreeMap;
@@ -28,8 +28,8 @@ use tokio::task::JoinSet;
 use crate::report;
 use figures::Figures;
 use operator::Operator;
-use place::Place;
 use shape::Shape;
+use testbed::Testbed;
 
 /// The pause between two counts of the certificates.
 const GLANCE: Duration = Duration::from_secs(1);
@@ -95,7 +95,7 @@ pub(crate) async fn run(settings: &Settings) -> anyhow::Result<()> {
             ended = one(settings) => ended,
             stopped = stopped() => Err(stopped),
         };
-        place::leave().await.context("remove the cluster")?;
+        testbed::tear_down().await.context("remove the cluster")?;
         runs.push(ended.with_context(|| format!("scale, run {number}"))?);
     }
     Figures::medians(&runs).print(settings.output)?;
@@ -127,8 +127,8 @@ fn load() -> String {
 }
 
 async fn one(settings: &Settings) -> anyhow::Result<Figures> {
-    let place = Place::make().await?;
-    let operator = Operator::start(&place).await?;
+    let testbed = Testbed::make().await?;
+    let operator = Operator::start(&testbed).await?;
     let shape = Shape {
         name: "scale",
         namespaces: settings.namespaces,
@@ -137,13 +137,13 @@ async fn one(settings: &Settings) -> anyhow::Result<Figures> {
         groups: settings.groups,
     };
     let mut run = Run {
-        place,
+        testbed,
         operator,
         shape,
         figures: Figures::default(),
         nodes: JoinSet::new(),
     };
-    run.nodes.spawn(nodes::answer(run.place.client.clone()));
+    run.nodes.spawn(nodes::answer(run.testbed.client.clone()));
     run.converge().await?;
     run.changes(settings).await?;
     run.rest(Duration::from_secs(settings.quiet)).await?;
@@ -152,12 +152,12 @@ async fn one(settings: &Settings) -> anyhow::Result<Figures> {
         run.certificates(settings.certificates).await?;
     }
     run.nodes.abort_all();
-    run.place.leave().await?;
+    run.testbed.tear_down().await?;
     Ok(run.figures)
 }
 
 struct Run {
-    place: Place,
+    testbed: Testbed,
     operator: Operator,
     shape: Shape,
     figures: Figures,
@@ -170,10 +170,10 @@ impl Run {
     async fn converge(&mut self) -> anyhow::Result<()> {
         let shape = self.shape.clone();
         report::line(&format!("    {}", shape.text()))?;
-        shape.make_namespaces(&self.place.client).await?;
+        shape.make_namespaces(&self.testbed.client).await?;
         let begin = Instant::now();
         shape
-            .apply(&self.place.client, &["Consortium", "Agency", "Group", "Node"])
+            .apply(&self.testbed.client, &["Consortium", "Agency", "Group", "Node"])
             .await?;
         self.figures
             .add("applying the manifests", begin.elapsed().as_secs_f64(), "s", "")?;
@@ -190,7 +190,7 @@ impl Run {
 
     /// Waits until so many manifests of a shape are Ready.
     async fn until_ready(&self, shape: &Shape, wanted: usize, begin: Instant) -> anyhow::Result<()> {
-        let (mut counts, mut ready) = (shape.watch_ready(&self.place.client), 0);
+        let (mut counts, mut ready) = (shape.watch_ready(&self.testbed.client), 0);
         let mut progress = tokio::time::interval(Duration::from_secs(10));
         while ready < wanted {
             tokio::select! {
@@ -208,7 +208,13 @@ impl Run {
     /// From the change of a Node to that of its ConfigMap.
     async fn changes(&mut self, settings: &Settings) -> anyhow::Result<()> {
         self.settle().await?;
-        let times = changes::times(&self.place.client, &self.shape, settings.samples, settings.side_by_side).await?;
+        let times = changes::times(
+            &self.testbed.client,
+            &self.shape,
+            settings.samples,
+            settings.side_by_side,
+        )
+        .await?;
         let mut show = |what, part, target| {
             let time = report::quantile(&times, part).context("at least one sample")?;
             self.figures.add(what, time.as_secs_f64() * 1000.0, "ms", target)
@@ -229,7 +235,7 @@ impl Run {
     async fn settle(&self) -> anyhow::Result<()> {
         let begin = Instant::now();
         loop {
-            let since = Audit::of(self.place.cluster.audit_log())?;
+            let since = Audit::of(self.testbed.cluster.audit_log())?;
             tokio::time::sleep(STILL).await;
             let writes = self.writes(&since)?;
             if writes.is_empty() {
@@ -251,7 +257,7 @@ impl Run {
             length.as_secs(),
             load()
         ))?;
-        let since = Audit::of(self.place.cluster.audit_log())?;
+        let since = Audit::of(self.testbed.cluster.audit_log())?;
         let before = self.operator.usage()?;
         tokio::time::sleep(length).await;
         let after = self.operator.usage()?;
@@ -281,7 +287,7 @@ impl Run {
     /// Killed and started: until it leads, has listed everything and looked at every namespace once.
     async fn restart(&mut self) -> anyhow::Result<()> {
         let pods = self.pods().await?;
-        let since = Audit::of(self.place.cluster.audit_log())?;
+        let since = Audit::of(self.testbed.cluster.audit_log())?;
         let begin = Instant::now();
         self.operator.restart().await?;
         self.operator.ready().await?;
@@ -319,7 +325,7 @@ impl Run {
 
     /// The uid of every pod of a node.
     async fn pods(&self) -> anyhow::Result<BTreeMap<String, String>> {
-        let pods: Api<Pod> = Api::all(self.place.client.clone());
+        let pods: Api<Pod> = Api::all(self.testbed.client.clone());
         let list = pods
             .list_metadata(&ListParams::default().labels("app.kubernetes.io/managed-by=althing"))
             .await?;
@@ -344,7 +350,7 @@ impl Run {
             nodes: nodes.div_ceil(5),
             groups: 0,
         };
-        let client = self.place.client.clone();
+        let client = self.testbed.client.clone();
         shape.make_namespaces(&client).await?;
         let issuers = ["Consortium", "Agency"];
         shape.apply(&client, &issuers).await?;
@@ -358,7 +364,7 @@ impl Run {
             "s",
             "",
         )?;
-        while issued(&self.place, &shape).await? < shape.nodes().len() {
+        while issued(&self.testbed, &shape).await? < shape.nodes().len() {
             ensure!(begin.elapsed() < PATIENCE, "not every certificate was issued");
             tokio::time::sleep(GLANCE).await;
         }
@@ -376,10 +382,10 @@ impl Run {
 }
 
 /// The certificates of nodes that are there.
-async fn issued(place: &Place, shape: &Shape) -> anyhow::Result<usize> {
+async fn issued(testbed: &Testbed, shape: &Shape) -> anyhow::Result<usize> {
     let mut found = 0;
     for namespace in shape.namespaces() {
-        let secrets: Api<Secret> = Api::namespaced(place.client.clone(), &namespace);
+        let secrets: Api<Secret> = Api::namespaced(testbed.client.clone(), &namespace);
         let of_nodes = ListParams::default().labels("althing.dev/kind=Node").match_any();
         let list = secrets.list_metadata(&of_nodes).await?;
         let is_certificate = |name: &&String| name.ends_with("-certificate");

@@ -16,7 +16,7 @@ use serde_json::json;
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-use super::place::Place;
+use super::testbed::Testbed;
 
 /// Where the operator's account and Lease are.
 pub(super) const NAMESPACE: &str = "althing-system";
@@ -52,11 +52,11 @@ pub(crate) struct Usage {
 
 impl Operator {
     /// Starts one that watches all namespaces, and waits until it is ready.
-    pub(crate) async fn start(place: &Place) -> anyhow::Result<Self> {
+    pub(crate) async fn start(testbed: &Testbed) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
-        let kubeconfig = kubeconfig(place, folder.path()).await?;
+        let kubeconfig = kubeconfig(testbed, folder.path()).await?;
         let listen = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
-        let log = std::fs::File::create(place.cluster.layout().log("althing-operator"))?;
+        let log = std::fs::File::create(testbed.cluster.layout().log("althing-operator"))?;
         let mut command = Command::new(binary("althing-operator")?);
         command
             .arg("run")
@@ -139,8 +139,8 @@ impl Operator {
 }
 
 /// A kubeconfig with a token of the operator's account and nothing else.
-async fn kubeconfig(place: &Place, folder: &Path) -> anyhow::Result<PathBuf> {
-    let accounts: Api<ServiceAccount> = Api::namespaced(place.client.clone(), NAMESPACE);
+async fn kubeconfig(testbed: &Testbed, folder: &Path) -> anyhow::Result<PathBuf> {
+    let accounts: Api<ServiceAccount> = Api::namespaced(testbed.client.clone(), NAMESPACE);
     let request = TokenRequest {
         spec: Some(TokenRequestSpec {
             expiration_seconds: Some(TOKEN_SECONDS),
@@ -152,7 +152,7 @@ async fn kubeconfig(place: &Place, folder: &Path) -> anyhow::Result<PathBuf> {
         .create_token_request(ACCOUNT, &PostParams::default(), &request)
         .await?;
     let token = answered.status.context("a token of the operator's account")?.token;
-    let mut config = Kubeconfig::read_from(place.cluster.kubeconfig())?;
+    let mut config = Kubeconfig::read_from(testbed.cluster.kubeconfig())?;
     for user in &mut config.auth_infos {
         user.auth_info = Some(serde_json::from_value(json!({ "token": token }))?);
     }

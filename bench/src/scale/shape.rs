@@ -11,7 +11,7 @@ use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 
-use super::place::MANAGER;
+use super::testbed::MANAGER;
 
 /// Manifests on their way at the same time, as a GitOps controller sends them.
 const SIDE_BY_SIDE: usize = 8;

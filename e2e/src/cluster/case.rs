@@ -15,15 +15,16 @@ use serde_json::json;
 use tokio::process::Command;
 
 use super::down::down;
-use super::given::{MACHINES, SECOND, Target, VARIABLE};
+use super::layout::KUBECONFIG_VARIABLE;
 use super::layout::Layout;
 use super::objects::{self, FIELD_MANAGER};
 use super::running::Cluster;
-use super::up::Say;
-use crate::Desk;
+use super::target::{MACHINES, SECOND, Target};
+use super::up::Progress;
+use crate::Shell;
 
 /// How long to wait before asking the API server again.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How long one call of kubectl may take.
 const KUBECTL: Duration = Duration::from_secs(60);
 /// The longest start of a namespace's name that is taken from the case's: a suffix still fits.
@@ -103,21 +104,21 @@ impl Case {
         let namespaces: Api<Namespace> = Api::all(self.client());
         ensure!(
             namespaces.get_opt(name).await?.is_none(),
-            "the namespace {name} is there already, and this case makes and deletes one of that name; name another cluster in {VARIABLE}, or \
+            "the namespace {name} is there already, and this case makes and deletes one of that name; name another cluster in {KUBECONFIG_VARIABLE}, or \
              unset it to have one started"
         );
         self.make_namespace(name).await
     }
 
-    /// Lays the administrator's kubectl on a desk, as it finds the cluster.
-    pub fn lay_kubectl(&self, desk: &mut Desk) -> anyhow::Result<()> {
+    /// Installs kubectl in the shell, with the administrator's access to the cluster.
+    pub fn install_kubectl(&self, shell: &mut Shell) -> anyhow::Result<()> {
         for (variable, value) in self.target.environment() {
-            desk.set(variable, value);
+            shell.set(variable, value);
         }
         let kubectl = kubectl()?;
         // The machine's own is on the path.
         if kubectl.is_absolute() {
-            desk.lay("kubectl", &kubectl)?;
+            shell.install("kubectl", &kubectl)?;
         }
         Ok(())
     }
@@ -125,10 +126,10 @@ impl Case {
     /// Starts a second cluster of this machine, which shares nothing with the first one but the wires, and does something there as
     /// the same case. The cluster is gone when this returns.
     pub async fn on_a_second_cluster<T>(&self, work: impl AsyncFnOnce(Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
-        let say = |line: &str| eprintln!("    second cluster: {line}");
+        let progress = |line: &str| eprintln!("    second cluster: {line}");
         let first = self.target.cluster();
         let first = first.context("a second cluster is wired to one of this machine; unset ALTHING_E2E_KUBECONFIG")?;
-        let done = self.beside(first, &say, work).await;
+        let done = self.beside(first, &progress, work).await;
         down(&Layout::new(SECOND, None)?).await?;
         done
     }
@@ -140,9 +141,9 @@ impl Case {
         count: usize,
         work: impl AsyncFnOnce(Self) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
-        let say = |line: &str| eprintln!("    machines: {line}");
+        let progress = |line: &str| eprintln!("    machines: {line}");
         let done = async {
-            let target = Arc::new(Target::start(MACHINES, count, &say).await?);
+            let target = Arc::new(Target::start(MACHINES, count, &progress).await?);
             let case = Self {
                 client: objects::client(target.kubeconfig()).await?,
                 target,
@@ -163,10 +164,10 @@ impl Case {
     async fn beside<T>(
         &self,
         first: &Cluster,
-        say: Say<'_>,
+        progress: Progress<'_>,
         work: impl AsyncFnOnce(Self) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
-        let target = Arc::new(Target::start(SECOND, 0, say).await?);
+        let target = Arc::new(Target::start(SECOND, 0, progress).await?);
         let network = target.cluster().context("the second cluster")?.network();
         network.wire(SECOND, first.network(), first.name()).await?;
         let case = Self {
@@ -237,10 +238,10 @@ impl Case {
                 Ok(Err(answer)) => bad = answer,
                 Err(_) => {}
             }
-            if tokio::time::Instant::now() + GLANCE > deadline {
+            if tokio::time::Instant::now() + POLL_INTERVAL > deadline {
                 return Err(bad).with_context(|| format!("{what}: not within {patience:?}"));
             }
-            tokio::time::sleep(GLANCE).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 

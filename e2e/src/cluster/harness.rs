@@ -16,8 +16,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{OnceCell, RwLock};
 
 use super::case::Case;
-use super::given::{Target, VARIABLE};
+use super::layout::KUBECONFIG_VARIABLE;
 use super::objects::sentence;
+use super::target::Target;
 
 /// No case takes that long; one that does is stuck.
 const PATIENCE: Duration = Duration::from_secs(900);
@@ -28,7 +29,7 @@ const INTERRUPTED: i32 = 130;
 
 /// A case with its name, which is the promise that it keeps.
 #[derive(Debug, Clone, Copy)]
-pub struct Named {
+pub struct NamedCase {
     pub name: &'static str,
     pub run: fn(Case) -> BoxFuture<'static, anyhow::Result<()>>,
     /// Whether no other case may run meanwhile: it stops programs of the cluster, or changes what all cases share.
@@ -55,12 +56,14 @@ struct Shared {
 }
 
 /// The `main` of a test target. Arguments are those of Rust's own test harness.
-pub fn main(plan: Plan, cases: &[Named]) -> ExitCode {
+pub fn main(plan: Plan, cases: &[NamedCase]) -> ExitCode {
     let mut arguments = Arguments::from_args();
     arguments.test_threads = arguments.test_threads.or(Some(plan.at_once));
     let is_skipped = cannot_run();
     if is_skipped && !arguments.list {
-        eprintln!("skipped: these cases start a cluster, which needs root; or name a cluster of yours in {VARIABLE}");
+        eprintln!(
+            "skipped: these cases start a cluster, which needs root; or name a cluster of yours in {KUBECONFIG_VARIABLE}"
+        );
     }
     let runtime = match Runtime::new() {
         Ok(runtime) => Arc::new(runtime),
@@ -74,7 +77,7 @@ pub fn main(plan: Plan, cases: &[Named]) -> ExitCode {
         target: OnceCell::new(),
         turn: RwLock::new(()),
     });
-    runtime.spawn(stop_when_told());
+    runtime.spawn(stop_on_signal());
     let trials = cases
         .iter()
         .map(|&case| {
@@ -97,17 +100,19 @@ pub fn main(plan: Plan, cases: &[Named]) -> ExitCode {
 
 /// Whether there is no cluster to be had here. In CI that is no excuse: there the cases fail.
 fn cannot_run() -> bool {
-    std::env::var_os(VARIABLE).is_none() && std::env::var_os("CI").is_none() && !rustix::process::geteuid().is_root()
+    std::env::var_os(KUBECONFIG_VARIABLE).is_none()
+        && std::env::var_os("CI").is_none()
+        && !rustix::process::geteuid().is_root()
 }
 
 /// The cluster of a case.
 async fn target(shared: &Shared) -> anyhow::Result<Arc<Target>> {
-    let say = |line: &str| eprintln!("    {line}");
+    let progress = |line: &str| eprintln!("    {line}");
     if shared.plan.anew {
-        return Target::choose(shared.plan.cluster, &say).await.map(Arc::new);
+        return Target::choose(shared.plan.cluster, &progress).await.map(Arc::new);
     }
     let started = shared.target.get_or_init(|| async {
-        Target::choose(shared.plan.cluster, &say)
+        Target::choose(shared.plan.cluster, &progress)
             .await
             .map(Arc::new)
             .map_err(|error| sentence(&error))
@@ -126,7 +131,7 @@ fn patience() -> anyhow::Result<Duration> {
     }
 }
 
-async fn run(case: Named, shared: &Shared) -> anyhow::Result<()> {
+async fn run(case: NamedCase, shared: &Shared) -> anyhow::Result<()> {
     let _turn = if case.alone || shared.plan.anew {
         (Some(shared.turn.write().await), None)
     } else {
@@ -163,7 +168,7 @@ async fn run(case: Named, shared: &Shared) -> anyhow::Result<()> {
 }
 
 /// Cases that are interrupted leave no cluster behind.
-async fn stop_when_told() {
+async fn stop_on_signal() {
     let (Ok(mut interrupted), Ok(mut terminated)) = (signal(SignalKind::interrupt()), signal(SignalKind::terminate()))
     else {
         eprintln!("no signal can be listened for: an interrupted run may leave its cluster behind");

@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 
+/// The variable that names the kubeconfig of a cluster to use instead of starting one.
+pub const KUBECONFIG_VARIABLE: &str = "ALTHING_E2E_KUBECONFIG";
+
 /// The folder with the cluster's configuration and keys, as its programs see it.
 pub(super) const ETC: &str = "/run/althing/etc";
 /// The folder with the cluster's programs, as they see it.

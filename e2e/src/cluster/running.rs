@@ -19,7 +19,7 @@ use super::program::Program;
 use super::{images, objects, up};
 
 /// How long a healthy cluster may take to say so.
-const GLANCE: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// A cluster of this machine.
 #[derive(Debug, Clone)]
@@ -162,7 +162,7 @@ impl Cluster {
             let request = http::Request::get("/readyz").body(Vec::new()).ok()?;
             self.client().await.ok()?.request_text(request).await.ok()
         };
-        matches!(tokio::time::timeout(GLANCE, asked).await, Ok(Some(_)))
+        matches!(tokio::time::timeout(POLL_INTERVAL, asked).await, Ok(Some(_)))
     }
 
     /// Its machines beside the one with the control plane.
@@ -176,7 +176,7 @@ impl Cluster {
             let nodes: Api<Node> = Api::all(self.client().await.ok()?);
             nodes.get(machine).await.ok()
         };
-        let Ok(Some(node)) = tokio::time::timeout(GLANCE, asked).await else {
+        let Ok(Some(node)) = tokio::time::timeout(POLL_INTERVAL, asked).await else {
             return false;
         };
         let conditions = node.status.and_then(|status| status.conditions).unwrap_or_default();
@@ -202,7 +202,7 @@ impl Cluster {
     }
 
     /// Why it cannot be used, if it cannot.
-    pub async fn trouble(&self) -> Option<String> {
+    pub async fn problem(&self) -> Option<String> {
         for program in up::programs(&self.layout, self.network) {
             if !self.process(program.name).is_ok_and(Process::runs) {
                 return Some(format!("{} does not run", program.name));

@@ -19,15 +19,14 @@ use super::{
     process, proxy, storage,
 };
 
-/// Is told what happens, a line at a time.
-pub type Say<'a> = &'a (dyn Fn(&str) + Send + Sync);
+/// Receives progress messages, one line each.
+pub type Progress<'a> = &'a (dyn Fn(&str) + Send + Sync);
 
 /// How long each stage may take on a machine that is busy building.
 const PATIENCE: Duration = Duration::from_secs(120);
 /// How long the node may take before its kubelet is started again: one that starts on a busy machine can miss a step.
 const KUBELET_PATIENCE: Duration = Duration::from_secs(45);
-/// How long to wait before looking again.
-const GLANCE: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Programs that the system's packages must provide.
 const INSTALLED: [&str; 8] = [
     "containerd",
@@ -62,11 +61,16 @@ const FIRST: usize = 3;
 /// is removed; the error tells which program's log to read.
 ///
 /// `machines` are those beside the one with the control plane.
-pub async fn up(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'_>) -> anyhow::Result<Cluster> {
+pub async fn up(
+    layout: &Layout,
+    number: Option<u8>,
+    machines: usize,
+    progress: Progress<'_>,
+) -> anyhow::Result<Cluster> {
     check(layout)?;
     let _lock = lock().await?;
     if let Some(cluster) = Cluster::find(layout)? {
-        match cluster.trouble().await {
+        match cluster.problem().await {
             None => {
                 let found = cluster.machines()?.len();
                 ensure!(
@@ -75,10 +79,10 @@ pub async fn up(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'
                     layout.name(),
                     layout.name()
                 );
-                say(&format!("{} is up already", layout.name()));
+                progress(&format!("{} is up already", layout.name()));
                 return Ok(cluster);
             }
-            Some(trouble) => say(&format!("{} is there but {trouble}: starting anew", layout.name())),
+            Some(problem) => progress(&format!("{} is there but {problem}: starting anew", layout.name())),
         }
     }
     ensure!(
@@ -87,7 +91,7 @@ pub async fn up(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'
         layout.state().display()
     );
     down::remove(layout).await?;
-    let started = make(layout, number, machines, say).await;
+    let started = make(layout, number, machines, progress).await;
     if started.is_err() {
         keep_logs(layout);
         down::remove(layout).await.context("clean up what came up")?;
@@ -105,7 +109,7 @@ fn check(layout: &Layout) -> anyhow::Result<()> {
     ensure!(
         rustix::process::geteuid().is_root(),
         "a cluster needs root, for namespaces and mounts; without it, name a cluster of yours in {}",
-        super::VARIABLE
+        layout::KUBECONFIG_VARIABLE
     );
     let missing: Vec<&str> = INSTALLED.into_iter().filter(|program| !is_installed(program)).collect();
     ensure!(
@@ -147,7 +151,7 @@ pub(super) async fn lock() -> anyhow::Result<File> {
         .with_context(|| format!("lock {}", folder.display()))
 }
 
-async fn make(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'_>) -> anyhow::Result<Cluster> {
+async fn make(layout: &Layout, number: Option<u8>, machines: usize, progress: Progress<'_>) -> anyhow::Result<Cluster> {
     let mut networks = Network::free(machines + 1).await?;
     let network = match (number, networks.first()) {
         (Some(number), _) => Network::new(number)?,
@@ -168,9 +172,9 @@ async fn make(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'_>
         fs::create_dir_all(&folder).with_context(|| format!("make {}", folder.display()))?;
     }
     let cluster = Cluster::new(layout.clone(), network)?;
-    say(&format!("keys and configuration in {}", layout.state().display()));
+    progress(&format!("keys and configuration in {}", layout.state().display()));
     configuration::write(layout, network, &machines)?;
-    say(&format!(
+    progress(&format!(
         "network namespace {}: node {}, pods {}, services {}",
         layout.name(),
         network.node(),
@@ -180,7 +184,7 @@ async fn make(layout: &Layout, number: Option<u8>, machines: usize, say: Say<'_>
     network.make(layout.name()).await?;
     cgroups::make(layout.name())?;
     namespaces::make(layout).await?;
-    start(&cluster, say).await?;
+    start(&cluster, progress).await?;
     let mut there = vec![(layout.name().to_owned(), network)];
     for (layout, network) in machines {
         let machine = Machine::make(layout, network, &there).await?;
@@ -204,10 +208,10 @@ pub(super) async fn containerd_listens(cluster: &Cluster) -> anyhow::Result<()> 
     .await
 }
 
-async fn start(cluster: &Cluster, say: Say<'_>) -> anyhow::Result<()> {
+async fn start(cluster: &Cluster, progress: Progress<'_>) -> anyhow::Result<()> {
     let all = programs(cluster.layout(), cluster.network());
     let (first, others) = all.split_at(FIRST);
-    say("etcd, kube-apiserver, containerd");
+    progress("etcd, kube-apiserver, containerd");
     for program in first {
         cluster.run(program).await?;
     }
@@ -221,15 +225,15 @@ async fn start(cluster: &Cluster, say: Say<'_>) -> anyhow::Result<()> {
         || cluster.serves(),
     )
     .await?;
-    say("controllers, scheduler, proxy, volumes, kubelet");
+    progress("controllers, scheduler, proxy, volumes, kubelet");
     for program in others {
         cluster.run(program).await?;
     }
     let client = cluster.client().await?;
     objects::apply(&client, dns::NAMESPACE, &storage::manifests()).await?;
     objects::apply(&client, dns::NAMESPACE, &dns::manifests(cluster.network())).await?;
-    wait_for_node(cluster, say).await?;
-    say("node Ready; waiting for the name server");
+    wait_for_node(cluster, progress).await?;
+    progress("node Ready; waiting for the name server");
     let deployments: Api<Deployment> = Api::namespaced(client, dns::NAMESPACE);
     wait(cluster, "kubelet", "the name server to be ready", PATIENCE, || async {
         let found = deployments.get(dns::DEPLOYMENT).await.ok();
@@ -240,7 +244,7 @@ async fn start(cluster: &Cluster, say: Say<'_>) -> anyhow::Result<()> {
     .await
 }
 
-async fn wait_for_node(cluster: &Cluster, say: Say<'_>) -> anyhow::Result<()> {
+async fn wait_for_node(cluster: &Cluster, progress: Progress<'_>) -> anyhow::Result<()> {
     let ready = || cluster.is_ready(cluster.name());
     if wait(cluster, "kubelet", "the node to be Ready", KUBELET_PATIENCE, ready)
         .await
@@ -251,23 +255,23 @@ async fn wait_for_node(cluster: &Cluster, say: Say<'_>) -> anyhow::Result<()> {
     if let Some(ended) = cluster.ended() {
         bail!("{ended}");
     }
-    say("the node is not Ready: starting its kubelet again");
+    progress("the node is not Ready: starting its kubelet again");
     cluster.stop("kubelet").await?;
     cluster.start("kubelet").await?;
     wait(cluster, "kubelet", "the node to be Ready", PATIENCE, ready).await
 }
 
-/// Looks until it is so, as long as every program runs. The error has the end of the log of the one it depends on.
+/// Polls the condition as long as every program runs. The error has the end of the log of the one it depends on.
 async fn wait<F: Future<Output = bool>>(
     cluster: &Cluster,
     program: &str,
     what: &str,
     patience: Duration,
-    mut look: impl FnMut() -> F,
+    mut condition: impl FnMut() -> F,
 ) -> anyhow::Result<()> {
     let deadline = tokio::time::Instant::now() + patience;
     loop {
-        if look().await {
+        if condition().await {
             return Ok(());
         }
         if let Some(ended) = cluster.ended() {
@@ -277,7 +281,7 @@ async fn wait<F: Future<Output = bool>>(
             let log = process::last_lines(&cluster.layout().log(program));
             bail!("{what}: not within {patience:?}; {log}");
         }
-        tokio::time::sleep(GLANCE).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -149,8 +149,8 @@ impl<'a> Attacker<'a> {
         Ok(findings)
     }
 
-    /// Whether it goes on; an error when it could not.
-    pub async fn goes_on(&mut self) -> anyhow::Result<()> {
+    /// Fails if the attack has ended with an error.
+    pub async fn ensure_running(&mut self) -> anyhow::Result<()> {
         for task in &mut self.tasks {
             if task.is_finished() {
                 task.await.context("the attacker panicked")??;

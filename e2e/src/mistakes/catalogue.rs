@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::change::{Change, Edit, NEW};
-use super::schema::{self, Place};
-use crate::Dice;
+use super::schema::{self, FieldPath};
+use crate::SeededRng;
 
 /// One change in so many has two edits, as one commit would.
 const TWICE: u64 = 4;
@@ -38,7 +38,7 @@ pub enum Class {
 /// The file with the values.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Written {
+struct ValuesFile {
     /// The spec of a new object of each kind.
     new: BTreeMap<String, Value>,
     /// The objects of each kind that are changed, by the start of the path: the longest that fits counts.
@@ -55,8 +55,8 @@ struct Written {
 /// Every field of the four kinds with its classes of values.
 #[derive(Debug)]
 pub struct Catalogue {
-    written: Written,
-    fields: BTreeMap<Place, Values>,
+    written: ValuesFile,
+    fields: BTreeMap<FieldPath, Values>,
 }
 
 /// The values of one field.
@@ -71,7 +71,7 @@ struct Values {
 impl Catalogue {
     /// Reads it. A field without values, and values of a field that is none, are errors.
     pub fn read() -> anyhow::Result<Self> {
-        let written: Written = serde_yaml::from_str(include_str!("values.yaml")).context("values.yaml")?;
+        let written: ValuesFile = serde_yaml::from_str(include_str!("values.yaml")).context("values.yaml")?;
         let mut schemas = schema::fields()?;
         let mut fields = BTreeMap::new();
         for (kind, paths) in &written.values {
@@ -104,24 +104,24 @@ impl Catalogue {
     }
 
     /// Draws the change of this number; new objects are named after it.
-    pub fn draw(&self, dice: &mut Dice, number: u64) -> Change {
-        let count = if dice.below(TWICE) == 0 { 2 } else { 1 };
-        Change((0..count).filter_map(|_| self.edit(dice, number)).collect())
+    pub fn draw(&self, rng: &mut SeededRng, number: u64) -> Change {
+        let count = if rng.below(TWICE) == 0 { 2 } else { 1 };
+        Change((0..count).filter_map(|_| self.edit(rng, number)).collect())
     }
 
-    fn edit(&self, dice: &mut Dice, number: u64) -> Option<Edit> {
-        let ((kind, path), values) = self.fields.iter().nth(dice.index(self.fields.len()))?;
-        let is_refused = dice.below(REFUSED) == 0 && !values.refused.is_empty();
+    fn edit(&self, rng: &mut SeededRng, number: u64) -> Option<Edit> {
+        let ((kind, path), values) = self.fields.iter().nth(rng.index(self.fields.len()))?;
+        let is_refused = rng.below(REFUSED) == 0 && !values.refused.is_empty();
         let classes = if is_refused { &values.refused } else { &values.accepted };
-        let (class, value) = classes.get(dice.index(classes.len()))?;
+        let (class, value) = classes.get(rng.index(classes.len()))?;
         let objects = self.written.objects.get(kind)?;
         let fitting = objects.iter().filter(|(start, _)| path.starts_with(start.as_str()));
         let (start, names) = fitting.max_by_key(|(start, _)| start.len())?;
         // A new object of another agency needs signatures.
-        let is_new = start.is_empty() && dice.below(ANEW) == 0;
+        let is_new = start.is_empty() && rng.below(ANEW) == 0;
         let name = match is_new {
             true => format!("{NEW}-{number}"),
-            false => names.get(dice.index(names.len()))?.clone(),
+            false => names.get(rng.index(names.len()))?.clone(),
         };
         let around = self.written.around.get(kind).into_iter().flatten();
         let around = around.filter(|(start, _)| path.starts_with(start.as_str()));
@@ -192,9 +192,9 @@ mod tests {
     fn the_same_dice_draw_the_same_changes() {
         let catalogue = Catalogue::read().unwrap();
         let draw = || {
-            let mut dice = Dice::default();
+            let mut rng = SeededRng::default();
             (0..50)
-                .map(|number| catalogue.draw(&mut dice, number))
+                .map(|number| catalogue.draw(&mut rng, number))
                 .collect::<Vec<_>>()
         };
         let drawn = draw();

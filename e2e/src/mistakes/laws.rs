@@ -9,7 +9,7 @@ use crate::operator::Inventory;
 
 /// Everything of a namespace at one moment.
 #[derive(Clone, Debug)]
-pub struct Look {
+pub struct NamespaceSnapshot {
     /// The objects.
     pub inventory: Inventory,
     /// The pods of nodes: uid, and how often their container was restarted.
@@ -20,9 +20,13 @@ pub struct Look {
 pub type Refusals = BTreeMap<String, String>;
 
 /// The first law: a change that was taken back leaves everything as it was, and no pod is another one that needed no restart.
-pub fn taken_back(before: &Look, under: &Look, after: &Look) -> Vec<String> {
+pub fn revert_restores_state(
+    before: &NamespaceSnapshot,
+    under: &NamespaceSnapshot,
+    after: &NamespaceSnapshot,
+) -> Vec<String> {
     let mut broken = vec![];
-    let essence = |look: &Look| look.inventory.without(is_kept).essence();
+    let essence = |snapshot: &NamespaceSnapshot| snapshot.inventory.without(is_kept).essence();
     // A vote of an earlier change may be carried out meanwhile.
     if members(before) == members(after)
         && let Err(difference) = essence(after).same_as(&essence(before))
@@ -58,8 +62,8 @@ pub fn taken_back(before: &Look, under: &Look, after: &Look) -> Vec<String> {
 }
 
 /// The second law: a changed namespace is as one that was made so.
-pub fn as_if_made_so(changed: &Look, fresh: &Look) -> Vec<String> {
-    let essence = |look: &Look| look.inventory.without(is_kept).essence();
+pub fn equals_fresh_namespace(changed: &NamespaceSnapshot, fresh: &NamespaceSnapshot) -> Vec<String> {
+    let essence = |snapshot: &NamespaceSnapshot| snapshot.inventory.without(is_kept).essence();
     match essence(changed).same_as(&essence(fresh)) {
         Ok(()) => vec![],
         Err(difference) => vec![format!(
@@ -69,7 +73,11 @@ pub fn as_if_made_so(changed: &Look, fresh: &Look) -> Vec<String> {
 }
 
 /// The third law: neighbours keep their pods and their conditions. `InSync` and `QuorumAtRisk` are left out: they report on other nodes.
-pub fn neighbours_are_left_alone(change: &Change, before: &Look, under: &Look) -> Vec<String> {
+pub fn neighbours_are_left_alone(
+    change: &Change,
+    before: &NamespaceSnapshot,
+    under: &NamespaceSnapshot,
+) -> Vec<String> {
     let touched: BTreeSet<String> = change
         .0
         .iter()
@@ -107,12 +115,20 @@ pub fn neighbours_are_left_alone(change: &Change, before: &Look, under: &Look) -
 }
 
 /// The fourth law: whatever is not well, or was refused, is told by a sentence that leads to the field; what has no effect is told too.
-pub fn it_is_told(change: &Change, refusals: &Refusals, before: &Look, under: &Look, is_unseen: bool) -> Vec<String> {
+pub fn problems_are_reported(
+    change: &Change,
+    refusals: &Refusals,
+    before: &NamespaceSnapshot,
+    under: &NamespaceSnapshot,
+    is_unseen: bool,
+) -> Vec<String> {
     let mut told: Vec<String> = refusals.values().cloned().collect();
     told.extend(troubles(under).into_values());
     if told.is_empty() {
         // A value that the API server would have put there itself.
-        let spec = |look: &Look, name: &str| look.inventory.get(name).map(|object| object["spec"].clone());
+        let spec = |snapshot: &NamespaceSnapshot, name: &str| {
+            snapshot.inventory.get(name).map(|object| object["spec"].clone())
+        };
         let names = change.0.iter().map(|edit| format!("{}/{}", edit.kind, edit.name));
         if names.into_iter().all(|name| spec(before, &name) == spec(under, &name)) {
             return vec![];
@@ -138,13 +154,13 @@ pub fn it_is_told(change: &Change, refusals: &Refusals, before: &Look, under: &L
 }
 
 /// The messages of objects that are not Ready or are stalled.
-pub fn troubles(look: &Look) -> BTreeMap<String, String> {
+pub fn troubles(snapshot: &NamespaceSnapshot) -> BTreeMap<String, String> {
     let is_troubled = |object: &Value| {
         object["status"].get("conditions").is_some()
             && object["apiVersion"] == "althing.dev/v1alpha1"
             && (condition(object, "Ready") != Some("True") || condition(object, "Stalled") == Some("True"))
     };
-    let troubled = look.inventory.objects().filter(|(_, object)| is_troubled(object));
+    let troubled = snapshot.inventory.objects().filter(|(_, object)| is_troubled(object));
     troubled
         .map(|(name, object)| {
             let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
@@ -159,27 +175,30 @@ pub fn troubles(look: &Look) -> BTreeMap<String, String> {
 }
 
 /// The objects and statuses that follow from manifests.
-fn consequences(look: &Look) -> Inventory {
-    look.inventory.essence().without_specs()
+fn consequences(snapshot: &NamespaceSnapshot) -> Inventory {
+    snapshot.inventory.essence().without_specs()
 }
 
 /// The sealers and observers of every group.
-fn members(look: &Look) -> Vec<(&Value, &Value)> {
-    let groups = look.inventory.objects().filter(|(name, _)| name.starts_with("Group/"));
+fn members(snapshot: &NamespaceSnapshot) -> Vec<(&Value, &Value)> {
+    let groups = snapshot
+        .inventory
+        .objects()
+        .filter(|(name, _)| name.starts_with("Group/"));
     groups
         .map(|(_, group)| (&group["status"]["sealers"], &group["status"]["observers"]))
         .collect()
 }
 
 /// The record of all that a pod is made with and restarted for.
-fn process<'a>(look: &'a Look, node: &str) -> Option<&'a Value> {
-    let set = look.inventory.get(&format!("StatefulSet/{node}"))?;
+fn process<'a>(snapshot: &'a NamespaceSnapshot, node: &str) -> Option<&'a Value> {
+    let set = snapshot.inventory.get(&format!("StatefulSet/{node}"))?;
     set.pointer("/spec/template/metadata/annotations/althing.dev~1process")
 }
 
 /// The settings files of a node's groups, as its ConfigMap has them.
-fn settings<'a>(look: &'a Look, node: &str) -> Vec<(&'a String, &'a Value)> {
-    let config = look.inventory.get(&format!("ConfigMap/{node}-config"));
+fn settings<'a>(snapshot: &'a NamespaceSnapshot, node: &str) -> Vec<(&'a String, &'a Value)> {
+    let config = snapshot.inventory.get(&format!("ConfigMap/{node}-config"));
     let files = config
         .and_then(|config| config["data"].as_object())
         .into_iter()

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! crds/manifests ─▶ schema: every field ─┐
-//! values.yaml: what people write there ──┴▶ catalogue ─ dice ─▶ Change ─▶ other manifests, and back; kubectl commands
+//! values.yaml: what people write there ──┴▶ catalogue ── rng ─▶ Change ─▶ other manifests, and back; kubectl commands
 //! ```
 //!
 //! Pure. `tests/cluster/cases/mistakes` makes them on a cluster and holds what follows against the four `laws`.

@@ -12,10 +12,10 @@ use crate::repository;
 const LONGEST: u64 = 1 << 17;
 
 /// A field, by the kind and the path below `spec`: `Group`, `agreed.members[].role`.
-pub(super) type Place = (String, String);
+pub(super) type FieldPath = (String, String);
 
 /// Every field with its schema.
-pub(super) fn fields() -> anyhow::Result<BTreeMap<Place, Value>> {
+pub(super) fn fields() -> anyhow::Result<BTreeMap<FieldPath, Value>> {
     let folder = repository().join("crds/manifests");
     let mut fields = BTreeMap::new();
     for entry in std::fs::read_dir(&folder).with_context(|| format!("read {}", folder.display()))? {
@@ -31,7 +31,7 @@ pub(super) fn fields() -> anyhow::Result<BTreeMap<Place, Value>> {
     Ok(fields)
 }
 
-fn leaves(kind: &str, path: &str, schema: &Value, fields: &mut BTreeMap<Place, Value>) {
+fn leaves(kind: &str, path: &str, schema: &Value, fields: &mut BTreeMap<FieldPath, Value>) {
     if let Some(properties) = schema["properties"].as_object() {
         for (name, schema) in properties {
             let dot = if path.is_empty() { "" } else { "." };

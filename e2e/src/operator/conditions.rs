@@ -76,7 +76,12 @@ impl<'a> Object<'a> {
 
     /// Waits until the condition is `True` for this reason and for its present generation, while it is not Ready (but for
     /// `RestartPending`: it works meanwhile), and an event has told so. Returns the message.
-    pub async fn says(&self, condition: &str, reason: &str, patience: Duration) -> anyhow::Result<String> {
+    pub async fn wait_for_condition(
+        &self,
+        condition: &str,
+        reason: &str,
+        patience: Duration,
+    ) -> anyhow::Result<String> {
         let what = format!("{} {} to say {condition} for {reason}", self.plural, self.name);
         let message = self
             .case
@@ -94,12 +99,12 @@ impl<'a> Object<'a> {
                 found["message"].as_str().map(str::to_owned).context("a message")
             })
             .await?;
-        self.is_told(reason).await?;
+        self.wait_for_event(reason).await?;
         Ok(message)
     }
 
     /// Waits for an event of this reason about it.
-    pub async fn is_told(&self, reason: &str) -> anyhow::Result<()> {
+    pub async fn wait_for_event(&self, reason: &str) -> anyhow::Result<()> {
         let events = self.case.api::<Event>();
         let what = format!("an event {reason} of {} {}", self.plural, self.name);
         self.case

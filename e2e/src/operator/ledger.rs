@@ -182,7 +182,7 @@ impl Ledger {
     }
 
     /// Commits a transaction and waits until every member has its block.
-    pub async fn goes_on(&self, patience: Duration) -> anyhow::Result<u64> {
+    pub async fn advance(&self, patience: Duration) -> anyhow::Result<u64> {
         let what = format!("a member of group {} to answer", self.group);
         let account = self.case.eventually(&what, patience, || self.account("goes on"));
         let hash = self.commit(&account.await?, patience).await?;

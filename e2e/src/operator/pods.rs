@@ -124,22 +124,22 @@ impl PodWatch {
 
     /// Begins to watch several namespaces, whose nodes have different names, as if they were one.
     pub async fn over(cases: &[&Case]) -> anyhow::Result<Self> {
-        let seen = Arc::new(Mutex::new(Seen::default()));
-        let (stop, told) = watch::channel(false);
+        let state = Arc::new(Mutex::new(PodState::default()));
+        let (stop, stop_signal) = watch::channel(false);
         let mut watches = vec![];
         for case in cases {
             let api = case.api::<Pod>();
             let listed = api.list(&ListParams::default().labels(NODES)).await?;
             for pod in &listed.items {
                 ensure!(is_up(pod), "{} is not up before anything happens", node_of(pod));
-                looked(&seen, |seen| seen.take(pod));
+                with_state(&state, |state| state.update(pod));
             }
             let version = listed.metadata.resource_version.context("a version of the list")?;
-            watches.push(follow(api, version, Arc::clone(&seen), told.clone()));
+            watches.push(follow(api, version, Arc::clone(&state), stop_signal.clone()));
         }
         let task = tokio::spawn(async move {
             try_join_all(watches).await?;
-            Ok(looked(&seen, |seen| seen.history.clone()))
+            Ok(with_state(&state, |state| state.history.clone()))
         });
         Ok(Self { stop, task })
     }
@@ -153,19 +153,19 @@ impl PodWatch {
 
 /// The current pods and their history.
 #[derive(Debug, Default)]
-struct Seen {
+struct PodState {
     pods: BTreeMap<String, (String, bool)>,
     history: PodHistory,
 }
 
-impl Seen {
-    fn take(&mut self, pod: &Pod) {
+impl PodState {
+    fn update(&mut self, pod: &Pod) {
         let (node, uid) = (node_of(pod), uid(pod));
         self.pods.insert(node, (uid, is_up(pod)));
-        self.look();
+        self.record_outage();
     }
 
-    fn lose(&mut self, pod: &Pod) {
+    fn record_deletion(&mut self, pod: &Pod) {
         let node = node_of(pod);
         if let Some((known, is_up)) = self.pods.get_mut(&node)
             && *known == uid(pod)
@@ -173,10 +173,10 @@ impl Seen {
             *is_up = false;
             self.history.replaced.push(node);
         }
-        self.look();
+        self.record_outage();
     }
 
-    fn look(&mut self) {
+    fn record_outage(&mut self) {
         let away = self.pods.iter().filter(|(_, (_, is_up))| !is_up);
         let away: Vec<String> = away.map(|(node, _)| node.clone()).collect();
         if away.len() > self.history.away.len() {
@@ -185,8 +185,8 @@ impl Seen {
     }
 }
 
-fn looked<T>(seen: &Mutex<Seen>, look: impl FnOnce(&mut Seen) -> T) -> T {
-    look(&mut seen.lock().unwrap_or_else(PoisonError::into_inner))
+fn with_state<T>(state: &Mutex<PodState>, access: impl FnOnce(&mut PodState) -> T) -> T {
+    access(&mut state.lock().unwrap_or_else(PoisonError::into_inner))
 }
 
 /// Follows from a version on. A watch that ends goes on where it ended; one that was lost is an error, because what happened
@@ -194,8 +194,8 @@ fn looked<T>(seen: &Mutex<Seen>, look: impl FnOnce(&mut Seen) -> T) -> T {
 async fn follow(
     api: Api<Pod>,
     mut version: String,
-    seen: Arc<Mutex<Seen>>,
-    mut told: watch::Receiver<bool>,
+    state: Arc<Mutex<PodState>>,
+    mut stop_signal: watch::Receiver<bool>,
 ) -> anyhow::Result<()> {
     let parameters = WatchParams::default().labels(NODES);
     loop {
@@ -203,15 +203,15 @@ async fn follow(
         loop {
             let event = tokio::select! {
                 event = events.try_next() => event,
-                _ = told.changed() => return Ok(()),
+                _ = stop_signal.changed() => return Ok(()),
             };
             let pod = match event {
                 Ok(Some(WatchEvent::Added(pod) | WatchEvent::Modified(pod))) => {
-                    looked(&seen, |seen| seen.take(&pod));
+                    with_state(&state, |state| state.update(&pod));
                     pod
                 }
                 Ok(Some(WatchEvent::Deleted(pod))) => {
-                    looked(&seen, |seen| seen.lose(&pod));
+                    with_state(&state, |state| state.record_deletion(&pod));
                     pod
                 }
                 Ok(Some(WatchEvent::Bookmark(bookmark))) => {

@@ -141,7 +141,7 @@ impl Operator {
     }
 
     /// Waits until it has ended by itself, and starts it again as its Deployment would.
-    pub async fn begins_anew(&mut self) -> anyhow::Result<()> {
+    pub async fn restart_after_exit(&mut self) -> anyhow::Result<()> {
         let ended = tokio::time::timeout(NOTICED, self.child.wait()).await;
         ended.with_context(|| format!("the operator goes on:\n{}", self.log_tail()))??;
         self.restart()?;

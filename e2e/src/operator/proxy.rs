@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Operator ── HTTP on loopback ──▶ Proxy ── TLS, the operator's own token ──▶ API server
-//!                                    └─ Fate of each call: pass, answer, reset, hang, late
+//!                                    └─ ProxyAction for each call: pass, answer, reset, hang, late
 //! ```
 
 use std::collections::HashMap;
@@ -37,7 +37,7 @@ const REQUEST_BYTES_MAX: usize = 16 << 20;
 const LATE_PIECES_MAX: usize = 4096;
 
 type Answer = Response<UnsyncBoxBody<Bytes, anyhow::Error>>;
-type Schedule = dyn Fn(&Call) -> Fate + Send + Sync;
+type Schedule = dyn Fn(&Call) -> ProxyAction + Send + Sync;
 
 /// One call of an operator.
 #[derive(Clone, Debug)]
@@ -66,7 +66,7 @@ impl Call {
 
 /// The proxy's action on a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum ProxyAction {
     /// It is forwarded, and its answer passed on as it comes.
     Pass,
     /// It is not forwarded: the proxy answers with this status.
@@ -127,8 +127,8 @@ impl Proxy {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
         let shared = Arc::new(Shared {
-            client: nobody(case).await?,
-            schedule: Mutex::new(Arc::new(|_: &Call| Fate::Pass)),
+            client: anonymous_client(case).await?,
+            schedule: Mutex::new(Arc::new(|_: &Call| ProxyAction::Pass)),
             calls: Mutex::default(),
             answers: Mutex::default(),
             held: watch::Sender::default(),
@@ -148,13 +148,13 @@ impl Proxy {
     }
 
     /// From now on this decides.
-    pub fn schedule(&self, schedule: impl Fn(&Call) -> Fate + Send + Sync + 'static) {
+    pub fn schedule(&self, schedule: impl Fn(&Call) -> ProxyAction + Send + Sync + 'static) {
         *self.shared.schedule.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(schedule);
     }
 
     /// From now on everything passes.
     pub fn pass(&self) {
-        self.schedule(|_| Fate::Pass);
+        self.schedule(|_| ProxyAction::Pass);
     }
 
     /// Ends every connection: those of a killed operator, and all watches.
@@ -169,7 +169,7 @@ impl Proxy {
 }
 
 /// A client of the API server without a user: each call brings its own token.
-async fn nobody(case: &Case) -> anyhow::Result<Client> {
+async fn anonymous_client(case: &Case) -> anyhow::Result<Client> {
     let parsed = Kubeconfig::read_from(case.target().kubeconfig())?;
     let mut config = Config::from_custom_kubeconfig(parsed, &KubeConfigOptions::default()).await?;
     config.auth_info = AuthInfo::default();
@@ -216,21 +216,21 @@ async fn call(shared: Arc<Shared>, request: Request<Incoming>) -> anyhow::Result
     };
     let schedule = Arc::clone(&shared.schedule.lock().unwrap_or_else(PoisonError::into_inner));
     match schedule(&call) {
-        Fate::Pass => forward(&shared.client, request).await,
-        Fate::Answer(status) => refuse(status),
-        Fate::Reset => anyhow::bail!("told to"),
-        Fate::ResetAfter => {
+        ProxyAction::Pass => forward(&shared.client, request).await,
+        ProxyAction::Answer(status) => refuse(status),
+        ProxyAction::Reset => anyhow::bail!("told to"),
+        ProxyAction::ResetAfter => {
             swallow(&shared.client, request).await?;
             anyhow::bail!("told to")
         }
-        Fate::Hang => std::future::pending().await,
-        Fate::Hold => shared.hold().await,
-        Fate::HoldAfter => {
+        ProxyAction::Hang => std::future::pending().await,
+        ProxyAction::Hold => shared.hold().await,
+        ProxyAction::HoldAfter => {
             swallow(&shared.client, request).await?;
             shared.hold().await
         }
-        Fate::Old => old(&shared, request, call.path).await,
-        Fate::Late(delay) => Ok(late(forward(&shared.client, request).await?, delay).await),
+        ProxyAction::Old => old(&shared, request, call.path).await,
+        ProxyAction::Late(delay) => Ok(late(forward(&shared.client, request).await?, delay).await),
     }
 }
 

@@ -20,12 +20,12 @@ const INTERVAL: Duration = Duration::from_secs(1);
 pub struct Watchdog {
     ledger: Ledger,
     stop: watch::Sender<bool>,
-    task: JoinHandle<anyhow::Result<Watched>>,
+    task: JoinHandle<anyhow::Result<WatchdogReport>>,
 }
 
 /// The watchdog's observations.
 #[derive(Clone, Debug, Default)]
-pub struct Watched {
+pub struct WatchdogReport {
     /// Every transaction whose receipt a client was given.
     pub acknowledged: Vec<B256>,
     /// The longest time between two of them.
@@ -45,7 +45,7 @@ impl Watchdog {
         let (stop, mut told) = watch::channel(false);
         let watched = ledger.clone();
         let task = tokio::spawn(async move {
-            let mut seen = Watched::default();
+            let mut seen = WatchdogReport::default();
             let mut last = Instant::now();
             // The last transaction is sent after `finish` was called, so that a group that has just stopped is found.
             while told.has_changed().is_ok() {
@@ -72,7 +72,7 @@ impl Watchdog {
     }
 
     /// Ends the watch: blocks went on with no pause longer than `pause`, and every member has everything acknowledged.
-    pub async fn finish(self, pause: Duration) -> anyhow::Result<Watched> {
+    pub async fn finish(self, pause: Duration) -> anyhow::Result<WatchdogReport> {
         self.stop.send_replace(true);
         let watched = self.task.await.context("the watchdog")??;
         // The margin shows a machine that is too busy before a case fails for it.

@@ -210,7 +210,7 @@ impl Site {
         for (group, members) in GROUPS {
             let ledger = self.ledger(group);
             for _ in 0..2 {
-                ledger.goes_on(CONVERGENCE).await?;
+                ledger.advance(CONVERGENCE).await?;
             }
             let heights = ledger.heights().await?;
             ensure!(

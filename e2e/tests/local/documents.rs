@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Desk, Page, until_some};
+use althing_e2e::{Page, Shell, until_some};
 use serde_json::Value;
 
 use crate::room;
@@ -14,14 +14,14 @@ const CARRIED_OUT: Duration = Duration::from_secs(60);
 
 /// Somebody who follows a page.
 struct Reader {
-    desk: Desk,
+    desk: Shell,
     page: Page,
 }
 
 impl Reader {
     fn of(page: &str) -> Self {
         Self {
-            desk: Desk::new().unwrap(),
+            desk: Shell::new().unwrap(),
             page: Page::read(page).unwrap(),
         }
     }
@@ -32,13 +32,13 @@ impl Reader {
         blocks.swap_remove(number)
     }
 
-    async fn types(&self, commands: &str) -> String {
-        self.desk.types(commands, COMMANDS).await.unwrap()
+    async fn run_commands(&self, commands: &str) -> String {
+        self.desk.run_commands(commands, COMMANDS).await.unwrap()
     }
 
     /// Types a block of a section.
     async fn follows(&self, section: &str, number: usize) -> String {
-        self.types(&self.block(section, "sh", number)).await
+        self.run_commands(&self.block(section, "sh", number)).await
     }
 
     /// Writes lines below `spec` of a group into a manifest.
@@ -54,7 +54,7 @@ impl Reader {
     async fn sees(&self, group: u32, roles: &[(&str, &str)]) {
         let what = format!("{roles:?} in group {group}");
         let shown = until_some(&what, CARRIED_OUT, || async {
-            let status = self.types("althing status -o json || true\n").await;
+            let status = self.run_commands("althing status -o json || true\n").await;
             let status: Value = serde_json::from_str(&status).ok()?;
             let is_so = |(node, wanted): &(&str, &str)| role(&status, group, node) == Some(wanted);
             roles.iter().all(is_so).then_some(())
@@ -90,20 +90,20 @@ async fn roles_and_seats_change_as_the_page_says() {
     reader.declares(groups, "group-2", &reader.block(join, "yaml", 0));
     // The reason for waiting goes to standard error.
     let said = reader
-        .types(&format!("exec 2>&1\n{}", reader.block(join, "sh", 0)))
+        .run_commands(&format!("exec 2>&1\n{}", reader.block(join, "sh", 0)))
         .await;
     let waits = reader.block(join, "text", 0);
     let (waits, _) = waits.split_once("0x").unwrap();
     assert!(said.contains(waits), "{said}");
     reader.sees(2, &[("node-5", "sealer")]).await;
 
-    let open = reader.types("althing approvals -f consortium -o json\n").await;
+    let open = reader.run_commands("althing approvals -f consortium -o json\n").await;
     let id = open.split("\"0x").nth(1).unwrap_or_else(|| panic!("{open}"));
     let commands = reader.block(decide, "sh", 1);
     let example = commands.split_whitespace().find(|word| word.starts_with("0x")).unwrap();
     reader.follows(decide, 0).await;
     let said = reader
-        .types(&commands.replace(example, &format!("0x{}", &id[..12])))
+        .run_commands(&commands.replace(example, &format!("0x{}", &id[..12])))
         .await;
     for line in reader.block(decide, "text", 1).lines() {
         assert!(said.contains(line), "{line:?} in {said}");
@@ -124,14 +124,14 @@ async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     std::fs::write(folder.join("trade/trade.yaml"), reader.block(try_it, "yaml", 0)).unwrap();
     reader.follows(try_it, 0).await;
 
-    let status: Value = serde_json::from_str(&reader.types("althing status -o json\n").await).unwrap();
+    let status: Value = serde_json::from_str(&reader.run_commands("althing status -o json\n").await).unwrap();
     for node in status["nodes"].as_array().unwrap() {
         if ["node-2", "node-3"].contains(&node["name"].as_str().unwrap()) {
-            reader.types(&format!("kill -9 {}\n", node["pid"])).await;
+            reader.run_commands(&format!("kill -9 {}\n", node["pid"])).await;
         }
     }
     let stands = until_some("the doctor says that it stands", CARRIED_OUT, || async {
-        let said = reader.types("althing doctor || true\n").await;
+        let said = reader.run_commands("althing doctor || true\n").await;
         said.contains("makes no blocks: too few sealers live").then_some(())
     });
     stands.await.unwrap();

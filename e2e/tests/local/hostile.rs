@@ -58,7 +58,7 @@ async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
                 .await
                 .unwrap();
         }
-        attacker.goes_on().await.unwrap();
+        attacker.ensure_running().await.unwrap();
         for sealer in attacker.honest() {
             consortium.ready(sealer, PATIENCE).await.unwrap();
         }

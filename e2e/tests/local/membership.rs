@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use alloy_primitives::{Address, TxKind, address};
 use alloy_sol_types::{SolCall, sol};
-use althing_e2e::{Account, Consortium, Dice, Manifests, Member, Rpc, until};
+use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, SeededRng, until};
 use serde_json::json;
 use tokio::process::Child;
 
@@ -309,7 +309,7 @@ async fn membership_changes_survive_kills_at_random_points() {
     let ids: Vec<String> = scene.nodes.iter().map(id).collect();
     // The processes that this case started, which replace those of `althing up`.
     let mut restarted: BTreeMap<usize, Child> = BTreeMap::new();
-    let mut dice = Dice::default();
+    let mut dice = SeededRng::default();
     for round in 0..rounds {
         let changed = 2 + dice.index(2);
         let joins = !listed(&scene.rpc, "getSealerList").await.contains(&ids[changed]);

@@ -72,7 +72,7 @@ impl Scene {
 
     async fn is_well(&mut self, before: u64) -> anyhow::Result<()> {
         for session in &mut self.sessions {
-            session.asks().await?;
+            session.request_height().await?;
         }
         let load = &self.load;
         until("transactions go on", TAKEN_UP, || async { load.count() > before + 20 }).await?;

@@ -81,7 +81,7 @@ pub(crate) async fn every_agency_s_operator_works_in_its_own_namespace_alone(cas
     let mut running = running;
     let left = running.pop().context("three")?;
     left.operator.stop().await?;
-    left.ledger.goes_on(CONVERGENCE).await?;
+    left.ledger.advance(CONVERGENCE).await?;
     for watchdog in watchdogs {
         watchdog.finish(PAUSE).await?;
     }
@@ -175,7 +175,7 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
     }
     for home in [&mine, &shared] {
         whole(home, CONVERGENCE).await?;
-        ledger(home, 1).goes_on(CONVERGENCE).await?;
+        ledger(home, 1).advance(CONVERGENCE).await?;
     }
     let (ours, theirs) = (first.user(), second.user());
     if let Some(audit) = &audit {
@@ -187,7 +187,7 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         audit.check(theirs, &[shared.namespace()])?;
     }
     Object::of(&shared, "consortiums", "trade")
-        .is_told("OtherOperator")
+        .wait_for_event("OtherOperator")
         .await?;
     let mark = shared.get(MARK).await?.context("the mark")?;
     let (holder, other, successor) = match mark["data"]["namespace"] == mine.namespace() {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_e2e::cluster::Case;
-use althing_e2e::operator::{Audit, Call, Fate, Inventory, Operator, Options, Proxy};
+use althing_e2e::operator::{Audit, Call, Inventory, Operator, Options, Proxy, ProxyAction};
 use anyhow::ensure;
 
 use super::consortium::{CONVERGENCE, PROMISED, gone, ledger, manifests, uid, whole};
@@ -44,7 +44,7 @@ impl Behind {
     /// Once calls pass again, everything is as it should be, and stays so.
     async fn recovers(&mut self) -> anyhow::Result<()> {
         whole(&self.case, CONVERGENCE).await?;
-        ledger(&self.case, 1).goes_on(CONVERGENCE).await?;
+        ledger(&self.case, 1).advance(CONVERGENCE).await?;
         ensure!(
             self.operator.is_running(),
             "the operator has ended:\n{}",
@@ -90,23 +90,23 @@ async fn ends_well(case: &Case, audit: Option<&Audit>, operators: &[&Operator]) 
 }
 
 /// Every way to fail, each on its share of the calls that are no watches; watches fail too, less often.
-fn faults(call: &Call) -> Fate {
-    const WAYS: [Fate; 7] = [
-        Fate::Answer(409),
-        Fate::Answer(429),
-        Fate::Answer(500),
-        Fate::Answer(503),
-        Fate::Reset,
-        Fate::ResetAfter,
-        Fate::Hang,
+fn faults(call: &Call) -> ProxyAction {
+    const WAYS: [ProxyAction; 7] = [
+        ProxyAction::Answer(409),
+        ProxyAction::Answer(429),
+        ProxyAction::Answer(500),
+        ProxyAction::Answer(503),
+        ProxyAction::Reset,
+        ProxyAction::ResetAfter,
+        ProxyAction::Hang,
     ];
     let share = if call.is_watch() { 8 } else { 4 };
     let (turn, is_hit) = (call.number / share, call.number.is_multiple_of(share));
     match (is_hit, WAYS.get(usize::try_from(turn).unwrap_or_default() % WAYS.len())) {
         // A watch that is not answered, and one whose end is waited for, are cases of their own.
-        (true, Some(Fate::Hang | Fate::ResetAfter)) if call.is_watch() => Fate::Reset,
+        (true, Some(ProxyAction::Hang | ProxyAction::ResetAfter)) if call.is_watch() => ProxyAction::Reset,
         (true, Some(way)) => *way,
-        _ => Fate::Pass,
+        _ => ProxyAction::Pass,
     }
 }
 
@@ -134,15 +134,15 @@ pub(crate) async fn an_api_server_that_only_refuses_is_waited_for(case: Case) ->
     case.apply(&manifests(1)).await?;
     whole(&case, CONVERGENCE).await?;
     for way in [
-        Fate::Answer(429),
-        Fate::Answer(503),
-        Fate::Answer(500),
-        Fate::Answer(409),
-        Fate::Reset,
+        ProxyAction::Answer(429),
+        ProxyAction::Answer(503),
+        ProxyAction::Answer(500),
+        ProxyAction::Answer(409),
+        ProxyAction::Reset,
     ] {
         behind
             .proxy
-            .schedule(move |call| if call.is_write() { way } else { Fate::Pass });
+            .schedule(move |call| if call.is_write() { way } else { ProxyAction::Pass });
         let before = errors(&behind.operator).await?;
         case.kubectl(&["delete", REPAIRED]).await?;
         case.eventually("the failed writes to be counted", PROMISED, || async {
@@ -178,7 +178,7 @@ pub(crate) async fn a_watch_that_drops_or_goes_deaf_is_taken_up_again(case: Case
         behind.repairs(NOTICED).await?;
     }
     // Deaf: new watches and lists are taken and never answered, nor is anything else.
-    behind.proxy.schedule(|_| Fate::Hang);
+    behind.proxy.schedule(|_| ProxyAction::Hang);
     behind.proxy.cut();
     case.kubectl(&["delete", REPAIRED]).await?;
     tokio::time::sleep(LATE).await;
@@ -190,8 +190,8 @@ pub(crate) async fn a_watch_that_drops_or_goes_deaf_is_taken_up_again(case: Case
 
 pub(crate) async fn operators_with_stale_caches_never_make_a_second_key(case: Case) -> anyhow::Result<()> {
     let late = |call: &Call| match call.is_watch() {
-        true => Fate::Late(LATE),
-        false => Fate::Pass,
+        true => ProxyAction::Late(LATE),
+        false => ProxyAction::Pass,
     };
     let mut first = Behind::start(&case).await?;
     first.proxy.schedule(late);

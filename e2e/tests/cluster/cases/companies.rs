@@ -39,7 +39,7 @@ pub(crate) async fn group_recovers_when_a_company_never_returns(case: Case) -> a
         .await?;
     a.amend("group-1.yaml", |spec| spec["recovery"] = json!(document))
         .await?;
-    ledger.goes_on(CONVERGENCE).await?;
+    ledger.advance(CONVERGENCE).await?;
     ledger.holds(&[acknowledged], CONVERGENCE).await
 }
 
@@ -54,7 +54,7 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     let removal = json!({"members": [{"node": "node-2", "role": "Free", "change": 1}]});
     a.declare("group-1", &removal).await?;
     a.agrees("group-1").await?;
-    Object::group(&b.case, "group-1").is_told("VotedOut").await?;
+    Object::group(&b.case, "group-1").wait_for_event("VotedOut").await?;
     doctor_says(b, REMOVED).await?;
     // After a restart the node no longer runs the group, and the report must outlast that.
     b.case.kubectl(&["delete", "pod/node-2-0"]).await?;
@@ -132,7 +132,7 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     );
     git_first.apply(&git).await?;
     Object::node(&git_first, "node-0")
-        .says("Stalled", "KeyMissing", CONVERGENCE)
+        .wait_for_condition("Stalled", "KeyMissing", CONVERGENCE)
         .await?;
     for place in [&git_first, &keys_first, &keys_first] {
         succeeds(&Plugin::new(place)?, &restore).await?;
@@ -140,7 +140,7 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     keys_first.apply(&git).await?;
     for place in [&git_first, &keys_first] {
         ensure!(identities(place).await? == before, "{place:?}");
-        ledger(place, 1).goes_on(CONVERGENCE).await?;
+        ledger(place, 1).advance(CONVERGENCE).await?;
     }
 
     let refused = Plugin::new(&other)?.run(&restore).await?;

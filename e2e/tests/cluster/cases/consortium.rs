@@ -46,7 +46,7 @@ impl Running {
     /// Waits until every object is Ready for its present generation, every node in sync, and a transaction on every node.
     pub(crate) async fn is_whole(&self) -> anyhow::Result<()> {
         whole(&self.case, CONVERGENCE).await?;
-        self.ledger.goes_on(CONVERGENCE).await.map(drop)
+        self.ledger.advance(CONVERGENCE).await.map(drop)
     }
 
     /// The rules that hold whatever happened; and after all of it the operator comes to rest.

@@ -141,7 +141,7 @@ pub(crate) async fn deleted_group_and_consortium_leave_records_and_keys(case: Ca
         before.push(uid(&case, object).await?.with_context(|| object.to_owned())?);
     }
     let genesis = case.get("ledgergroup/group-1").await?.context("the group")?["status"]["genesisHash"].clone();
-    let height = running.ledger.goes_on(CONVERGENCE).await?;
+    let height = running.ledger.advance(CONVERGENCE).await?;
     let refusal = refused_delete(&case, "ledgergroup/group-1").await?;
     ensure!(refusal.contains("group-1 is live with genesis 0x"), "{refusal}");
     allow_delete(&case, "ledgergroup/group-1").await?;
@@ -160,7 +160,7 @@ pub(crate) async fn deleted_group_and_consortium_leave_records_and_keys(case: Ca
     }
     let again = &case.get("ledgergroup/group-1").await?.context("the group")?["status"]["genesisHash"];
     ensure!(*again == genesis, "genesis {again}, was {genesis}");
-    let now = running.ledger.goes_on(CONVERGENCE).await?;
+    let now = running.ledger.advance(CONVERGENCE).await?;
     ensure!(now > height, "height {now}, was {height}");
     running.ends_well().await
 }

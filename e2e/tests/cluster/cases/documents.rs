@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::definitions;
-use althing_e2e::{Desk, Page};
+use althing_e2e::{Page, Shell};
 
 /// In this order, each with the section that is followed; where none is named, the whole page is.
 const PAGES: [(&str, Option<&str>); 3] = [
@@ -23,15 +23,15 @@ pub(crate) async fn documented_start_join_rotation_and_revocation_work(case: Cas
         case.own_namespace(namespace).await?;
         case.own_namespace(&format!("{namespace}-operator")).await?;
     }
-    let mut desk = Desk::new()?;
-    case.lay_kubectl(&mut desk)?;
+    let mut desk = Shell::new()?;
+    case.install_kubectl(&mut desk)?;
     for (name, section) in PAGES {
         let page = Page::read(name)?;
         let page = match section {
             Some(section) => page.section(section)?,
             None => page,
         };
-        if let Err(error) = desk.types(&page.commands()?, PATIENCE).await {
+        if let Err(error) = desk.run_commands(&page.commands()?, PATIENCE).await {
             let mut told = format!("{name}: {error:#}\n");
             for namespace in NAMESPACES {
                 told += &case.within(namespace).evidence().await;

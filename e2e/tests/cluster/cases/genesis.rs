@@ -40,7 +40,7 @@ pub(crate) async fn genesis_mismatch_blocks_group_and_names_field(case: Case) ->
     b.case.kubectl(&["delete", GROUP]).await?;
     delete_kept(&b.case, "configmap/group-1-genesis").await?;
     form(&[a, b], &right).await?;
-    a.ledger(1, &["node-0", "node-1"]).goes_on(CONVERGENCE).await?;
+    a.ledger(1, &["node-0", "node-1"]).advance(CONVERGENCE).await?;
     // Nothing is left to be told.
     tell_each_other(&[a, b]).await
 }

@@ -81,7 +81,7 @@ pub(crate) async fn a_new_group_over_running_nodes_restarts_nobody(case: Case) -
     case.apply(&manifests.render()).await?;
     Object::group(&case, "group-2").is_ready(JOINED).await?;
     second.heights().await.context("it is Ready, and cannot be used")?;
-    second.goes_on(JOINED).await?;
+    second.advance(JOINED).await?;
     run_on(&case, &before).await?;
     let node = Object::node(&case, "node-0").is_ready(TOLD).await?;
     ensure!(
@@ -130,7 +130,7 @@ pub(crate) async fn the_hash_of_a_genesis_is_told_and_may_be_pinned_once(case: C
         let refusal = format!("{:#}", moved.err().context("a pinned hash was moved")?);
         ensure!(refusal.contains("spec.genesis is immutable"), "{refusal}");
     }
-    ledger.goes_on(CONVERGED).await?;
+    ledger.advance(CONVERGED).await?;
     untouched(&case, &before).await?;
     ends_well(&case, operator, audit).await
 }
@@ -177,7 +177,9 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
 
     // The group starts only after all agencies confirm the same genesis.
     let group = Object::group(&case, "group-1");
-    let message = group.says("Reconciling", "GenesisUnconfirmed", TOLD).await?;
+    let message = group
+        .wait_for_condition("Reconciling", "GenesisUnconfirmed", TOLD)
+        .await?;
     ensure!(message.contains("spec.genesis.hash"), "it says: {message}");
     let hash = message.split("has hash ").nth(1).and_then(|rest| rest.get(..66));
     let hash = hash.context("a hash in the message")?;
@@ -189,7 +191,7 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
     // Its files reach the running nodes when their kubelet looks again.
     group.is_ready(CONVERGED).await?;
     Ledger::new(&case, 1, &["node-0", "node-1", "node-2"])
-        .goes_on(CONVERGED)
+        .advance(CONVERGED)
         .await?;
     for node in ["node-0", "node-1", "node-2"] {
         let files = config(&case, node).await?;
@@ -249,7 +251,7 @@ pub(crate) async fn a_volume_grows_under_a_running_node(case: Case) -> anyhow::R
     node.is_ready(TOLD).await?;
     has("12Gi").await?;
     untouched(&case, &before).await?;
-    Ledger::new(&case, 1, &["node-0"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0"]).advance(CONVERGED).await?;
     ends_well(&case, operator, audit).await
 }
 
@@ -277,12 +279,12 @@ pub(crate) async fn group_is_served_when_another_has_no_quorum(case: Case) -> an
     let served = case.kubectl(&endpoint_is_ready).await;
     served.context("the Service of node-0 has no ready endpoint")?;
     Object::group(&case, "group-1").is_ready(CONVERGED).await?;
-    ledger(&case, 1).goes_on(CONVERGED).await?;
+    ledger(&case, 1).advance(CONVERGED).await?;
     case.eventually("the absent sealer to be named", CONVERGED, || async {
         let said = in_sync().await?;
         ensure!(said.contains("cannot dial absent"), "{said}");
         let said = Object::group(&case, "group-2")
-            .says("Reconciling", "NoQuorum", CONVERGED)
+            .wait_for_condition("Reconciling", "NoQuorum", CONVERGED)
             .await?;
         ensure!(said.contains("bring back absent (running"), "{said}");
         Ok(())

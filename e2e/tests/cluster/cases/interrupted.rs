@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use althing_e2e::cluster::{Case, MANIFESTS};
-use althing_e2e::operator::{Audit, Call, Fate, Inventory, Operator, Options, Proxy};
+use althing_e2e::operator::{Audit, Call, Inventory, Operator, Options, Proxy, ProxyAction};
 use anyhow::{Context, ensure};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
@@ -295,9 +295,9 @@ impl Interrupted {
             // Events are told once, and nobody waits for them.
             let is_hit = call.is_write() && !call.path.contains("/events");
             match if is_hit { note(&writes, call) % TRIES } else { 0 } {
-                0 => Fate::Pass,
-                1 => Fate::Answer(403),
-                _ => Fate::Answer(409),
+                0 => ProxyAction::Pass,
+                1 => ProxyAction::Answer(403),
+                _ => ProxyAction::Answer(409),
             }
         });
     }
@@ -380,16 +380,20 @@ impl Interrupted {
         let turn = self.count() % 3;
         let (is_before, is_old) = (turn == 0, turn == 2);
         self.proxy.schedule(move |call: &Call| match call.is_write() {
-            true if !armed.swap(false, Ordering::Relaxed) => Fate::Hang,
+            true if !armed.swap(false, Ordering::Relaxed) => ProxyAction::Hang,
             true => {
                 note(&writes, call);
-                if is_before { Fate::Hold } else { Fate::HoldAfter }
+                if is_before {
+                    ProxyAction::Hold
+                } else {
+                    ProxyAction::HoldAfter
+                }
             }
-            false if !is_old => Fate::Pass,
-            false if call.is_watch() => Fate::Late(LATE),
+            false if !is_old => ProxyAction::Pass,
+            false if call.is_watch() => ProxyAction::Late(LATE),
             // A question for a list has a limit, and one for an object has none.
-            false if call.path.contains("limit=") => Fate::Old,
-            false => Fate::Pass,
+            false if call.path.contains("limit=") => ProxyAction::Old,
+            false => ProxyAction::Pass,
         });
     }
 }

@@ -24,7 +24,7 @@ pub(crate) async fn a_missing_key_stalls_its_node_alone_and_is_never_made_again(
     for is_labelled in [true, false] {
         delete_kept(&case, key).await?;
         let said = Object::node(&case, "node-0")
-            .says("Stalled", "KeyMissing", PROMISED)
+            .wait_for_condition("Stalled", "KeyMissing", PROMISED)
             .await?;
         ensure!(said.contains("put it back from a backup"), "{said}");
         // The others go on, and their changes are still carried out.
@@ -65,7 +65,7 @@ pub(crate) async fn node_abstains_until_safe_when_ledger_is_lost(case: Case) -> 
     delete_kept(&case, claim).await?;
     case.kubectl(&["delete", "pod/node-0-0", "--wait=false"]).await?;
     Ledger::new(&case, 1, &["node-1", "node-2", "node-3"])
-        .goes_on(CONVERGENCE)
+        .advance(CONVERGENCE)
         .await?;
     case.eventually("another volume", CONVERGENCE, || async {
         let found = uid(&case, claim).await?.context("no claim")?;
@@ -88,7 +88,7 @@ pub(crate) async fn node_abstains_until_safe_when_ledger_is_lost(case: Case) -> 
     // It votes again: with another one gone the group needs it.
     case.kubectl(&["delete", "pod/node-1-0", "--wait=false"]).await?;
     Ledger::new(&case, 1, &["node-0", "node-2", "node-3"])
-        .goes_on(CONVERGENCE)
+        .advance(CONVERGENCE)
         .await?;
     running.is_whole().await?;
     watchdog.finish(PAUSE).await?;

@@ -276,7 +276,7 @@ async fn a_missing_key_is_explained(case: &Case, plugin: &Plugin) -> anyhow::Res
     let key = case.get("secret/node-1-key").await?.context("the key")?;
     delete_kept(case, "secret/node-1-key").await?;
     Object::node(case, "node-1")
-        .says("Stalled", "KeyMissing", PROMISED)
+        .wait_for_condition("Stalled", "KeyMissing", PROMISED)
         .await?;
     let why = plugin.run(&["why"]).await?;
     ensure!(why.code == Some(1), "{why:?}");

@@ -22,7 +22,7 @@ pub(crate) async fn two_agencies_that_each_restart_one_of_four_sealers_at_once(c
     };
     form(&[a, b], &group(1, &TWO_AGENCIES_NODES, &["agency-a", "agency-b"])).await?;
     let ledger = a.ledger(1, &["node-0", "node-1"]);
-    ledger.goes_on(CONVERGENCE).await?;
+    ledger.advance(CONVERGENCE).await?;
     all_in_sync(&homes).await?;
 
     let before = all_pods(&homes).await?;

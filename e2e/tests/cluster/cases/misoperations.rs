@@ -94,7 +94,9 @@ async fn see(case: &Case, sight: &Sight) -> anyhow::Result<()> {
     match sight {
         Nothing => Ok(()),
         Said(plural, name, condition, reason, part, soon) => {
-            let message = Object::of(case, plural, name).says(condition, reason, *soon).await?;
+            let message = Object::of(case, plural, name)
+                .wait_for_condition(condition, reason, *soon)
+                .await?;
             ensure!(message.contains(part), "it says {message:?}");
             Ok(())
         }

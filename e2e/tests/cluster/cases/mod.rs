@@ -39,12 +39,12 @@ mod votes;
 mod waiting;
 mod year;
 
-use althing_e2e::cluster::Named;
+use althing_e2e::cluster::NamedCase;
 
 /// The case that an async function `fn(Case) -> anyhow::Result<()>` is, under its own name.
 macro_rules! case {
     ($run:path) => {
-        Named {
+        NamedCase {
             name: stringify!($run),
             run: |case| Box::pin($run(case)),
             alone: false,
@@ -55,7 +55,7 @@ macro_rules! case {
 /// As `case!`, for one that no other case may run beside: it stops programs of the cluster.
 macro_rules! alone {
     ($run:path) => {
-        Named {
+        NamedCase {
             alone: true,
             ..case!($run)
         }
@@ -63,7 +63,7 @@ macro_rules! alone {
 }
 
 /// Every case, in the order in which they start.
-pub(crate) fn all() -> Vec<Named> {
+pub(crate) fn all() -> Vec<NamedCase> {
     let mut cases = vec![
         // The longest, so that none of them is waited for alone.
         case!(interrupted::a_kill_at_every_write_ends_where_an_undisturbed_run_ends),

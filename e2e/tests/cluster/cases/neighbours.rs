@@ -41,7 +41,7 @@ pub(crate) async fn node_is_repaired_when_a_new_group_names_a_missing_sealer(cas
     is_not_ready(Object::group(&case, "group-8"), &case).await?;
     delete_and_await_repair(&case, "service/node-0").await?;
     Object::node(&case, "node-0").is_ready(PROMISED).await?;
-    running.ledger.goes_on(UNHINDERED).await.map(drop)
+    running.ledger.advance(UNHINDERED).await.map(drop)
 }
 
 pub(crate) async fn node_stays_ready_when_a_new_node_wants_its_service_s_name(case: Case) -> anyhow::Result<()> {
@@ -51,7 +51,7 @@ pub(crate) async fn node_stays_ready_when_a_new_node_wants_its_service_s_name(ca
     // Its second Service would be shop-p2p, and it comes first in the alphabet.
     case.apply(&node("shop", "")).await?;
     let newcomer = Object::node(&case, "shop");
-    let said = newcomer.says("Stalled", "NameTaken", PROMISED).await?;
+    let said = newcomer.wait_for_condition("Stalled", "NameTaken", PROMISED).await?;
     delete_and_await_repair(&case, "poddisruptionbudget/shop-p2p").await?;
     Object::node(&case, "shop-p2p").is_ready(PROMISED).await?;
     ensure!(said.contains("shop-p2p"), "{said}");
@@ -88,7 +88,7 @@ pub(crate) async fn group_goes_on_when_an_allow_list_omits_a_sealer(case: Case) 
     Object::node(&case, "node-0").change(&allow).await?;
     // The list is in force once it has shut out a node that seals nothing.
     is_logged(&case, &["were reloaded", free]).await?;
-    running.ledger.goes_on(UNHINDERED).await?;
+    running.ledger.advance(UNHINDERED).await?;
     // The message is at the top, as in the operator's log, and the line names its ledger.
     let summary = r#""level":"INFO","message":"blocks committed"#;
     is_logged(&case, &[summary, r#""chain":"#, r#""group":"1""#]).await

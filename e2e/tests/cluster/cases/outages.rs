@@ -147,7 +147,7 @@ impl Park {
         self.is_silent(&node, machine.name()).await?;
         machine.turn_on().await?;
         self.scene.is_up().await?;
-        self.scene.ledger.goes_on(CONVERGED).await.map(drop)
+        self.scene.ledger.advance(CONVERGED).await.map(drop)
     }
 
     async fn wires_are_cut(&self) -> anyhow::Result<()> {
@@ -157,7 +157,7 @@ impl Park {
         machine.join_again().await?;
         told?;
         self.scene.is_up().await?;
-        self.scene.ledger.goes_on(CONVERGED).await.map(drop)
+        self.scene.ledger.advance(CONVERGED).await.map(drop)
     }
 
     /// The files that the operator wrote for node-0.
@@ -175,7 +175,7 @@ impl Park {
         node.change(&json!({"spec": {"log": {"level": "Debug"}}})).await?;
         node.is_ready(CONVERGED).await?;
         cluster.put_store_back(copy.path()).await?;
-        self.scene.operator.begins_anew().await?;
+        self.scene.operator.restart_after_exit().await?;
         self.scene.is_up().await?;
         self.case()
             .eventually("node-0 to have the files of that day", CONVERGED, || async {
@@ -242,7 +242,9 @@ impl Park {
         let usual = node.get().await?["spec"]["resources"].take();
         let requests = json!({"spec": {"resources": {"requests": {"cpu": "1000"}}}});
         node.change(&requests).await?;
-        let said = node.says("RestartPending", "DisruptionBlocked", CONVERGED).await?;
+        let said = node
+            .wait_for_condition("RestartPending", "DisruptionBlocked", CONVERGED)
+            .await?;
         ensure!(said.contains("no machine has the cpu"), "{said}");
         let undo = json!([{"op": "replace", "path": "/spec/resources", "value": usual}]).to_string();
         self.case()

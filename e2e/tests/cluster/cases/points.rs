@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use althing_e2e::Dice;
+use althing_e2e::SeededRng;
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Ledger, NodeProcess, Watchdog};
 use anyhow::{Context, ensure};
@@ -44,7 +44,7 @@ enum Fault {
 
 struct Scene {
     homes: Vec<Home>,
-    dice: Dice,
+    dice: SeededRng,
     ids: Vec<String>,
     /// The node that currently does not seal group 1.
     away: Option<usize>,
@@ -69,7 +69,7 @@ impl Scene {
         let scene = Self {
             homes,
             ids,
-            dice: Dice::default(),
+            dice: SeededRng::default(),
             away: None,
             changes: [0; 4],
             roles: ["Sealer"; 4],
@@ -252,7 +252,7 @@ pub(crate) async fn changes_survive_kills_and_partitions_at_random_points(case: 
         .unwrap_or(POINTS);
     let mut scene = Scene::start(&case).await?;
     let ledger = scene.ledger(1)?;
-    ledger.goes_on(CONVERGENCE).await?;
+    ledger.advance(CONVERGENCE).await?;
     let watchdog = Watchdog::start(&ledger).await?;
     let mut longest = Duration::ZERO;
     for point in 1..=points {
@@ -273,7 +273,7 @@ pub(crate) async fn changes_survive_kills_and_partitions_at_random_points(case: 
         scene.agrees().await.context("the last node that left seals again")?;
     }
     for id in 1..=scene.groups {
-        scene.ledger(id)?.goes_on(CONVERGENCE).await?;
+        scene.ledger(id)?.advance(CONVERGENCE).await?;
     }
     let watched = watchdog.finish(PAUSE).await?;
     eprintln!(
@@ -306,7 +306,7 @@ impl Scene {
         let healed = Instant::now();
         self.agrees().await?;
         if let Change::Group(id) = change {
-            self.ledger(id)?.goes_on(AGREED).await?;
+            self.ledger(id)?.advance(AGREED).await?;
         }
         Ok(healed.elapsed())
     }

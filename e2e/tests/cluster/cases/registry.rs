@@ -163,7 +163,7 @@ impl Scene {
         let node_3 = b.text("ledgernode/node-3", "nodeId").await?;
         session((&b.case, "agency-b"), (&a.case, "node-0"))
             .await?
-            .asks()
+            .request_height()
             .await?;
         let list = json!({"sequence": 1, "agencies": ["agency-b"]});
         let registry = &self.registry;
@@ -204,13 +204,13 @@ impl Scene {
             since.elapsed().as_secs()
         );
         let refused = match session((&b.case, "agency-b"), (&a.case, "node-0")).await {
-            Ok(mut session) => session.asks().await.err(),
+            Ok(mut session) => session.request_height().await.err(),
             Err(error) => Some(error),
         };
         ensure!(refused.is_some(), "a client of the revoked agency was let in");
         session((&a.case, "agency-a"), (&a.case, "node-0"))
             .await?
-            .asks()
+            .request_height()
             .await
             .map(drop)
     }
@@ -220,7 +220,7 @@ pub(crate) async fn registrar_without_nodes_rolls_over_and_revokes_agency(case: 
     let scene = Scene::start(&case).await?;
     let [a, _] = &scene.members;
     let ledger = a.ledger(1, &SEALERS[..3]);
-    ledger.goes_on(CONVERGENCE).await?;
+    ledger.advance(CONVERGENCE).await?;
     let watchdog = Watchdog::start(&ledger).await?;
     scene.roll().await?;
     scene.revoke_b().await?;

@@ -55,7 +55,7 @@ pub(crate) async fn a_changed_image_rolls_one_node_at_a_time(case: Case) -> anyh
     for (node, pod) in pods(&case).await? {
         let image = image(&pod);
         ensure!(image == NEXT, "{node} runs {image}");
-        Object::node(&case, &node).is_told("Restarting").await?;
+        Object::node(&case, &node).wait_for_event("Restarting").await?;
     }
     scene.ends_well().await
 }
@@ -172,7 +172,7 @@ pub(crate) async fn a_group_without_a_fault_to_spare_waits_for_its_pause(case: C
     let mut replaced = watch.finish().await?.replaced;
     replaced.sort();
     ensure!(replaced == scene.nodes, "replaced: {replaced:?}");
-    scene.ledger.goes_on(CONVERGED).await?;
+    scene.ledger.advance(CONVERGED).await?;
 
     // A pause that ends while nothing is to be done is over for whatever comes later.
     let end = pause(&group, Duration::from_secs(3)).await?;
@@ -207,7 +207,9 @@ async fn pause(group: &Object<'_>, length: Duration) -> anyhow::Result<time::Off
 async fn blocked(scene: &Scene, hint: &str) -> anyhow::Result<()> {
     for node in &scene.nodes {
         let object = Object::node(&scene.case, node);
-        let message = object.says("RestartPending", "DisruptionBlocked", TOLD).await?;
+        let message = object
+            .wait_for_condition("RestartPending", "DisruptionBlocked", TOLD)
+            .await?;
         ensure!(
             message.contains("only in an announced pause") && message.contains(hint),
             "{node} says: {message}"
@@ -242,14 +244,16 @@ pub(crate) async fn a_broken_image_stops_after_one_pod(case: Case) -> anyhow::Re
         })
         .await?;
     let object = Object::node(&case, &stuck);
-    let message = object.says("Reconciling", "ImageCannotBePulled", TOLD).await?;
+    let message = object
+        .wait_for_condition("Reconciling", "ImageCannotBePulled", TOLD)
+        .await?;
     ensure!(
         message.contains(MISSING) && message.contains("spec.image"),
         "{stuck} says: {message}"
     );
     for node in scene.nodes.iter().filter(|node| **node != stuck) {
         let message = Object::node(&case, node)
-            .says("RestartPending", "DisruptionBlocked", TOLD)
+            .wait_for_condition("RestartPending", "DisruptionBlocked", TOLD)
             .await?;
         ensure!(message.contains(&stuck), "{node} says: {message}");
     }

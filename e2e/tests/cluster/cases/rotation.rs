@@ -110,7 +110,7 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
     let second = scene.signs(&first, 2).await?;
     // A node closes a connection that is idle for two minutes, which both steps together can take.
     for session in &mut sessions {
-        session.asks().await?;
+        session.request_height().await?;
     }
     scene.keys(&[2]).await?;
     ensure!(scene.signs(&first, 1).await? == second, "a third certificate signs");
@@ -119,10 +119,13 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
     })
     .await?;
     for session in &mut sessions {
-        session.asks().await?;
+        session.request_height().await?;
     }
     // A new client is admitted with the current certificates.
-    session((&case, "agency-a"), (&case, "node-0")).await?.asks().await?;
+    session((&case, "agency-a"), (&case, "node-0"))
+        .await?
+        .request_height()
+        .await?;
     scene.running.is_whole().await?;
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");
     watchdog.finish(PAUSE).await?;

@@ -45,7 +45,7 @@ impl Scene {
             nodes,
         };
         scene.is_up().await?;
-        scene.ledger.goes_on(CONVERGED).await?;
+        scene.ledger.advance(CONVERGED).await?;
         Ok(scene)
     }
 

@@ -64,14 +64,14 @@ async fn from_beginning_to_end(homes: &[Home]) -> anyhow::Result<()> {
     .await?;
     form(&[b, c], &group(2, &["node-3", "node-4"], &["agency-b", "agency-c"])).await?;
     let (first, second) = (a.ledger(1, &["node-0"]), b.ledger(2, &["node-3"]));
-    first.goes_on(CONVERGENCE).await?;
-    second.goes_on(CONVERGENCE).await?;
+    first.advance(CONVERGENCE).await?;
+    second.advance(CONVERGENCE).await?;
     let watchdogs = [Watchdog::start(&first).await?, Watchdog::start(&second).await?];
 
     a_s_nodes_step_back(a, b).await?;
     d_joins(b, c, d).await?;
     form(&[b, d], &group(3, &["node-3", "node-5"], &["agency-b", "agency-d"])).await?;
-    d.ledger(3, &["node-5"]).goes_on(CONVERGENCE).await?;
+    d.ledger(3, &["node-5"]).advance(CONVERGENCE).await?;
     for watchdog in watchdogs {
         watchdog.finish(PAUSE).await?;
     }

@@ -214,7 +214,7 @@ fn indented(pem: &str, by: usize) -> String {
 }
 
 fn consortium(edition: Edition, rest: &str) -> String {
-    let edition = edition.word();
+    let edition = edition.as_str();
     format!(
         "{API}\nkind: Consortium\nmetadata: {{name: trade}}\nspec:\n  chainId: 20260\n  cryptography: {edition}\n{rest}"
     )

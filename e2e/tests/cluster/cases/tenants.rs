@@ -54,10 +54,14 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
     .await?;
     tenant.apply(&registrar("{secretName: company-ca}")).await?;
     let consortium = Object::of(&tenant, "consortiums", "trade");
-    let said = consortium.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
+    let said = consortium
+        .wait_for_condition("Stalled", "KeyUnreadable", CONVERGENCE)
+        .await?;
     let (_, command) = said.split_once("run kubectl ").context("a command")?;
     tenant.kubectl(&command.split(' ').collect::<Vec<_>>()).await?;
-    consortium.says("Stalled", "CertificateInvalid", CONVERGENCE).await?;
+    consortium
+        .wait_for_condition("Stalled", "CertificateInvalid", CONVERGENCE)
+        .await?;
     let line = key.lines().nth(1).context("a key")?;
     ensure!(
         !consortium.get().await?.to_string().contains(line),
@@ -73,7 +77,9 @@ pub(crate) async fn foreign_objects_are_refused_until_they_consent(case: Case) -
         .apply(&node("reader", "image: 'localhost/althing/node-reader:1'"))
         .await?;
     for (name, reason) in [("payments", "KeyUnreadable"), ("reader", "InvalidSpec")] {
-        Object::node(&tenant, name).says("Stalled", reason, CONVERGENCE).await?;
+        Object::node(&tenant, name)
+            .wait_for_condition("Stalled", reason, CONVERGENCE)
+            .await?;
         ensure!(uid(&tenant, &format!("statefulset/{name}")).await?.is_none());
     }
     ensure!(tenant.get("secret/payments-key").await? == foreign, "it was adopted");
@@ -87,7 +93,9 @@ async fn key_is_noticed_when_a_vault_corrects_it(case: &Case) -> anyhow::Result<
     let agency = Object::of(case, "agencies", "agency-a");
     delete_kept(case, "secret/agency-a-ca-key").await?;
     put_secret(case, "agency-a-ca-key", json!({"key.pem": "no key"})).await?;
-    agency.says("Stalled", "KeyUnreadable", CONVERGENCE).await?;
+    agency
+        .wait_for_condition("Stalled", "KeyUnreadable", CONVERGENCE)
+        .await?;
     put_secret(case, "agency-a-ca-key", json!({"key.pem": key})).await?;
     agency.is_ready(2 * PROMISED).await.map(drop)
 }
@@ -177,7 +185,7 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
         tenant.apply(&junk.to_string()).await?;
     }
     Object::of(&tenant, "consortiums", "trade")
-        .is_told("OverBudget")
+        .wait_for_event("OverBudget")
         .await?;
     tenant
         .apply(&format!(

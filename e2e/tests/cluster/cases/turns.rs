@@ -99,7 +99,9 @@ pub(crate) async fn a_pod_stays_when_admission_would_refuse_its_successor(case: 
     for (memory, reason) in [("3Gi", "maximum memory usage"), ("1200Mi", "exceeded quota")] {
         node.change(&limit(memory)).await?;
         case.eventually(reason, TOLD, || async {
-            let said = node.says("RestartPending", "DisruptionBlocked", TOLD).await?;
+            let said = node
+                .wait_for_condition("RestartPending", "DisruptionBlocked", TOLD)
+                .await?;
             ensure!(said.contains(reason), "{said}");
             Ok(())
         })
@@ -177,7 +179,7 @@ async fn try_refused_changes(case: &Case) -> anyhow::Result<()> {
     for (changed, reason) in [(other_image, "signed images only"), (more_disk_and_memory, "resize")] {
         case.apply(&changed).await?;
         let said = Object::node(case, "free")
-            .says("Reconciling", "ApplyRefused", TOLD)
+            .wait_for_condition("Reconciling", "ApplyRefused", TOLD)
             .await?;
         ensure!(said.contains(reason), "{said}");
         case.apply(&usual).await?;
@@ -199,7 +201,7 @@ async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running) -> anyhow:
     case.eventually("the next node to be restarted", CONVERGED, || async {
         ensure!(uid(case, "pod/next-0").await? != before, "not yet");
         let said = Object::node(case, "frozen")
-            .says("RestartPending", "DisruptionBlocked", TOLD)
+            .wait_for_condition("RestartPending", "DisruptionBlocked", TOLD)
             .await?;
         ensure!(said.contains("this pod is frozen"), "{said}");
         Ok(())
@@ -239,7 +241,7 @@ pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(c
     .await?;
     delete_claim_after(json!({"claimRef": {"uid": null, "resourceVersion": null}})).await?;
     scene.is_up().await?;
-    scene.ledger.goes_on(CONVERGED).await?;
+    scene.ledger.advance(CONVERGED).await?;
     scene.ends_well().await
 }
 
@@ -249,7 +251,7 @@ pub(crate) async fn a_node_whose_claim_is_being_deleted_is_not_restarted(case: C
     let (node, claim) = (Object::node(&case, "node-0"), "persistentvolumeclaim/node-0-data");
     let lost = uid(&case, claim).await?.context("a claim")?;
     delete_kept(&case, claim).await?;
-    let said = node.says("Stalled", "VolumeDeleted", TOLD).await?;
+    let said = node.wait_for_condition("Stalled", "VolumeDeleted", TOLD).await?;
     ensure!(said.contains("node-0-data") && said.contains("Retain"), "{said}");
     let before = scene.uids().await?;
     let change = json!({"spec": {"resources": {"limits": {"memory": "1100Mi"}}}});

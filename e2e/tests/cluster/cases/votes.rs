@@ -45,7 +45,7 @@ pub(crate) async fn a_role_declared_in_a_manifest_is_voted_for_and_carried_out(c
         Ok(())
     })
     .await?;
-    running.ledger.goes_on(CONVERGENCE).await?;
+    running.ledger.advance(CONVERGENCE).await?;
     let status = group(&case).await?;
     ensure!(status["sealers"].as_array().map(Vec::len) == Some(4), "{status}");
 
@@ -65,7 +65,7 @@ async fn founder_is_deleted_when_voted_out(case: &Case) -> anyhow::Result<()> {
         .await?;
     gone(case, "pod/node-3-0", CONVERGENCE).await?;
     whole(case, CONVERGENCE).await?;
-    ledger(case, 3).goes_on(CONVERGENCE).await.map(drop)
+    ledger(case, 3).advance(CONVERGENCE).await.map(drop)
 }
 
 async fn declare(case: &Case, role: &str, change: i64) -> anyhow::Result<()> {

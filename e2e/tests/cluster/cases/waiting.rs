@@ -64,25 +64,29 @@ pub(crate) async fn what_is_not_there_yet_is_waited_for(case: Case) -> anyhow::R
     case.apply(&(agency("agency-y") + &node + &group("node-0, node-9", "")))
         .await?;
     let (node, group) = (Object::node(&case, "node-0"), Object::group(&case, "group-1"));
-    let message = node.says("Reconciling", "ReferenceMissing", TOLD).await?;
+    let message = node.wait_for_condition("Reconciling", "ReferenceMissing", TOLD).await?;
     speaks_of(&message, &["spec.agency", "agency-z"])?;
-    let message = group.says("Reconciling", "ReferenceMissing", TOLD).await?;
+    let message = group
+        .wait_for_condition("Reconciling", "ReferenceMissing", TOLD)
+        .await?;
     speaks_of(&message, &["spec.consortium", "trade"])?;
     let message = Object::agency(&case, "agency-y")
-        .says("Reconciling", "ReferenceMissing", TOLD)
+        .wait_for_condition("Reconciling", "ReferenceMissing", TOLD)
         .await?;
     speaks_of(&message, &["spec.consortium", "trade"])?;
 
     case.apply(&consortium()).await?;
     Object::agency(&case, "agency-y").is_ready(CONVERGED).await?;
-    let message = group.says("Reconciling", "ReferenceMissing", TOLD).await?;
+    let message = group
+        .wait_for_condition("Reconciling", "ReferenceMissing", TOLD)
+        .await?;
     speaks_of(&message, &["node-9"])?;
 
     case.apply(&(agency("agency-z") + &document("Node", "node-9", "{agency: agency-z}")))
         .await?;
     node.is_ready(CONVERGED).await?;
     group.is_ready(CONVERGED).await?;
-    Ledger::new(&case, 1, &["node-0", "node-9"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0", "node-9"]).advance(CONVERGED).await?;
     ends_well(&case, operator, audit).await
 }
 
@@ -107,18 +111,22 @@ pub(crate) async fn an_image_that_cannot_be_pulled_is_named_and_replaced(case: C
         .await?;
     let node = Object::node(&case, "node-0");
     kubelet_fails_on(&case, MISSING).await?;
-    let message = node.says("Reconciling", "ImageCannotBePulled", TOLD).await?;
+    let message = node
+        .wait_for_condition("Reconciling", "ImageCannotBePulled", TOLD)
+        .await?;
     speaks_of(&message, &[MISSING, "spec.image"])?;
     node.change(&json!({"spec": {"image": "Not An Image"}})).await?;
     kubelet_fails_on(&case, "Not An Image").await?;
     case.eventually("the name that is none to be told", TOLD, || async {
-        let message = node.says("Reconciling", "ImageCannotBePulled", TOLD).await?;
+        let message = node
+            .wait_for_condition("Reconciling", "ImageCannotBePulled", TOLD)
+            .await?;
         speaks_of(&message, &["Not An Image", "spec.image"])
     })
     .await?;
     node.change(&json!({"spec": {"image": null}})).await?;
     node.is_ready(CONVERGED).await?;
-    Ledger::new(&case, 1, &["node-0"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0"]).advance(CONVERGED).await?;
     ends_well(&case, operator, audit).await
 }
 
@@ -133,7 +141,9 @@ pub(crate) async fn a_volume_that_cannot_bind_is_named_and_made_again(case: Case
     let claim = "persistentvolumeclaim/node-0-data";
     case.apply(&(consortium() + &agency("agency-a") + &wrong)).await?;
     let object = Object::node(&case, "node-0");
-    let message = object.says("Reconciling", "VolumeCannotBind", TOLD).await?;
+    let message = object
+        .wait_for_condition("Reconciling", "VolumeCannotBind", TOLD)
+        .await?;
     speaks_of(&message, &["spec.storage"])?;
     // A claim that never had a volume holds nothing: the corrected manifest is all that is needed.
     let without_volume = uid(&case, claim).await?.context("a claim")?;
@@ -152,7 +162,7 @@ pub(crate) async fn a_node_that_finds_no_room_says_so_though_its_claim_waits(cas
     case.apply(&(consortium() + &agency("agency-a") + &node + &group("node-0", "")))
         .await?;
     let object = Object::node(&case, "node-0");
-    let message = object.says("Reconciling", "Unschedulable", TOLD).await?;
+    let message = object.wait_for_condition("Reconciling", "Unschedulable", TOLD).await?;
     speaks_of(&message, &["Insufficient memory", "spec.resources"])?;
     // The claim is bound when the pod has a machine: that it waits is no trouble of its own.
     let path = "--output=jsonpath={.status.phase}";
@@ -184,11 +194,11 @@ pub(crate) async fn pod_over_quota_is_reported_and_starts_when_allowed(case: Cas
     case.apply(&(consortium() + &agency("agency-a") + &node + &group("node-0", "")))
         .await?;
     let object = Object::node(&case, "node-0");
-    let message = object.says("Reconciling", "PodRefused", TOLD).await?;
+    let message = object.wait_for_condition("Reconciling", "PodRefused", TOLD).await?;
     speaks_of(&message, &["node-0-0", "exceeded quota: pods", "the namespace's quota"])?;
     quota(&case, 1).await?;
     object.is_ready(CONVERGED).await?;
-    Ledger::new(&case, 1, &["node-0"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0"]).advance(CONVERGED).await?;
     // The refusals are still told in events; the next operator reads them again, and makes nothing of them.
     if let Some(audit) = &audit {
         audit.settled(operator.user(), QUIET, CONVERGED).await?;
@@ -227,19 +237,21 @@ pub(crate) async fn a_certificate_that_does_not_chain_is_refused_until_it_does(c
     )
     .await?;
     let (agency, node) = (Object::agency(&case, "agency-b"), Object::node(&case, "node-b"));
-    let message = agency.says("Stalled", "CertificateInvalid", TOLD).await?;
+    let message = agency.wait_for_condition("Stalled", "CertificateInvalid", TOLD).await?;
     speaks_of(&message, &["spec.external.certificate", "trade"])?;
-    let message = node.says("Reconciling", "DependencyNotReady", TOLD).await?;
+    let message = node
+        .wait_for_condition("Reconciling", "DependencyNotReady", TOLD)
+        .await?;
     speaks_of(&message, &["agency-b"])?;
     let message = Object::agency(&case, "agency-c")
-        .says("Stalled", "InvalidSpec", TOLD)
+        .wait_for_condition("Stalled", "InvalidSpec", TOLD)
         .await?;
     speaks_of(&message, &["spec.certificate", "status.certificateSigningRequest"])?;
 
     let certificate = json!({"spec": {"external": agency_b.as_external("agency-b")?}});
     agency.change(&certificate).await?;
     agency.is_ready(TOLD).await?;
-    let message = node.says("Stalled", "CertificateInvalid", TOLD).await?;
+    let message = node.wait_for_condition("Stalled", "CertificateInvalid", TOLD).await?;
     speaks_of(&message, &["spec.external.certificate", "agency-b"])?;
     node.change(&json!({"spec": {"external": good}})).await?;
     let ready = node.is_ready(TOLD).await?;
@@ -248,7 +260,7 @@ pub(crate) async fn a_certificate_that_does_not_chain_is_refused_until_it_does(c
         .change(&json!({"spec": {"certificate": null}}))
         .await?;
     Object::agency(&case, "agency-c")
-        .says("Reconciling", "AwaitingCertificate", TOLD)
+        .wait_for_condition("Reconciling", "AwaitingCertificate", TOLD)
         .await?;
     ends_well(&case, operator, audit).await
 }
@@ -261,7 +273,7 @@ pub(crate) async fn a_genesis_that_differs_from_its_pin_starts_nothing(case: Cas
     case.apply(&(consortium() + &agency("agency-a") + &node + &pinned))
         .await?;
     let object = Object::group(&case, "group-1");
-    let message = object.says("Stalled", "GenesisHashDiffers", TOLD).await?;
+    let message = object.wait_for_condition("Stalled", "GenesisHashDiffers", TOLD).await?;
     speaks_of(&message, &["spec.genesis.hash", "0xabab", "the genesis has 0x"])?;
     let records = case.kubectl(&["get", "configmaps", "--output=name"]).await?;
     ensure!(!records.contains("group-1-genesis"), "it was recorded: {records}");
@@ -273,7 +285,7 @@ pub(crate) async fn a_genesis_that_differs_from_its_pin_starts_nothing(case: Cas
     ensure!(ready["status"]["genesisHash"] == hash, "status {}", ready["status"]);
     let refusal = case.refused(&group("node-0", "")).await?;
     speaks_of(&refusal, &["spec.genesis is immutable"])?;
-    Ledger::new(&case, 1, &["node-0"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0"]).advance(CONVERGED).await?;
     ends_well(&case, operator, audit).await
 }
 
@@ -372,12 +384,13 @@ pub(crate) async fn kubectl_wait_waits_for_what_is_ready(case: Case) -> anyhow::
     ] {
         object.is_ready(CONVERGED).await?;
     }
-    Ledger::new(&case, 1, &["node-0", "node-1"]).goes_on(CONVERGED).await?;
+    Ledger::new(&case, 1, &["node-0", "node-1"]).advance(CONVERGED).await?;
     // A new generation is never said to be ready before it was looked at.
     let node = Object::node(&case, "node-0");
     node.change(&json!({"spec": {"resources": {"limits": {"memory": "1100Mi"}}}}))
         .await?;
-    node.says("RestartPending", "DisruptionBlocked", TOLD).await?;
+    node.wait_for_condition("RestartPending", "DisruptionBlocked", TOLD)
+        .await?;
     let generation = node.get().await?["metadata"]["generation"].clone();
     ensure!(generation == json!(2), "generation {generation}");
     node.change(&json!({"spec": {"resources": Value::Null}})).await?;

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::Dice;
+use althing_e2e::SeededRng;
 use althing_e2e::cluster::{Case, Cluster, Machine};
 use althing_e2e::mistakes::Catalogue;
 use althing_e2e::operator::{Ledger, Object, Options, Watchdog, condition_of, pods, uid};
@@ -89,7 +89,7 @@ pub(crate) async fn a_random_year_loses_no_transaction_and_stops_no_group(case: 
             machines: cluster.machines()?,
             cluster,
             catalogue: Catalogue::read()?,
-            dice: Dice::of(seed),
+            dice: SeededRng::of(seed),
         };
         let ledger = Ledger::new(&case, 1, &["node-0", "node-1", "node-2", "node-3"]);
         let watchdog = Watchdog::start(&ledger).await?;
@@ -123,7 +123,7 @@ struct Year {
     cluster: Cluster,
     machines: Vec<Machine>,
     catalogue: Catalogue,
-    dice: Dice,
+    dice: SeededRng,
 }
 
 impl Year {
@@ -193,7 +193,7 @@ impl Year {
         }
         self.world.turn_into(&wanted).await?;
         Object::node(&case, &node)
-            .says("Reconciling", "ApplyRefused", CONVERGENCE)
+            .wait_for_condition("Reconciling", "ApplyRefused", CONVERGENCE)
             .await?;
         tokio::time::sleep(length).await;
         ensure!(
@@ -249,7 +249,7 @@ impl Year {
         self.world.case.delete("service/node-3").await?;
         self.world.settles().await?;
         self.cluster.put_store_back(copy.path()).await?;
-        self.world.operator.begins_anew().await?;
+        self.world.operator.restart_after_exit().await?;
         self.world.apply_again().await
     }
 }

@@ -109,7 +109,7 @@ async fn prune_of_a_live_node(site: &Site, flux: &Flux<'_>, repository: &Reposit
         said.contains("takes part in group-2") && said.contains("althing.dev/allow-delete"),
         "Flux says: {said}"
     );
-    site.ledger(2).goes_on(CONVERGENCE).await?;
+    site.ledger(2).advance(CONVERGENCE).await?;
     site.is_untouched(&before, "a prune that was refused").await?;
 
     repository.revert(1).await?;

@@ -5,7 +5,7 @@ mod helm;
 mod platform;
 mod sample;
 
-use althing_e2e::cluster::Named;
+use althing_e2e::cluster::NamedCase;
 
 use crate::site::{Form, Site};
 
@@ -15,7 +15,7 @@ macro_rules! case {
         case!($run, Form::Hosted)
     };
     ($run:path, $form:expr) => {
-        Named {
+        NamedCase {
             name: stringify!($run),
             run: |case| {
                 Box::pin(async move {
@@ -33,7 +33,7 @@ macro_rules! case {
 const PEER: &str = "ALTHING_E2E_PEER";
 
 /// The cases, in the order in which they run: the rounds by kubectl first, whose objects the others are held to.
-pub(crate) fn all() -> Vec<Named> {
+pub(crate) fn all() -> Vec<NamedCase> {
     match std::env::var(PEER).as_deref() {
         Err(_) => {
             let round = case!(sample::sample_is_ready_and_seals_within_three_minutes);

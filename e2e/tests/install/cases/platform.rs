@@ -2,7 +2,7 @@
 
 use althing_e2e::cluster::{Case, LOOKUP, documents, lookup_pod};
 use althing_e2e::operator::four_agencies;
-use althing_e2e::{Desk, Page};
+use althing_e2e::{Page, Shell};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PostParams;
@@ -134,10 +134,10 @@ async fn connect_application(case: &Case, shop: &Case) -> anyhow::Result<()> {
     .await?;
     gets("node-0", 1, dropped).await?;
 
-    let mut desk = Desk::new()?;
-    case.lay_kubectl(&mut desk)?;
+    let mut desk = Shell::new()?;
+    case.install_kubectl(&mut desk)?;
     let commands = Page::read("operations/applications.md")?.commands()?;
-    desk.types(&commands, CONVERGENCE).await?;
+    desk.run_commands(&commands, CONVERGENCE).await?;
     gets("node-0", 1, block).await?;
     gets("group-2-rpc", 2, r#""result""#).await?;
     let behind = ["get", "pods", "--selector=serves.althing.dev/group-2", "--output=name"];

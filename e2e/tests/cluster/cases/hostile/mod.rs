@@ -71,7 +71,7 @@ impl Scene {
         let operator = Operator::start_with(case, options).await?;
         bank.apply(&manifests(1)).await?;
         whole(&bank, CONVERGENCE).await?;
-        ledger(&bank, 1).goes_on(CONVERGENCE).await?;
+        ledger(&bank, 1).advance(CONVERGENCE).await?;
         den.apply(&rights()).await?;
         let token = den.kubectl(&["create", "token", ADMIN, "--duration=1h"]).await?;
         let mallory = den.with(client_of(case.target().kubeconfig(), token.trim()).await?);
@@ -287,7 +287,7 @@ async fn attack(scene: &mut Scene) -> anyhow::Result<()> {
     scene.nothing_was_written_there()?;
     scene.flood().await?;
     watchdog.finish(PAUSE).await?;
-    ledger(&scene.bank, 1).goes_on(CONVERGENCE).await?;
+    ledger(&scene.bank, 1).advance(CONVERGENCE).await?;
     ensure!(
         scene.operator.is_running(),
         "the operator has ended:\n{}",

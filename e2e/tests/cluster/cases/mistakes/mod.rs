@@ -6,7 +6,7 @@ pub(crate) mod world;
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::Dice;
+use althing_e2e::SeededRng;
 use althing_e2e::cluster::Case;
 use althing_e2e::mistakes::{Catalogue, Change, Manifest, laws};
 use anyhow::{Context, ensure};
@@ -62,7 +62,7 @@ struct Tester {
     /// Whether this one has not been compared yet, and nothing that lasts was done to it.
     is_pristine: bool,
     /// The look that ended the last change, where that left nothing behind.
-    at_rest: Option<laws::Look>,
+    at_rest: Option<laws::NamespaceSnapshot>,
     faults: Vec<String>,
 }
 
@@ -81,7 +81,7 @@ impl Tester {
             at_rest: None,
             faults: vec![],
         };
-        let mut dice = Dice::of(seed);
+        let mut dice = SeededRng::of(seed);
         for number in 0..count + USUAL {
             // Every new field changes the draws, and the first ones may have nothing to compare.
             if number >= count && (count < USUAL || tester.compared > 0) {
@@ -109,7 +109,7 @@ impl Tester {
     }
 
     /// The next change that changes something.
-    fn draw(&self, dice: &mut Dice, number: u64) -> anyhow::Result<Change> {
+    fn draw(&self, dice: &mut SeededRng, number: u64) -> anyhow::Result<Change> {
         loop {
             let change = self.catalogue.draw(dice, number);
             if change.of(&self.world.manifests)? != self.world.manifests {
@@ -155,7 +155,9 @@ impl Tester {
         }
         let mut broken = laws::neighbours_are_left_alone(change, &before, &under);
         let is_unseen = self.catalogue.is_unseen(change);
-        broken.extend(laws::it_is_told(change, &refusals, &before, &under, is_unseen));
+        broken.extend(laws::problems_are_reported(
+            change, &refusals, &before, &under, is_unseen,
+        ));
         let is_well = refusals.is_empty() && is_calm(&under);
         let is_kept = self.catalogue.is_lasting(change);
         // Other parties sign for one chain only, and what is named by another object is another thing there.
@@ -178,11 +180,15 @@ impl Tester {
     }
 
     /// The differences that remain after a change is reverted. Retries, because agencies sign again only at their next reconciliation.
-    async fn is_as_before(&mut self, before: &laws::Look, under: &laws::Look) -> anyhow::Result<Vec<String>> {
+    async fn is_as_before(
+        &mut self,
+        before: &laws::NamespaceSnapshot,
+        under: &laws::NamespaceSnapshot,
+    ) -> anyhow::Result<Vec<String>> {
         let begun = Instant::now();
         loop {
             let after = self.world.is_well().await?;
-            let broken = laws::taken_back(before, under, &after);
+            let broken = laws::revert_restores_state(before, under, &after);
             if broken.is_empty() || begun.elapsed() > SIGNED {
                 self.at_rest = broken.is_empty().then_some(after);
                 return Ok(broken);
@@ -194,12 +200,12 @@ impl Tester {
         &self,
         number: u64,
         changed: &Manifest,
-        under: &laws::Look,
+        under: &laws::NamespaceSnapshot,
     ) -> anyhow::Result<Vec<String>> {
         let fresh = World::start(&self.case, &format!("w{}-fresh-{number}", self.seed), Some(changed)).await?;
         let look = fresh.is_well().await;
         fresh.end().await?;
-        Ok(laws::as_if_made_so(under, &look?))
+        Ok(laws::equals_fresh_namespace(under, &look?))
     }
 
     /// Notes a fault, with the smallest part of what was done that leads to it.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use althing_e2e::cluster::{Case, sentence};
-use althing_e2e::mistakes::laws::{Look, Refusals, condition, troubles};
+use althing_e2e::mistakes::laws::{NamespaceSnapshot, Refusals, condition, troubles};
 use althing_e2e::mistakes::{Manifest, manifest};
 use althing_e2e::operator::{Inventory, Operator, Options};
 use anyhow::{Context, ensure};
@@ -146,7 +146,7 @@ impl World {
     }
 
     /// Waits until the operator has taken notice of every manifest and nothing changes any more.
-    pub(crate) async fn settles(&self) -> anyhow::Result<Look> {
+    pub(crate) async fn settles(&self) -> anyhow::Result<NamespaceSnapshot> {
         let deadline = Instant::now() + RESTLESS;
         let (mut last, mut since) = (BTreeMap::new(), Instant::now());
         loop {
@@ -174,7 +174,7 @@ impl World {
     }
 
     /// Waits until everything is well.
-    pub(crate) async fn is_well(&self) -> anyhow::Result<Look> {
+    pub(crate) async fn is_well(&self) -> anyhow::Result<NamespaceSnapshot> {
         let deadline = Instant::now() + CONVERGENCE;
         loop {
             let look = self.settles().await?;
@@ -195,7 +195,7 @@ impl World {
         Ok(format!("{}\n{}", unusual.join("\n"), self.operator.log_tail()))
     }
 
-    async fn look(&self) -> anyhow::Result<Look> {
+    async fn look(&self) -> anyhow::Result<NamespaceSnapshot> {
         let pods = pods(&self.case).await?.into_iter();
         let inventory = Inventory::of(&self.case).await?;
         // The pod of a node that was deleted ends in its own time.
@@ -203,7 +203,7 @@ impl World {
             let node = name.strip_suffix("-0")?;
             inventory.get(&format!("Node/{node}")).map(|_| (node.to_owned(), pod))
         });
-        Ok(Look {
+        Ok(NamespaceSnapshot {
             pods: pods.collect(),
             inventory,
         })
@@ -271,18 +271,18 @@ fn is_refusal(error: &anyhow::Error) -> bool {
     causes.any(|cause| matches!(cause, kube::Error::Api(status) if [400, 403, 422, 500].contains(&status.code)))
 }
 
-fn ours(look: &Look) -> impl Iterator<Item = &Value> {
+fn ours(look: &NamespaceSnapshot) -> impl Iterator<Item = &Value> {
     let objects = look.inventory.objects().map(|(_, object)| object);
     objects.filter(|object| object["apiVersion"] == "althing.dev/v1alpha1")
 }
 
 /// Whether each status is about the present generation.
-fn is_noticed(look: &Look) -> bool {
+fn is_noticed(look: &NamespaceSnapshot) -> bool {
     ours(look).all(|object| object["status"]["observedGeneration"] == object["metadata"]["generation"])
 }
 
 /// Whether everything is well and nothing waits.
-pub(crate) fn is_calm(look: &Look) -> bool {
+pub(crate) fn is_calm(look: &NamespaceSnapshot) -> bool {
     is_noticed(look)
         && ours(look).all(|object| {
             let is_own_node = object["kind"] == "Node" && object["spec"].get("external").is_none();
@@ -297,7 +297,7 @@ pub(crate) fn is_calm(look: &Look) -> bool {
 }
 
 /// Whether an object says that something is being done about it.
-fn is_under_way(look: &Look) -> bool {
+fn is_under_way(look: &NamespaceSnapshot) -> bool {
     ours(look).any(|object| {
         let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
         let mut conditions = conditions.filter(|it| it["type"] == "Reconciling" && it["status"] == "True");
@@ -310,7 +310,7 @@ fn is_under_way(look: &Look) -> bool {
 }
 
 /// The conditions that mark a namespace as unhealthy.
-fn unwell(look: &Look) -> Vec<String> {
+fn unwell(look: &NamespaceSnapshot) -> Vec<String> {
     let usual = |it: &Value| match it["type"].as_str().unwrap_or_default() {
         "Ready" | "InSync" | "CertificatesValid" => it["status"] == "True",
         _ => it["status"] != "True",
@@ -323,7 +323,7 @@ fn unwell(look: &Look) -> Vec<String> {
     unusual.collect()
 }
 
-fn versions(look: &Look) -> BTreeMap<String, String> {
+fn versions(look: &NamespaceSnapshot) -> BTreeMap<String, String> {
     let objects = look
         .inventory
         .versions()

@@ -2,23 +2,23 @@
 
 use std::time::Duration;
 
-/// The dice of one case.
+/// The random numbers of one case.
 #[derive(Clone, Debug)]
-pub struct Dice(u64);
+pub struct SeededRng(u64);
 
-impl Default for Dice {
+impl Default for SeededRng {
     fn default() -> Self {
         Self(0x9e37_79b9_7f4a_7c15)
     }
 }
 
-impl Dice {
-    /// Those of a seed.
+impl SeededRng {
+    /// The same seed gives the same sequence.
     pub fn of(seed: u64) -> Self {
         // Never zero, which would stay zero.
-        let mut dice = Self(Self::default().0 ^ (seed << 1));
-        dice.below(1);
-        dice
+        let mut rng = Self(Self::default().0 ^ (seed << 1));
+        rng.below(1);
+        rng
     }
 
     /// One of the first `end` numbers.

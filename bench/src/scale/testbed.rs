@@ -31,19 +31,19 @@ pub(crate) const MANAGER: &str = "althing-bench";
 /// How long a program may take.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// The cluster, and what plays its machines. It goes when [`Place::leave`] is called.
-pub(crate) struct Place {
+/// The cluster with its simulated machines. It is removed when [`Testbed::tear_down`] is called.
+pub(crate) struct Testbed {
     pub(crate) cluster: Cluster,
     pub(crate) client: Client,
     _kwok: Child,
     volumes: JoinHandle<()>,
 }
 
-impl Place {
+impl Testbed {
     /// Starts all of it; what an earlier run left is removed first.
     pub(crate) async fn make() -> anyhow::Result<Self> {
         let layout = layout()?;
-        leave().await?;
+        tear_down().await?;
         let cluster = up(&layout, None, 0, &|line| {
             let _ = report::line(&format!("    {line}"));
         })
@@ -56,7 +56,7 @@ impl Place {
         volumes::class(&client).await?;
         let volumes = tokio::spawn(volumes::provide(client.clone()));
         route("add", cluster.network().number()).await?;
-        let kwok = play(&layout, &cluster)?;
+        let kwok = start_kwok(&layout, &cluster)?;
         machines(&client).await?;
         install(&client).await?;
         Ok(Self {
@@ -68,15 +68,15 @@ impl Place {
     }
 
     /// Removes all of it.
-    pub(crate) async fn leave(self) -> anyhow::Result<()> {
+    pub(crate) async fn tear_down(self) -> anyhow::Result<()> {
         self.volumes.abort();
         drop(self);
-        leave().await
+        tear_down().await
     }
 }
 
 /// Removes the cluster and the route of its pods, if they are there.
-pub(crate) async fn leave() -> anyhow::Result<()> {
+pub(crate) async fn tear_down() -> anyhow::Result<()> {
     let layout = layout()?;
     if let Some(cluster) = Cluster::find(&layout)? {
         // It may not have been made yet.
@@ -110,7 +110,7 @@ async fn cordon(client: &Client, machine: &str) -> anyhow::Result<()> {
     cordoned.map(drop).context("cordon the cluster's own machine")
 }
 
-fn play(layout: &Layout, cluster: &Cluster) -> anyhow::Result<Child> {
+fn start_kwok(layout: &Layout, cluster: &Cluster) -> anyhow::Result<Child> {
     let program = layout.program("kwok").context("run scripts/setup.sh scale")?;
     let log = std::fs::File::create(layout.log("kwok"))?;
     let stages = repository().join("bench/src/scale/stages.yaml");

@@ -7,12 +7,10 @@ use anyhow::{Context, ensure};
 use tokio::sync::Mutex;
 
 use super::down::down;
-use super::layout::Layout;
+use super::layout::{KUBECONFIG_VARIABLE, Layout};
 use super::running::Cluster;
-use super::up::{Say, up};
+use super::up::{Progress, up};
 
-/// The variable that names the kubeconfig of a cluster to use instead of starting one.
-pub const VARIABLE: &str = "ALTHING_E2E_KUBECONFIG";
 /// The name of the second cluster that a case may start beside the one it runs on.
 pub(super) const SECOND: &str = "second";
 /// The name of the cluster of several machines that a case may start.
@@ -30,23 +28,23 @@ pub struct Target {
 static STARTED: Mutex<BTreeSet<String>> = Mutex::const_new(BTreeSet::new());
 
 impl Target {
-    /// The cluster that [`VARIABLE`] names; else a new one of this name, with the images of the project that have been built.
-    pub async fn choose(name: &str, say: Say<'_>) -> anyhow::Result<Self> {
-        if let Some(named) = std::env::var_os(VARIABLE) {
+    /// The cluster that [`KUBECONFIG_VARIABLE`] names; else a new one of this name, with the images of the project that have been built.
+    pub async fn choose(name: &str, progress: Progress<'_>) -> anyhow::Result<Self> {
+        if let Some(named) = std::env::var_os(KUBECONFIG_VARIABLE) {
             return Self::given(Path::new(&named));
         }
-        Self::start(name, 0, say).await
+        Self::start(name, 0, progress).await
     }
 
     /// A new cluster of this name with so many further machines, and the images of the project that have been built.
-    pub(super) async fn start(name: &str, machines: usize, say: Say<'_>) -> anyhow::Result<Self> {
+    pub(super) async fn start(name: &str, machines: usize, progress: Progress<'_>) -> anyhow::Result<Self> {
         let layout = Layout::new(name, None)?;
         STARTED.lock().await.insert(name.to_owned());
         // Remove any cluster that a killed earlier run left behind.
         down(&layout).await?;
-        let cluster = up(&layout, None, machines, say).await?;
+        let cluster = up(&layout, None, machines, progress).await?;
         for image in cluster.load_built().await? {
-            say(&format!("loaded {}", image.display()));
+            progress(&format!("loaded {}", image.display()));
         }
         Ok(Self {
             kubeconfig: cluster.kubeconfig(),
@@ -60,10 +58,10 @@ impl Target {
     fn given(kubeconfig: &Path) -> anyhow::Result<Self> {
         ensure!(
             kubeconfig.is_file(),
-            "{VARIABLE} names {}, which is no file; name a kubeconfig, or unset it to have a cluster started",
+            "{KUBECONFIG_VARIABLE} names {}, which is no file; name a kubeconfig, or unset it to have a cluster started",
             kubeconfig.display()
         );
-        let kubeconfig = std::path::absolute(kubeconfig).context(VARIABLE)?;
+        let kubeconfig = std::path::absolute(kubeconfig).context(KUBECONFIG_VARIABLE)?;
         let folder = kubeconfig.parent();
         let layout = folder.and_then(|folder| Layout::new("given", Some(folder)).ok());
         let cluster = layout.map(|layout| Cluster::find(&layout)).transpose()?.flatten();
@@ -117,7 +115,10 @@ mod tests {
     #[test]
     fn a_kubeconfig_that_is_not_there_is_refused_with_the_other_way() {
         let error = Target::given(Path::new("/nowhere/kubeconfig")).unwrap_err().to_string();
-        assert!(error.contains(VARIABLE) && error.contains("unset"), "{error}");
+        assert!(
+            error.contains(KUBECONFIG_VARIABLE) && error.contains("unset"),
+            "{error}"
+        );
     }
 
     #[test]

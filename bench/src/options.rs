@@ -1,0 +1,68 @@
+//! The command-line options that several benchmarks share.
+
+use std::time::Duration;
+
+use althing_e2e::Edition;
+use clap::Args;
+
+use crate::load;
+
+/// Options common to all benchmarks.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct Options {
+    /// How long a load is sustained
+    #[arg(long, global = true, default_value_t = 60)]
+    pub(crate) seconds: u64,
+    /// How often each part is run; the figures are medians
+    #[arg(long, global = true, default_value_t = 3)]
+    pub(crate) runs: usize,
+    /// The edition of the group
+    #[arg(long, global = true, value_enum, default_value_t = Edition::Standard)]
+    pub(crate) edition: Edition,
+    /// Transactions in one JSON-RPC batch
+    #[arg(long, global = true, default_value_t = 100)]
+    pub(crate) batch: usize,
+    /// Accounts that send, each in the order of its nonces
+    #[arg(long, global = true, default_value_t = 200)]
+    pub(crate) accounts: usize,
+    /// Transfers a second to sign for the throughput run; more than the group takes
+    #[arg(long, global = true, default_value_t = 6000)]
+    pub(crate) offered: u64,
+    /// Transfers a second of the latency run; half the measured throughput when not given
+    #[arg(long, global = true)]
+    pub(crate) rate: Option<u64>,
+    /// Gas of a block of geth; 40000000 are about 1,100 transfers, about as many as a block of ours has
+    #[arg(long, global = true, default_value_t = 40_000_000)]
+    pub(crate) gas_limit: u64,
+    /// Transactions of the restart run
+    #[arg(long, global = true, default_value_t = 100_000)]
+    pub(crate) transactions: u64,
+}
+
+impl Options {
+    pub(crate) fn duration(&self) -> Duration {
+        Duration::from_secs(self.seconds)
+    }
+
+    /// Transfers that each account signs before a load, so that they outlast it.
+    pub(crate) fn transfers_per_account(&self) -> u64 {
+        (self.offered * (self.seconds + load::WARM_UP.as_secs())).div_ceil(self.accounts as u64)
+    }
+
+    /// The options that show a load's figures again.
+    pub(crate) fn load_arguments(&self) -> String {
+        let Self {
+            seconds,
+            batch,
+            accounts,
+            offered,
+            runs,
+            edition,
+            ..
+        } = self;
+        let edition = edition.as_str().to_lowercase();
+        format!(
+            "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --offered {offered} --runs {runs}"
+        )
+    }
+}
