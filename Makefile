@@ -13,7 +13,7 @@ SAMPLE ?= deploy/samples/four-agencies
 
 .PHONY: help up down status doctor test test-peers conformance e2e cluster cluster-down bench sim year torture fuzz dist fmt clippy deny audit docs
 
-help: ## This list
+help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
 
 up: ## Build and start the sample consortium on this machine
@@ -24,28 +24,28 @@ up: ## Build and start the sample consortium on this machine
 	@if [ -n "$$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$$(realpath $(BIN))/althing-node (deleted)" 2>/dev/null)" ]; then $(BIN)/althing down; fi
 	@$(BIN)/althing up -f $(SAMPLE)
 
-down: ## Stop it; keys and ledgers stay
+down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi
 
-status: ## Nodes, groups and heights of what runs
+status: ## Show the running nodes, their groups and heights
 	@$(BIN)/althing status
 
-doctor: ## What is wrong with what runs, why, and what to do
+doctor: ## Diagnose the running nodes and suggest remedies
 	@$(BIN)/althing doctor
 
-test: ## What guards the product; everything CI runs
+test: ## Run all checks and tests, as CI does
 	@scripts/test.sh
 
-test-peers: ## What guards against changes of others: TLS peers, the Helm before, the GitOps controller; before a release
+test-peers: ## Test against third-party programs (SM TLS peers, Helm 3, Flux); run it before a release
 	@scripts/peers.sh all
 
-conformance: ## Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
+conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
 	@scripts/conformance.sh $(PART)
 
-e2e: ## The end-to-end cases; CASE=name runs those with that in their name, KIND=local|install|cluster those of a kind
+e2e: ## Run the end-to-end cases; CASE=text filters by name, KIND=local|install|cluster by kind
 	@scripts/e2e.sh $(KIND) $(CASE)
 
-cluster: ## A Kubernetes cluster on this machine, with the project's images; needs root
+cluster: ## Start a Kubernetes cluster on this machine, with the project's images; needs root
 	@[ "$$(id -u)" -eq 0 ] || { echo 'a cluster needs root: sudo --preserve-env=HOME,PATH make cluster' >&2; exit 1; }
 	@scripts/setup.sh build cluster
 	@scripts/images.sh
@@ -54,47 +54,47 @@ cluster: ## A Kubernetes cluster on this machine, with the project's images; nee
 	@echo; echo 'For kubectl and this cluster, in a shell of root:'
 	@echo "export KUBECONFIG=$$($(BIN)/althing-cluster kubeconfig) PATH=$(or $(ALTHING_CACHE),$(HOME)/.cache/althing)/cluster/bin:\$$PATH"
 
-cluster-down: ## Stop it; nothing of it stays
+cluster-down: ## Stop that cluster and delete its data
 	@if [ -x $(BIN)/althing-cluster ]; then $(BIN)/althing-cluster down; else echo 'nothing was built here, so nothing runs'; fi
 
-bench: ## The figures of bench/README.md, each with its command; PART=throughput|latency|idle|memory|restart|editions|crypto|peers|gas|attacks|scale
+bench: ## Run the benchmarks of bench/README.md; PART=throughput|latency|idle|memory|restart|editions|crypto|peers|gas|attacks|scale
 	@scripts/bench.sh $(or $(PART),all) $(BENCH_ARGS)
 
-dist: ## Programs for machines without a tool chain, images, charts, checksums and SBOM, in dist/
+dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/dist.sh
 
-sim: ## The consensus simulator over many seeds; SEEDS=20000
+sim: ## Run the consensus simulator over many seeds; SEEDS=20000
 	@scripts/setup.sh build
 	@cargo build --workspace --bins
 	@$(BIN)/althing-sim --seeds 0..$(or $(SEEDS),20000)
 
-year: ## Mistakes, outages and restores on four machines for MINUTES=60; SEED=1
+year: ## Run random mistakes, outages and restores on four machines; MINUTES=60, SEED=1
 	@ALTHING_YEAR_MINUTES=$(or $(MINUTES),60) ALTHING_YEAR_SEED=$(or $(SEED),1) ALTHING_PATIENCE=9000 scripts/e2e.sh cluster a_random_year
 
-torture: ## 50 rounds of kill -9 of random nodes under load; ROUNDS=50
+torture: ## Kill random nodes with SIGKILL under load; ROUNDS=50
 	@scripts/setup.sh build
 	@cargo build --workspace --bins
 	@ALTHING_TORTURE_ROUNDS=$(or $(ROUNDS),50) cargo test --workspace --test local -- --nocapture \
 		kills_lose_no_acknowledged_transaction
 
-fuzz: ## Random bytes for every decoder of outside bytes, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
+fuzz: ## Fuzz every decoder of untrusted input, SECONDS=60 each (0: no limit) and RUNS=N inputs at most; DECODER=name for one
 	@scripts/fuzz.sh $(or $(SECONDS),60) $(DECODER)
 
-fmt: ## Formatting is as rustfmt wants it
+fmt: ## Check the formatting
 	@cargo fmt --all --check
 
-clippy: ## Lints, as errors
+clippy: ## Run the lints; warnings are errors
 	@scripts/setup.sh build
 	@cargo clippy --workspace --all-targets -- -D warnings
 
-docs: ## The documentation of every crate, broken links as errors
+docs: ## Build the documentation of every crate; broken links are errors
 	@scripts/setup.sh build
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
-deny: ## Licences, banned crates and sources of dependencies
+deny: ## Check licences, banned crates and sources of dependencies
 	@scripts/setup.sh checks
 	@scripts/supply_chain.sh deny
 
-audit: ## Known vulnerabilities of dependencies
+audit: ## Check dependencies for known vulnerabilities
 	@scripts/setup.sh checks
 	@scripts/supply_chain.sh audit

@@ -12,7 +12,7 @@ scripts/setup.sh build clients
 case $part in all | crypto) scripts/setup.sh sm-peers ;; esac
 case $part in all | peers) scripts/setup.sh peers ;; esac
 case $part in scale) scripts/setup.sh cluster scale ;; esac
-step 'programs of a release' build_programs "${released[@]}" althing-bench=althing-bench
+step 'release build' build_programs "${released[@]}" althing-bench=althing-bench
 "$release_programs/althing-bench" "$@"
 case $part in
   all | crypto)

@@ -37,7 +37,7 @@ step() {
 begun_names=() begun_logs=() begun_pids=()
 begin() {
   begun_names+=("$1") begun_logs+=("$(mktemp)")
-  printf '\n=== %s: begins, beside what follows\n' "$1"
+  printf '\n=== %s: started in the background\n' "$1"
   # Linux shares time between sessions first, by the niceness of each (sched(7), autogroup).
   setsid nice -n "$2" bash -c 'echo "$0" >/proc/self/autogroup; exec "$@"' "${@:2}" >"${begun_logs[-1]}" 2>&1 </dev/null &
   begun_pids+=($!)

@@ -133,8 +133,8 @@ rm -rf "$dist"
 mkdir -p "$dist"
 step 'programs (RocksDB is compiled: the first time takes 30 to 60 minutes on two cores)' compile
 step 'archive' archive
-step 'the archive is tried: the sample and its first transaction' tried
+step 'smoke test of the archive: the sample and its first transaction' tried
 step 'images' images
 step 'charts' charts
-step 'what the programs are made of' materials
+step 'software bill of materials' materials
 step 'checksums' sums

@@ -58,7 +58,7 @@ for kind in "${kinds[@]}"; do
     local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;
     install | helm3 | flux)
       trap 'told=$?; ended; stop_cluster install; exit $told' EXIT
-      step 'ways to install' cases install -- "$@"
+      step 'installation methods' cases install -- "$@"
       ;;
     cluster)
       trap 'told=$?; ended; stop_cluster cases; stop_cluster second; stop_cluster machines; exit $told' EXIT

@@ -206,7 +206,7 @@ cluster() {
   step 'Kubernetes' kubernetes
   step 'etcd' etcd
   step 'CoreDNS, volumes, policies' addons
-  step 'programs of our own for the cluster' cluster_programs
+  step 'helper programs of the cluster' cluster_programs
 }
 
 kube_checks() {
@@ -223,7 +223,7 @@ gitops() {
 }
 
 scale() {
-  step 'tool chains of the scale figures' toolchains go
+  step 'tool chains of the scale benchmark' toolchains go
   step 'kwok' kwok
 }
 

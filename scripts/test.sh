@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What guards the product, in the order in which it is cheapest to fail.
+# All checks and tests, the fastest first.
 #
 # Every selection of packages has the features that `make up` compiled with: features.py checks it.
 set -euo pipefail
@@ -39,9 +39,9 @@ scripts_of_python() {
 }
 
 require_full_run test
-step 'what compiling needs' scripts/setup.sh packages build
-begin 'clients, programs of the cluster and of its checks' 19 scripts/setup.sh clients cluster kube-checks
-step 'checks of dependencies' scripts/setup.sh checks
+step 'build prerequisites' scripts/setup.sh packages build
+begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
+step 'install the dependency checkers' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
 step 'comments, pages and names of tests' scripts/prose.py
 step 'references to pages' scripts/references.py
@@ -53,10 +53,10 @@ step 'build' scripts/build.py --workspace
 step 'lints' cargo clippy --workspace --all-targets -- -D warnings
 step 'documentation' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
 # All at once, so that no later step waits for Cargo's lock.
-step 'tests are compiled' cargo test --workspace --lib --bins --tests --no-run --quiet
+step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
 finish
-begin 'charts, GitOps examples, alerts, dashboards; end-to-end: ways to install' 3 bash -c 'scripts/charts.sh && scripts/e2e.sh install'
-step 'scripts, features' scripts_of_python
+begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 bash -c 'scripts/charts.sh && scripts/e2e.sh install'
+step 'doctests of scripts, shared Cargo features' scripts_of_python
 step 'unit tests' cargo test --workspace --lib --bins
 step 'examples in the documentation' cargo test --workspace --doc
 begin 'integration tests of operator and simulator, and its seeds' 19 bash -c computing_tests
@@ -67,5 +67,5 @@ step 'end-to-end: on a cluster' scripts/e2e.sh cluster
 finish
 due=$(scripts/peers.sh due)
 for peer in $due; do
-  step "programs of others ($peer), whose subject has changed" scripts/peers.sh "$peer"
+  step "third-party programs ($peer): the tested files have changed" scripts/peers.sh "$peer"
 done
