@@ -1,4 +1,4 @@
-//! The words callers exchange with the network: lanes, received frames, outcomes, peers, events.
+//! The types that callers exchange with the network: lanes, received frames, outcomes, peers, events.
 
 use std::net::SocketAddr;
 
@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::lists::Serial;
 
-/// The longest software version told to or taken from a peer, bytes.
+/// The longest software version sent to or accepted from a peer, bytes.
 pub const MAX_SOFTWARE_BYTES: usize = 64;
 
 /// The most groups a node may announce.
@@ -26,7 +26,7 @@ impl Lane {
     /// Both lanes, in the order they are dialled.
     pub const ALL: [Self; 2] = [Self::Consensus, Self::Bulk];
 
-    /// The word of this lane in metrics and logs.
+    /// The name of this lane in metrics and logs.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Consensus => "consensus",
@@ -42,7 +42,7 @@ pub struct PeerIdentity {
     pub node_id: NodeId,
     /// The common name of the certificate right under the chain certificate; of the chain certificate if there is none.
     pub agency: String,
-    /// The common name of the node's own certificate; not unique, not proven beyond the agency's word.
+    /// The common name of the node's own certificate; not unique, and chosen freely by the agency.
     pub name: String,
     /// The serial of the node's certificate.
     pub serial: Serial,
@@ -50,7 +50,7 @@ pub struct PeerIdentity {
     pub not_after: u64,
     /// SHA-256 of the certificate that issued it (DER), as it was shown; none when a chain certificate did.
     pub issuer: Option<[u8; 32]>,
-    /// SHA-256 of the key that the chain certificate vouches for. Shares go by it, since an agency can vary its certificates without the registrar.
+    /// SHA-256 of the key that the chain certificate vouches for. Quotas are keyed by it, since an agency can vary its certificates without the registrar.
     pub agency_key: Option<[u8; 32]>,
 }
 
@@ -114,7 +114,7 @@ pub struct PeerInfo {
     pub address: SocketAddr,
     /// Which lanes are up.
     pub lanes: Vec<Lane>,
-    /// Which groups it says it serves.
+    /// The groups that it announced.
     pub groups: Vec<ServedGroup>,
     /// The software version it gave.
     pub software: String,
@@ -130,7 +130,7 @@ pub enum NetworkEvent {
     /// Both lanes are up. Frames sent before this event may be lost; the peer's frames may arrive before it.
     PeerUp {
         node_id: NodeId,
-        /// Which groups it says it serves.
+        /// The groups that it announced.
         groups: Vec<ServedGroup>,
     },
     /// A lane of a peer that was up is gone or was replaced (then an up follows at once).
@@ -138,7 +138,7 @@ pub enum NetworkEvent {
     /// A peer that is up serves other groups than before.
     GroupsChanged {
         node_id: NodeId,
-        /// All groups it now says it serves.
+        /// The complete new list.
         groups: Vec<ServedGroup>,
     },
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The longest single pause in reading a peer: signs of life have to get through.
+/// The longest single pause in reading a peer: pings have to get through.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
 /// How often a penalty doubles.
@@ -68,24 +68,24 @@ impl Budget {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Offences {
     count: u32,
-    out_until: Duration,
+    banned_until: Duration,
 }
 
 impl Offences {
     /// Counts an offence at `now`; the first costs `penalty`, each further one twice the last.
     pub(crate) fn add(&mut self, penalty: Duration, now: Duration) {
-        self.out_until = now + penalty * 2_u32.pow(self.count.min(MAX_DOUBLINGS));
+        self.banned_until = now + penalty * 2_u32.pow(self.count.min(MAX_DOUBLINGS));
         self.count = self.count.saturating_add(1);
     }
 
     /// How long it stays out from `now` on.
     pub(crate) const fn remaining(&self, now: Duration) -> Duration {
-        self.out_until.saturating_sub(now)
+        self.banned_until.saturating_sub(now)
     }
 
     /// Whether it behaved for long enough to be forgotten.
-    pub(crate) fn is_forgotten(&self, now: Duration) -> bool {
-        now.saturating_sub(self.out_until) > Duration::from_secs(600)
+    pub(crate) fn has_expired(&self, now: Duration) -> bool {
+        now.saturating_sub(self.banned_until) > Duration::from_secs(600)
     }
 }
 
@@ -119,7 +119,7 @@ mod tests {
             offences.add(SECOND, SECOND);
             assert_eq!(offences.remaining(SECOND), expected * SECOND);
         }
-        assert!(!offences.is_forgotten(66 * SECOND));
-        assert!(offences.is_forgotten(666 * SECOND));
+        assert!(!offences.has_expired(66 * SECOND));
+        assert!(offences.has_expired(666 * SECOND));
     }
 }

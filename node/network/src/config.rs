@@ -9,11 +9,11 @@ use crate::edition::TlsEdition;
 /// The fixed configuration of a node's network. Reloadable values are in [`Settings`](crate::Settings).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Config {
-    /// How this node and its peers speak TLS.
+    /// Must be the same on all peers.
     pub edition: TlsEdition,
     /// Where to accept peers; port 0 takes any free port ([`local_address`](crate::NetworkHandle::local_address)).
     pub listen: SocketAddr,
-    /// The software version told to peers, at most [`MAX_SOFTWARE_BYTES`](crate::MAX_SOFTWARE_BYTES) bytes.
+    /// The software version sent to peers, at most [`MAX_SOFTWARE_BYTES`](crate::MAX_SOFTWARE_BYTES) bytes.
     pub software: String,
     /// Limits; the defaults suit a node with some hundred peers.
     pub limits: Limits,
@@ -51,7 +51,7 @@ pub struct Limits {
     pub queue_frames: usize,
     /// Bytes waiting to be sent, per peer and lane.
     pub queue_bytes: usize,
-    /// Received bytes waiting for a module of a group; above it whoever sent most of them loses the oldest.
+    /// Received bytes waiting for a module of a group; above it the peer with the most loses its oldest frames.
     pub inbound_bytes: usize,
     /// The byte rate limit per peer and lane; reads are throttled above it.
     pub bytes_per_second: u64,
@@ -92,7 +92,7 @@ impl Limits {
 pub struct Timing {
     /// TCP connect, and TLS with hello, each.
     pub handshake: Duration,
-    /// A connection silent for this long is asked for a sign of life.
+    /// A connection silent for this long is pinged.
     pub heartbeat: Duration,
     /// A connection silent, or not taking what we write, for this long is closed.
     pub idle: Duration,

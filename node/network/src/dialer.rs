@@ -9,10 +9,10 @@ use rand::RngExt as _;
 use tokio_util::sync::CancellationToken;
 
 use crate::api::Lane;
-use crate::handshake::{Dialled, dial};
+use crate::context::NetworkContext;
+use crate::handshake::{DialOutcome, dial};
 use crate::refusal::{Direction, Refusal, RefusalReason};
 use crate::settings::PeerAddress;
-use crate::shared::Shared;
 use crate::tls::HandshakeFailure;
 
 /// Addresses tried of one name, at most.
@@ -22,7 +22,7 @@ const MAX_ADDRESSES: usize = 16;
 const STABLE: Duration = Duration::from_secs(5);
 
 /// How long an address that is our own is left alone: names may move.
-const OURSELVES_PAUSE: Duration = Duration::from_secs(300);
+const OWN_ADDRESS_PAUSE: Duration = Duration::from_secs(300);
 
 /// The pauses between dials: doubling from `min` to `max`, each at random between half and all of it, so that nodes
 /// that lost each other at once do not meet again at once.
@@ -49,63 +49,63 @@ impl Backoff {
     }
 }
 
-/// A peer that cannot be reached is told of once it has lasted, and then once a minute.
+/// A peer that cannot be reached is logged after a grace period, and then once a minute.
 #[derive(Debug, Default)]
-struct Unreached {
+struct DialFailures {
     since: Option<Instant>,
-    told: Option<Instant>,
+    logged_at: Option<Instant>,
 }
 
-impl Unreached {
+impl DialFailures {
     /// Peers that start together do not answer each other at first.
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const GRACE_PERIOD: Duration = Duration::from_secs(10);
     const PAUSE: Duration = Duration::from_secs(60);
 
-    /// Whether a dial that failed now is told of.
+    /// Whether a dial that failed now is logged.
     fn is_due(&mut self, now: Instant) -> bool {
         let since = *self.since.get_or_insert(now);
-        let is_due = match self.told {
-            None => now.duration_since(since) >= Self::PATIENCE,
-            Some(told) => now.duration_since(told) >= Self::PAUSE,
+        let is_due = match self.logged_at {
+            None => now.duration_since(since) >= Self::GRACE_PERIOD,
+            Some(logged_at) => now.duration_since(logged_at) >= Self::PAUSE,
         };
         if is_due {
-            self.told = Some(now);
+            self.logged_at = Some(now);
         }
         is_due
     }
 }
 
 /// The result of one round of dialling.
-enum Round {
+enum DialRound {
     Known(NodeId),
-    Ourselves,
+    OwnAddress,
     Failed(String),
 }
 
 /// Dials until `stop`.
-pub(crate) async fn run(shared: Arc<Shared>, peer: PeerAddress, stop: CancellationToken) {
+pub(crate) async fn run(context: Arc<NetworkContext>, peer: PeerAddress, stop: CancellationToken) {
     tokio::select! {
         () = stop.cancelled() => {}
-        () = keep_connected(&shared, &peer) => {}
+        () = keep_connected(&context, &peer) => {}
     }
-    shared.unreached.lock().remove(&peer);
+    context.unreached.lock().remove(&peer);
 }
 
-async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
-    let timing = &shared.config.timing;
+async fn keep_connected(context: &Arc<NetworkContext>, peer: &PeerAddress) {
+    let timing = &context.config.timing;
     let mut backoff = Backoff::new(timing.redial_min, timing.redial_max);
     let mut known = peer.node_id;
     let mut up_since: Option<Instant> = None;
     // Dials since the last pause: one for each lane, so that a peer that hangs up at once is not dialled in a circle.
     let mut dials = 0;
-    let mut unreached = Unreached::default();
-    let mut changes = shared.table.changes();
+    let mut unreached = DialFailures::default();
+    let mut changes = context.table.changes();
     loop {
         changes.mark_unchanged();
-        let Some(lane) = missing_lane(shared, known) else {
+        let Some(lane) = missing_lane(context, known) else {
             up_since.get_or_insert_with(Instant::now);
-            unreached = Unreached::default();
-            shared.unreached.lock().remove(peer);
+            unreached = DialFailures::default();
+            context.unreached.lock().remove(peer);
             if changes.changed().await.is_err() {
                 return;
             }
@@ -122,15 +122,15 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
             continue;
         }
         dials += 1;
-        match dial_name(shared, peer, lane).await {
-            Round::Known(node_id) => known = Some(node_id),
-            Round::Ourselves => tokio::time::sleep(OURSELVES_PAUSE).await,
-            Round::Failed(why) => {
+        match dial_name(context, peer, lane).await {
+            DialRound::Known(node_id) => known = Some(node_id),
+            DialRound::OwnAddress => tokio::time::sleep(OWN_ADDRESS_PAUSE).await,
+            DialRound::Failed(why) => {
                 if unreached.is_due(Instant::now()) {
                     tracing::warn!(peer = peer.address, "this peer cannot be reached: {why}");
                 }
-                if unreached.told.is_some() {
-                    shared.unreached.lock().insert(peer.clone(), why);
+                if unreached.logged_at.is_some() {
+                    context.unreached.lock().insert(peer.clone(), why);
                 }
                 // A different peer may be at this address now.
                 known = peer.node_id;
@@ -142,44 +142,44 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &PeerAddress) {
 }
 
 /// The first lane to this peer that is down; to an unknown one the first of all.
-fn missing_lane(shared: &Shared, known: Option<NodeId>) -> Option<Lane> {
+fn missing_lane(context: &NetworkContext, known: Option<NodeId>) -> Option<Lane> {
     let Some(node_id) = known else {
         return Some(Lane::Consensus);
     };
     Lane::ALL
         .into_iter()
-        .find(|lane| shared.table.connection(&node_id, *lane).is_none())
+        .find(|lane| context.table.connection(&node_id, *lane).is_none())
 }
 
-async fn dial_name(shared: &Arc<Shared>, peer: &PeerAddress, lane: Lane) -> Round {
-    let addresses = match resolve(shared, &peer.address).await {
+async fn dial_name(context: &Arc<NetworkContext>, peer: &PeerAddress, lane: Lane) -> DialRound {
+    let addresses = match resolve(context, &peer.address).await {
         Ok(addresses) => addresses,
         Err(error) => {
-            shared.metrics.dials_failed.inc();
-            return Round::Failed(format!("its name does not resolve: {error}"));
+            context.metrics.dials_failed.inc();
+            return DialRound::Failed(format!("its name does not resolve: {error}"));
         }
     };
     let mut why = "its name has no address".to_owned();
     for address in addresses {
-        match dial(shared, address, peer.node_id, lane).await {
-            Ok(Dialled::Connected(node_id)) => {
-                shared.metrics.dials_ok.inc();
-                return Round::Known(node_id);
+        match dial(context, address, peer.node_id, lane).await {
+            Ok(DialOutcome::Connected(node_id)) => {
+                context.metrics.dials_ok.inc();
+                return DialRound::Known(node_id);
             }
-            Ok(Dialled::Already(node_id)) => return Round::Known(node_id),
-            Err(HandshakeFailure::Refused(refusal)) if is_ourselves(shared, &refusal) => {
+            Ok(DialOutcome::AlreadyConnected(node_id)) => return DialRound::Known(node_id),
+            Err(HandshakeFailure::Refused(refusal)) if is_own_address(context, &refusal) => {
                 tracing::debug!(peer = peer.address, "this address is our own");
-                shared.metrics.dials_self.inc();
-                return Round::Ourselves;
+                context.metrics.dials_self.inc();
+                return DialRound::OwnAddress;
             }
-            Err(failure) => why = report(shared, address, failure),
+            Err(failure) => why = report(context, address, failure),
         }
     }
-    Round::Failed(why)
+    DialRound::Failed(why)
 }
 
-async fn resolve(shared: &Shared, name: &str) -> std::io::Result<Vec<SocketAddr>> {
-    let resolved = tokio::time::timeout(shared.config.timing.handshake, tokio::net::lookup_host(name)).await??;
+async fn resolve(context: &NetworkContext, name: &str) -> std::io::Result<Vec<SocketAddr>> {
+    let resolved = tokio::time::timeout(context.config.timing.handshake, tokio::net::lookup_host(name)).await??;
     resolved.take(MAX_ADDRESSES).map(check_address).collect()
 }
 
@@ -193,25 +193,25 @@ fn check_address(address: SocketAddr) -> std::io::Result<SocketAddr> {
     }
 }
 
-fn is_ourselves(shared: &Shared, refusal: &Refusal) -> bool {
-    refusal.reason == RefusalReason::IdentityMismatch && refusal.node_id == Some(shared.own)
+fn is_own_address(context: &NetworkContext, refusal: &Refusal) -> bool {
+    refusal.reason == RefusalReason::IdentityMismatch && refusal.node_id == Some(context.own)
 }
 
 /// Counts a failure, and returns its reason.
-fn report(shared: &Shared, address: SocketAddr, failure: HandshakeFailure) -> String {
+fn report(context: &NetworkContext, address: SocketAddr, failure: HandshakeFailure) -> String {
     match failure {
         HandshakeFailure::Refused(refusal) => {
-            shared.metrics.dials_refused.inc();
-            shared.refuse(&refusal, address.ip(), Direction::Outbound);
+            context.metrics.dials_refused.inc();
+            context.refuse(&refusal, address.ip(), Direction::Outbound);
             format!("{address} is refused here: {}", refusal.reason)
         }
         HandshakeFailure::RefusedByPeer(refusal) => {
-            shared.metrics.dials_refused.inc();
-            shared.refused_by_peer(&refusal, address.ip());
+            context.metrics.dials_refused.inc();
+            context.refused_by_peer(&refusal, address.ip());
             format!("{address} refuses this node: {}", refusal.reason)
         }
         HandshakeFailure::Lost(error) => {
-            shared.metrics.dials_failed.inc();
+            context.metrics.dials_failed.inc();
             format!("{address}: {error}")
         }
     }
@@ -222,12 +222,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_that_stays_away_is_told_of_once_a_minute() {
-        let (mut unreached, start) = (Unreached::default(), Instant::now());
-        let told: Vec<_> = (0..140)
+    fn unreachable_peer_is_logged_once_a_minute() {
+        let (mut unreached, start) = (DialFailures::default(), Instant::now());
+        let logged_at: Vec<_> = (0..140)
             .filter(|second| unreached.is_due(start + Duration::from_secs(*second)))
             .collect();
-        assert_eq!(told, [10, 70, 130]);
+        assert_eq!(logged_at, [10, 70, 130]);
     }
 
     #[test]

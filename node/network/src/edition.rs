@@ -17,7 +17,7 @@ type VerifyHandshake = fn(
     &WebPkiSupportedAlgorithms,
 ) -> Result<HandshakeSignatureValid, Error>;
 
-/// How an edition speaks TLS and signs certificates.
+/// The TLS parameters and certificate algorithms of an edition.
 #[derive(Clone)]
 pub struct TlsEdition {
     /// Suites, groups, signatures and private keys of TLS; which signatures of certificates count.
@@ -28,7 +28,7 @@ pub struct TlsEdition {
 }
 
 impl TlsEdition {
-    /// The standard edition: TLS 1.3 as everybody speaks it, P-256 nodes.
+    /// The standard edition: ordinary TLS 1.3, P-256 nodes.
     pub fn standard() -> Self {
         Self {
             provider: Arc::new(rustls::crypto::ring::default_provider()),
@@ -42,7 +42,7 @@ impl TlsEdition {
         Self {
             provider: Arc::new(althing_sm_tls::provider()),
             curve: Curve::Sm2,
-            // It knows both names that certificates of the field have for a key, of which the provider's algorithms have one.
+            // It accepts both names that certificates of the field have for a key, of which the provider's algorithms have one.
             verify_handshake: |message, certificate, signature, _| {
                 althing_sm_tls::verify_tls13_signature(message, certificate, signature)
             },

@@ -32,14 +32,14 @@ pub(crate) mod control {
     pub(crate) const HELLO: u16 = 1;
     /// Instead of the answering hello: the reason why not.
     pub(crate) const REFUSE: u16 = 2;
-    /// Give a sign of life.
+    /// Requests a pong.
     pub(crate) const PING: u16 = 3;
-    /// A sign of life.
+    /// The reply to a ping.
     pub(crate) const PONG: u16 = 4;
-    /// The groups I serve from now on.
+    /// The groups that the sender serves from now on.
     pub(crate) const GROUPS: u16 = 5;
-    /// The certificates I show and the hash of those I trust, from now on.
-    pub(crate) const SHOWN: u16 = 6;
+    /// The sender's current certificates and trust hash.
+    pub(crate) const CERTIFICATE_UPDATE: u16 = 6;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,9 +2,9 @@
 
 use bytes::{Bytes, BytesMut};
 
+use crate::certificate_update::CertificateUpdate;
 use crate::frame::take_frame;
 use crate::hello::{Hello, decode_groups, decode_refusal};
-use crate::shown::Shown;
 
 /// Frames, one after the other.
 pub fn frame(data: &[u8]) {
@@ -18,5 +18,5 @@ pub fn handshake(data: &[u8]) {
     let _ = Hello::decode(bytes());
     let _ = decode_groups(bytes());
     let _ = decode_refusal(bytes());
-    let _ = Shown::decode(bytes());
+    let _ = CertificateUpdate::decode(bytes());
 }

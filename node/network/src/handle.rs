@@ -18,12 +18,12 @@ use crate::api::{
 };
 use crate::config::Config;
 use crate::connection::Connection;
+use crate::context::{NetworkContext, unix_ms};
 use crate::inbox::Inbox;
 use crate::metrics::Metrics;
 use crate::refusal::{RefusalReason, RefusalRecord};
 use crate::routes::Listener;
 use crate::settings::{PeerAddress, Settings, SettingsError};
-use crate::shared::{Shared, unix_ms};
 use crate::table::find_group;
 use crate::tls::Credentials;
 use crate::{dialer, listener};
@@ -44,7 +44,7 @@ pub enum StartError {
         /// A suggested remedy.
         advice: &'static str,
     },
-    /// The software version is too long to be told to peers.
+    /// The software version is too long to be sent to peers.
     #[error("the software version {found:?} is longer than {MAX_SOFTWARE_BYTES} bytes")]
     Software {
         /// The version.
@@ -54,7 +54,7 @@ pub enum StartError {
 
 /// The immediate effects of a reload.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reloaded {
+pub struct ReloadOutcome {
     /// Our certificate now.
     pub identity: PeerIdentity,
     /// Peers whose live connections were closed because they are refused now.
@@ -84,11 +84,16 @@ impl Network {
         };
         let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
         let local = listener.local_addr().map_err(failed)?;
-        let shared = Arc::new(Shared::new(config, local, credentials, Metrics::register(registry)));
-        shared.spawn(listener::run(Arc::clone(&shared), listener));
-        shared.spawn(tend(Arc::clone(&shared)));
+        let context = Arc::new(NetworkContext::new(
+            config,
+            local,
+            credentials,
+            Metrics::register(registry),
+        ));
+        context.spawn(listener::run(Arc::clone(&context), listener));
+        context.spawn(monitor_connections(Arc::clone(&context)));
         let handle = NetworkHandle {
-            shared,
+            context,
             dialers: Arc::default(),
             reloading: Arc::default(),
             runtime: tokio::runtime::Handle::current(),
@@ -111,21 +116,21 @@ const fn advice(kind: std::io::ErrorKind) -> &'static str {
     }
 }
 
-/// Looks after all live connections: one task, however many peers.
-async fn tend(shared: Arc<Shared>) {
-    let timing = &shared.config.timing;
+/// Checks the liveness of all connections: one task, however many peers.
+async fn monitor_connections(context: Arc<NetworkContext>) {
+    let timing = &context.config.timing;
     // Leave a peer enough time to answer a heartbeat.
     let idle = timing.idle.max(timing.heartbeat * 2);
     let mut ticks = tokio::time::interval((timing.heartbeat / 2).max(std::time::Duration::from_millis(10)));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-            () = shared.stop.cancelled() => return,
+            () = context.stop.cancelled() => return,
             _ = ticks.tick() => {}
         }
-        let now = shared.now_ms();
-        for connection in shared.table.connections() {
-            connection.tend(now, timing.heartbeat, idle);
+        let now = context.now_ms();
+        for connection in context.table.connections() {
+            connection.check_liveness(now, timing.heartbeat, idle);
         }
     }
 }
@@ -134,7 +139,7 @@ async fn tend(shared: Arc<Shared>) {
 /// may be called from any thread.
 #[derive(Debug, Clone)]
 pub struct NetworkHandle {
-    shared: Arc<Shared>,
+    context: Arc<NetworkContext>,
     dialers: Arc<Mutex<HashMap<PeerAddress, CancellationToken>>>,
     reloading: Arc<Mutex<()>>,
     runtime: tokio::runtime::Handle,
@@ -143,36 +148,36 @@ pub struct NetworkHandle {
 impl NetworkHandle {
     /// Our nodeID; it stays for as long as the network runs.
     pub fn node_id(&self) -> NodeId {
-        self.shared.own
+        self.context.own
     }
 
     /// The identity in this node's certificate.
     pub fn identity(&self) -> PeerIdentity {
-        self.shared.credentials.load().identity.clone()
+        self.context.credentials.load().identity.clone()
     }
 
     /// SHA-256 of the chain certificates we trust.
     pub fn trust_hash(&self) -> [u8; 32] {
-        *self.shared.credentials.load().trust.hash()
+        *self.context.credentials.load().trust.hash()
     }
 
     /// The address peers are accepted at, with the port that was taken if 0 was configured.
     pub fn local_address(&self) -> SocketAddr {
-        self.shared.local
+        self.context.local
     }
 
     /// Opens the inbox of a module of a group. Frames that the module is too slow for are dropped and counted; registering again
     /// replaces the inbox.
     pub fn register(&self, group: GroupId, module: u16, listener: impl Listener) -> Inbox {
-        self.shared.routes.register(group, module, Arc::new(listener))
+        self.context.routes.register(group, module, Arc::new(listener))
     }
 
-    /// Says who the members of a group are, so that they find a place here whoever else is connected; an empty set when this node leaves it.
+    /// Sets the members of a group, which may evict other peers from a full table; an empty set when this node leaves it.
     pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
-        self.shared.table.set_members(group, members);
+        self.context.table.set_members(group, members);
     }
 
-    /// Says which groups this node serves from now on, to everybody connected and to come. Beyond [`MAX_GROUPS`] the
+    /// Announces the groups that this node serves, to current and future peers. Beyond [`MAX_GROUPS`] the
     /// highest numbers are left out. A group given twice counts once, with its first hash.
     pub fn set_groups(&self, mut groups: Vec<ServedGroup>) {
         groups.sort_by_key(|served| served.group);
@@ -185,40 +190,40 @@ impl NetworkHandle {
             );
             groups.truncate(MAX_GROUPS);
         }
-        self.shared.groups.store(Arc::new(groups));
-        for connection in self.shared.table.connections() {
-            self.shared.announce(&connection);
+        self.context.groups.store(Arc::new(groups));
+        for connection in self.context.table.connections() {
+            self.context.announce(&connection);
         }
     }
 
     /// Queues a frame to one peer.
     pub fn send(&self, peer: &NodeId, lane: Lane, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {
-        if payload.len() > self.shared.config.limits.payload_bytes_of(module) {
+        if payload.len() > self.context.config.limits.payload_bytes_of(module) {
             return SendOutcome::TooLong;
         }
-        match self.shared.table.connection(peer, lane) {
+        match self.context.table.connection(peer, lane) {
             Some(connection) => self.push(&connection, group, module, payload),
             None => SendOutcome::NotConnected,
         }
     }
 
-    /// Queues a frame to every peer that serves `group` with our genesis hash and is meant; the payload is shared, not copied. A
-    /// group we do not serve ourselves, or a payload over its module's limit, goes to nobody.
+    /// Queues a frame to every peer that serves `group` with our genesis hash and is a recipient; the payload is shared, not copied. A
+    /// group we do not serve ourselves, or a payload over its module's limit, is not sent.
     pub fn broadcast(
         &self,
         group: GroupId,
         lane: Lane,
         module: u16,
         payload: &Bytes,
-        is_meant: impl Fn(&NodeId) -> bool,
+        is_recipient: impl Fn(&NodeId) -> bool,
     ) -> BroadcastOutcome {
         let mut outcome = BroadcastOutcome::default();
-        let groups = self.shared.groups.load();
+        let groups = self.context.groups.load();
         let Some(served) = find_group(&groups, group) else {
             return outcome;
         };
-        let too_long = payload.len() > self.shared.config.limits.payload_bytes_of(module);
-        for connection in self.shared.table.of_group(served, lane, is_meant) {
+        let too_long = payload.len() > self.context.config.limits.payload_bytes_of(module);
+        for connection in self.context.table.of_group(served, lane, is_recipient) {
             let queued = match connection {
                 Some(connection) if !too_long => self.push(&connection, group, module, payload.clone()).is_queued(),
                 _ => false,
@@ -235,7 +240,7 @@ impl NetworkHandle {
     fn push(&self, connection: &Connection, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {
         let pushed = connection.queue.push(group.get(), module, payload);
         if pushed.lost > 0 {
-            self.shared
+            self.context
                 .metrics
                 .lane(connection.lane)
                 .queue_drops
@@ -246,46 +251,46 @@ impl NetworkHandle {
 
     /// Every peer with a live connection, by nodeID.
     pub fn peers(&self) -> Vec<PeerInfo> {
-        self.shared.table.infos()
+        self.context.table.infos()
     }
 
     /// The peers with both lanes up that serve `group` with our genesis hash, by nodeID.
     pub fn peers_of(&self, group: GroupId) -> Vec<NodeId> {
-        let groups = self.shared.groups.load();
+        let groups = self.context.groups.load();
         find_group(&groups, group)
-            .map(|served| self.shared.table.members(served))
+            .map(|served| self.context.table.members(served))
             .unwrap_or_default()
     }
 
     /// Subscribes to future peer events.
     pub fn events(&self) -> broadcast::Receiver<NetworkEvent> {
-        self.shared.table.events()
+        self.context.table.events()
     }
 
     /// The latest refusals of either side, newest first.
     pub fn refusals(&self) -> Vec<RefusalRecord> {
-        self.shared.records()
+        self.context.records()
     }
 
     /// The configured peers whose dials have failed for ten seconds or more, by address, each with the last reason.
     pub fn unreached(&self) -> Vec<(PeerAddress, String)> {
-        let mut peers: Vec<_> = self.shared.unreached.lock().clone().into_iter().collect();
+        let mut peers: Vec<_> = self.context.unreached.lock().clone().into_iter().collect();
         peers.sort_by(|(one, _), (other, _)| one.address.cmp(&other.address));
         peers
     }
 
     /// How many peers were refused for a reason.
     pub fn refused(&self, reason: RefusalReason) -> u64 {
-        self.shared.metrics.refused_count(reason)
+        self.context.metrics.refused_count(reason)
     }
 
     /// Cuts off a peer whose frames a module found to be what no honest node sends; it stays out for a while, longer
     /// each time.
     pub fn punish(&self, peer: &NodeId) {
-        self.shared.offend(*peer);
+        self.context.record_offence(*peer);
         for lane in Lane::ALL {
-            if let Some(connection) = self.shared.table.connection(peer, lane) {
-                connection.close("it sent what no honest node sends");
+            if let Some(connection) = self.context.table.connection(peer, lane) {
+                connection.close("the peer sent an invalid message");
             }
         }
     }
@@ -296,20 +301,20 @@ impl NetworkHandle {
     ///
     /// A live peer whose certificate has merely run out since it was shown stays until it reconnects: cutting it here would
     /// make a reload cost a quorum that a forgotten renewal has not yet cost.
-    pub fn reload(&self, settings: Settings) -> Result<Reloaded, SettingsError> {
+    pub fn reload(&self, settings: Settings) -> Result<ReloadOutcome, SettingsError> {
         let reloading = self.reloading.lock();
         let time = unix_ms() / 1_000;
-        let credentials = Credentials::load(&settings, &self.shared.config.edition, Some(self.shared.own), time)?;
+        let credentials = Credentials::load(&settings, &self.context.config.edition, Some(self.context.own), time)?;
         let credentials = Arc::new(credentials);
-        self.shared.credentials.store(Arc::clone(&credentials));
-        let closed = self.shared.sift(|connection| {
-            let direction = self.shared.direction(connection.origin);
+        self.context.credentials.store(Arc::clone(&credentials));
+        let closed = self.context.close_refused(|connection| {
+            let direction = self.context.direction(connection.origin);
             credentials.recheck(&connection.peer(), time, direction)
         });
-        self.shared.show_again(&credentials);
+        self.context.broadcast_certificates(&credentials);
         self.dial(settings.peers);
         drop(reloading);
-        Ok(Reloaded {
+        Ok(ReloadOutcome {
             identity: credentials.identity.clone(),
             closed,
         })
@@ -327,19 +332,19 @@ impl NetworkHandle {
         });
         for peer in peers {
             if !dialers.contains_key(&peer) {
-                let stop = self.shared.stop.child_token();
+                let stop = self.context.stop.child_token();
                 dialers.insert(peer.clone(), stop.clone());
-                self.shared
+                self.context
                     .tasks
-                    .spawn_on(dialer::run(Arc::clone(&self.shared), peer, stop), &self.runtime);
+                    .spawn_on(dialer::run(Arc::clone(&self.context), peer, stop), &self.runtime);
             }
         }
     }
 
-    /// Ends everything: no more dials or peers, goodbye to the connected ones, the port free when it returns.
+    /// Stops dialling and accepting, and closes all connections. The port is free when it returns.
     pub async fn shutdown(&self) {
-        self.shared.stop.cancel();
-        self.shared.tasks.close();
-        self.shared.tasks.wait().await;
+        self.context.stop.cancel();
+        self.context.tasks.close();
+        self.context.tasks.wait().await;
     }
 }

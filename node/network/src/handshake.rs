@@ -1,4 +1,4 @@
-//! From a TCP connection to a place in the table: TLS, hello, admission.
+//! From a TCP connection to an entry in the peer table: TLS, hello, admission.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,44 +12,44 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 use crate::api::{Lane, ServedGroup};
 use crate::connection::{Connection, Origin, Stream};
+use crate::context::{NetworkContext, unix_ms};
 use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
 use crate::hello::{Hello, decode_refusal, encode_refusal};
 use crate::refusal::{Direction, Refusal, RefusalReason};
-use crate::shared::{Shared, unix_ms};
 use crate::table::Admission;
 use crate::tls::{self, Credentials, HandshakeFailure, VerifiedPeer, Verifier};
 
 /// The result of a successful dial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Dialled {
+pub(crate) enum DialOutcome {
     /// The lane to this peer is up.
     Connected(NodeId),
     /// This peer answered, and its lane was up already.
-    Already(NodeId),
+    AlreadyConnected(NodeId),
 }
 
-/// Our half of one handshake, as of its beginning: what changes meanwhile is looked at after admission.
-struct Attempt {
-    shared: Arc<Shared>,
+/// Our half of one handshake, as of its beginning: what changes meanwhile is applied after admission.
+struct HandshakeAttempt {
+    context: Arc<NetworkContext>,
     credentials: Arc<Credentials>,
     groups: Arc<Vec<ServedGroup>>,
     address: SocketAddr,
     direction: Direction,
 }
 
-impl Attempt {
-    fn new(shared: &Arc<Shared>, address: SocketAddr, direction: Direction) -> Self {
+impl HandshakeAttempt {
+    fn new(context: &Arc<NetworkContext>, address: SocketAddr, direction: Direction) -> Self {
         Self {
-            shared: Arc::clone(shared),
-            credentials: shared.credentials.load_full(),
-            groups: shared.groups.load_full(),
+            context: Arc::clone(context),
+            credentials: context.credentials.load_full(),
+            groups: context.groups.load_full(),
             address,
             direction,
         }
     }
 
     fn hello(&self, lane: Lane) -> Frame {
-        let hello = self.shared.hello(lane, &self.credentials, &self.groups);
+        let hello = self.context.hello(lane, &self.credentials, &self.groups);
         Frame::control(control::HELLO, hello.encode())
     }
 
@@ -57,33 +57,33 @@ impl Attempt {
     fn check_hello(&self, peer: &VerifiedPeer, hello: &Hello) -> Result<(), Refusal> {
         let node_id = peer.identity.node_id;
         if hello.node_id != node_id {
-            let detail = format!("the peer says it is {} and holds the key of {node_id}", hello.node_id);
+            let detail = format!("the peer claims to be {} and holds the key of {node_id}", hello.node_id);
             return Err(Refusal::new(RefusalReason::IdentityMismatch, detail).of(node_id));
         }
-        let out = self.shared.penalty(&node_id);
-        if !out.is_zero() {
+        let penalty = self.context.penalty(&node_id);
+        if !penalty.is_zero() {
             let detail = format!(
-                "the peer sent malformed or false messages and stays out for {} ms",
-                out.as_millis()
+                "the peer sent malformed or false messages and is banned for {} ms",
+                penalty.as_millis()
             );
             return Err(Refusal::new(RefusalReason::Penalty, detail).of(node_id));
         }
-        self.shared.watch_genesis(&node_id, &hello.groups);
+        self.context.report_genesis_mismatch(&node_id, &hello.groups);
         Ok(())
     }
 
-    /// Finds the new connection's place, asking one that is there already for a sign of life.
+    /// Adds the connection to the table, probing one that occupies its slot. False if that one is alive and of the same process.
     async fn admit(&self, connection: &Arc<Connection>, hello: &Hello) -> Result<bool, Refusal> {
         let node_id = connection.node_id;
         loop {
-            match self.shared.table.admit(connection, hello, unix_ms()) {
+            match self.context.table.admit(connection, hello, unix_ms()) {
                 Admission::Admitted => return Ok(true),
                 Admission::TooManyPeers => {
-                    let detail = format!("{} peers are connected already", self.shared.config.limits.peers);
+                    let detail = format!("{} peers are connected already", self.context.config.limits.peers);
                     return Err(Refusal::new(RefusalReason::Limit, detail).of(node_id));
                 }
                 Admission::Occupied(existing) => {
-                    if !existing.probe(self.shared.config.timing.probe).await {
+                    if !existing.probe(self.context.config.timing.probe).await {
                         continue;
                     }
                     if existing.origin.instance == connection.origin.instance {
@@ -101,18 +101,18 @@ impl Attempt {
     }
 
     /// After admission: settings or groups may have changed while the handshake ran.
-    fn catch_up(&self, connection: &Connection) {
-        let current = self.shared.credentials.load();
+    fn apply_reloads(&self, connection: &Connection) {
+        let current = self.context.credentials.load();
         if !Arc::ptr_eq(&current, &self.credentials) {
             let time = unix_ms() / 1_000;
             if let Err(refusal) = current.recheck(&connection.peer(), time, self.direction) {
-                self.shared.refuse(&refusal, self.address.ip(), self.direction);
+                self.context.refuse(&refusal, self.address.ip(), self.direction);
                 connection.close(&refusal.to_string());
             }
-            self.shared.show(connection, &current);
+            self.context.send_certificates(connection, &current);
         }
-        if !Arc::ptr_eq(&self.shared.groups.load(), &self.groups) {
-            self.shared.announce(connection);
+        if !Arc::ptr_eq(&self.context.groups.load(), &self.groups) {
+            self.context.announce(connection);
         }
     }
 
@@ -121,34 +121,34 @@ impl Attempt {
             instance,
             dialled_by_us: self.direction == Direction::Outbound,
         };
-        Arc::new(Connection::new(&self.shared, lane, peer, origin, self.address))
+        Arc::new(Connection::new(&self.context, lane, peer, origin, self.address))
     }
 
     /// Runs an admitted connection until it ends.
     fn run(&self, connection: Arc<Connection>, stream: impl Stream + 'static, buffer: BytesMut) {
-        let shared = Arc::clone(&self.shared);
-        self.shared.spawn(async move {
-            connection.run(&shared, stream, buffer).await;
-            shared.table.remove(&connection);
+        let context = Arc::clone(&self.context);
+        self.context.spawn(async move {
+            connection.run(&context, stream, buffer).await;
+            context.table.remove(&connection);
         });
     }
 }
 
 /// Answers a peer that dialled us. Every refusal is counted here, on the serving side.
-pub(crate) async fn accept(shared: Arc<Shared>, tcp: TcpStream, address: SocketAddr) {
-    let attempt = Attempt::new(&shared, address, Direction::Inbound);
-    let failure = match tokio::time::timeout(shared.config.timing.handshake, answer(&attempt, tcp)).await {
+pub(crate) async fn accept(context: Arc<NetworkContext>, tcp: TcpStream, address: SocketAddr) {
+    let attempt = HandshakeAttempt::new(&context, address, Direction::Inbound);
+    let failure = match tokio::time::timeout(context.config.timing.handshake, handshake_inbound(&attempt, tcp)).await {
         Ok(Ok(())) => return,
         Ok(Err(failure)) => failure,
         Err(_) => HandshakeFailure::Lost("no handshake in time".to_owned()),
     };
     match failure {
-        HandshakeFailure::Refused(refusal) => shared.refuse(&refusal, address.ip(), Direction::Inbound),
+        HandshakeFailure::Refused(refusal) => context.refuse(&refusal, address.ip(), Direction::Inbound),
         other => tracing::debug!(%address, %other, "inbound handshake ended"),
     }
 }
 
-async fn answer(attempt: &Attempt, tcp: TcpStream) -> Result<(), HandshakeFailure> {
+async fn handshake_inbound(attempt: &HandshakeAttempt, tcp: TcpStream) -> Result<(), HandshakeFailure> {
     let (config, verifier) = tls::server(&attempt.credentials).map_err(lost)?;
     let mut stream = TlsAcceptor::from(config)
         .accept(tcp)
@@ -156,21 +156,21 @@ async fn answer(attempt: &Attempt, tcp: TcpStream) -> Result<(), HandshakeFailur
         .map_err(|error| tls::classify(&error, &verifier))?;
     let peer = verified(&verifier)?;
     let mut buffer = BytesMut::new();
-    let greeted = read_hello(&mut stream, &mut buffer, &verifier).await;
-    match greeted.and_then(|hello| {
+    let received = read_hello(&mut stream, &mut buffer, &verifier).await;
+    match received.and_then(|hello| {
         attempt
             .check_hello(&peer, &hello)
             .map(|()| hello)
             .map_err(HandshakeFailure::Refused)
     }) {
-        Ok(hello) => place(attempt, peer, hello, stream, buffer).await,
-        Err(HandshakeFailure::Refused(refusal)) => Err(say_refused(&mut stream, refusal).await),
+        Ok(hello) => admit_inbound(attempt, peer, hello, stream, buffer).await,
+        Err(HandshakeFailure::Refused(refusal)) => Err(send_refusal(&mut stream, refusal).await),
         Err(other) => Err(other),
     }
 }
 
-async fn place<S: Stream + 'static>(
-    attempt: &Attempt,
+async fn admit_inbound<S: Stream + 'static>(
+    attempt: &HandshakeAttempt,
     peer: VerifiedPeer,
     hello: Hello,
     mut stream: S,
@@ -184,11 +184,11 @@ async fn place<S: Stream + 'static>(
                 "another connection of the same pair stays".to_owned(),
             ));
         }
-        Err(refusal) => return Err(say_refused(&mut stream, refusal).await),
+        Err(refusal) => return Err(send_refusal(&mut stream, refusal).await),
     }
-    // From here on it has a place: whatever happens, it has to be run or taken out again.
+    // From here on it is in the table, and only `run` removes it: do not return early.
     let sent = write_frame(&mut stream, &attempt.hello(hello.lane)).await;
-    attempt.catch_up(&connection);
+    attempt.apply_reloads(&connection);
     if let Err(error) = sent {
         connection.close(&error.to_string());
     }
@@ -198,27 +198,27 @@ async fn place<S: Stream + 'static>(
 
 /// Dials one address of a peer for one lane. `expected` is who has to answer there, if that is known.
 pub(crate) async fn dial(
-    shared: &Arc<Shared>,
+    context: &Arc<NetworkContext>,
     address: SocketAddr,
     expected: Option<NodeId>,
     lane: Lane,
-) -> Result<Dialled, HandshakeFailure> {
-    let patience = shared.config.timing.handshake;
-    let late = |what: &str| HandshakeFailure::Lost(format!("no {what} within {} ms", patience.as_millis()));
-    let tcp = tokio::time::timeout(patience, TcpStream::connect(address)).await;
+) -> Result<DialOutcome, HandshakeFailure> {
+    let timeout = context.config.timing.handshake;
+    let late = |what: &str| HandshakeFailure::Lost(format!("no {what} within {} ms", timeout.as_millis()));
+    let tcp = tokio::time::timeout(timeout, TcpStream::connect(address)).await;
     let tcp = tcp.map_err(|_| late("TCP connection"))?.map_err(lost)?;
-    let attempt = Attempt::new(shared, address, Direction::Outbound);
-    tokio::time::timeout(patience, greet(&attempt, tcp, expected, lane))
+    let attempt = HandshakeAttempt::new(context, address, Direction::Outbound);
+    tokio::time::timeout(timeout, handshake_outbound(&attempt, tcp, expected, lane))
         .await
         .map_err(|_| late("handshake"))?
 }
 
-async fn greet(
-    attempt: &Attempt,
+async fn handshake_outbound(
+    attempt: &HandshakeAttempt,
     tcp: TcpStream,
     expected: Option<NodeId>,
     lane: Lane,
-) -> Result<Dialled, HandshakeFailure> {
+) -> Result<DialOutcome, HandshakeFailure> {
     tcp.set_nodelay(true).map_err(lost)?;
     let (config, verifier) = tls::client(&attempt.credentials, expected).map_err(lost)?;
     // Never sent and never compared: identities are keys, and a peer may be dialled by address.
@@ -229,8 +229,8 @@ async fn greet(
         .map_err(|error| tls::classify(&error, &verifier))?;
     let peer = verified(&verifier)?;
     let node_id = peer.identity.node_id;
-    if attempt.shared.table.connection(&node_id, lane).is_some() {
-        return Ok(Dialled::Already(node_id));
+    if attempt.context.table.connection(&node_id, lane).is_some() {
+        return Ok(DialOutcome::AlreadyConnected(node_id));
     }
     write_frame(&mut stream, &attempt.hello(lane))
         .await
@@ -254,11 +254,11 @@ async fn greet(
         .await
         .map_err(HandshakeFailure::Refused)?
     {
-        return Ok(Dialled::Already(node_id));
+        return Ok(DialOutcome::AlreadyConnected(node_id));
     }
-    attempt.catch_up(&connection);
+    attempt.apply_reloads(&connection);
     attempt.run(connection, stream, buffer);
-    Ok(Dialled::Connected(node_id))
+    Ok(DialOutcome::Connected(node_id))
 }
 
 fn verified(verifier: &Verifier) -> Result<VerifiedPeer, HandshakeFailure> {
@@ -311,8 +311,8 @@ async fn read_hello<S: Stream>(
     }
 }
 
-/// Tells the peer why, as far as it listens.
-async fn say_refused<S: Stream>(stream: &mut S, refusal: Refusal) -> HandshakeFailure {
+/// Best effort: a failed write is ignored.
+async fn send_refusal<S: Stream>(stream: &mut S, refusal: Refusal) -> HandshakeFailure {
     let frame = Frame::control(control::REFUSE, encode_refusal(&refusal));
     if write_frame(stream, &frame).await.is_ok() {
         drop(stream.shutdown().await);

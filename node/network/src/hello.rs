@@ -55,18 +55,18 @@ impl Hello {
     }
 
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Self, Refusal> {
-        let protocol = bytes.try_get_u16().map_err(|_| cut("protocol version"))?;
+        let protocol = bytes.try_get_u16().map_err(|_| truncated("protocol version"))?;
         if protocol != PROTOCOL {
-            let detail = format!("the peer speaks protocol version {protocol}, accepted is {PROTOCOL}");
+            let detail = format!("the peer uses protocol version {protocol}, accepted is {PROTOCOL}");
             return Err(Refusal::new(RefusalReason::ProtocolVersion, detail));
         }
-        let lane = match bytes.try_get_u8().map_err(|_| cut("lane"))? {
+        let lane = match bytes.try_get_u8().map_err(|_| truncated("lane"))? {
             0 => Lane::Consensus,
             1 => Lane::Bulk,
             other => return Err(malformed(format!("hello: lane {other}, accepted are 0 and 1"))),
         };
         let node_id = NodeId::new(take(&mut bytes, "nodeID")?);
-        let instance = bytes.try_get_u64().map_err(|_| cut("instance"))?;
+        let instance = bytes.try_get_u64().map_err(|_| truncated("instance"))?;
         let trust_hash = take(&mut bytes, "trust hash")?;
         let software = take_software(&mut bytes)?;
         let groups = take_groups(&mut bytes)?;
@@ -118,13 +118,13 @@ fn put_groups(out: &mut BytesMut, groups: &[ServedGroup]) {
 }
 
 fn take_groups(bytes: &mut Bytes) -> Result<Vec<ServedGroup>, Refusal> {
-    let count = usize::from(bytes.try_get_u16().map_err(|_| cut("groups"))?);
+    let count = usize::from(bytes.try_get_u16().map_err(|_| truncated("groups"))?);
     if count > MAX_GROUPS {
         return Err(malformed(format!("{count} groups, accepted are {MAX_GROUPS}")));
     }
     let mut groups: Vec<ServedGroup> = Vec::with_capacity(count);
     for _ in 0..count {
-        let number = bytes.try_get_u32().map_err(|_| cut("group"))?;
+        let number = bytes.try_get_u32().map_err(|_| truncated("group"))?;
         let group = GroupId::try_from(number).map_err(|error| malformed(error.to_string()))?;
         let genesis_hash = B256::new(take(bytes, "genesis hash")?);
         if groups.last().is_some_and(|last| last.group >= group) {
@@ -140,7 +140,7 @@ fn take_groups(bytes: &mut Bytes) -> Result<Vec<ServedGroup>, Refusal> {
 }
 
 fn take_software(bytes: &mut Bytes) -> Result<String, Refusal> {
-    let length = usize::from(bytes.try_get_u8().map_err(|_| cut("software version"))?);
+    let length = usize::from(bytes.try_get_u8().map_err(|_| truncated("software version"))?);
     if length > MAX_SOFTWARE_BYTES || length > bytes.len() {
         return Err(malformed(format!(
             "a software version of {length} bytes, accepted are {MAX_SOFTWARE_BYTES}"
@@ -156,11 +156,11 @@ fn take_software(bytes: &mut Bytes) -> Result<String, Refusal> {
 
 fn take<const N: usize>(bytes: &mut Bytes, what: &str) -> Result<[u8; N], Refusal> {
     let mut out = [0; N];
-    bytes.try_copy_to_slice(&mut out).map_err(|_| cut(what))?;
+    bytes.try_copy_to_slice(&mut out).map_err(|_| truncated(what))?;
     Ok(out)
 }
 
-fn cut(what: &str) -> Refusal {
+fn truncated(what: &str) -> Refusal {
     malformed(format!("hello ends before its {what}"))
 }
 

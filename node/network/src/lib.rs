@@ -1,4 +1,4 @@
-//! The peer-to-peer network of one node. It knows certificates, lanes, groups as numbers and frames as bytes; it knows
+//! The peer-to-peer network of one node. It handles certificates, lanes, groups as numbers and frames as bytes, and contains
 //! nothing of ledgers or consensus.
 //!
 //! ```text
@@ -7,7 +7,7 @@
 //!              ▲ dialer (resolve, back-off), listener ── TLS ── verify_peer ── hello ── peer table
 //! ```
 //!
-//! Invariants: a peer is its key; nobody is let in but through [`verify_peer`], no client that shows a certificate but through
+//! Invariants: a peer is its key; every peer passes [`verify_peer`], and every client with a certificate
 //! [`verify_client`]; a reader never waits for a module, nor a
 //! caller for a peer; everything that grows by what a peer sends has a limit in [`Limits`].
 
@@ -25,7 +25,9 @@ mod trust;
 mod verify;
 
 mod budget;
+mod certificate_update;
 mod connection;
+mod context;
 mod dialer;
 mod frame;
 #[cfg(feature = "fuzzing")]
@@ -35,11 +37,9 @@ mod hello;
 mod inbox;
 mod listener;
 mod metrics;
-mod outsiders;
+mod non_members;
 mod queue;
 mod routes;
-mod shared;
-mod shown;
 mod table;
 
 pub use api::{
@@ -48,7 +48,7 @@ pub use api::{
 };
 pub use config::{Config, Limits, Timing};
 pub use edition::TlsEdition;
-pub use handle::{Network, NetworkHandle, Reloaded, StartError};
+pub use handle::{Network, NetworkHandle, ReloadOutcome, StartError};
 pub use inbox::Inbox;
 pub use lists::{Blacklist, Lists, Serial, SerialError};
 pub use refusal::{Direction, Refusal, RefusalReason, RefusalRecord};

@@ -9,45 +9,45 @@ use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
+use crate::context::NetworkContext;
 use crate::handshake;
 use crate::refusal::{Direction, Refusal, RefusalReason};
-use crate::shared::Shared;
 
 /// The pause after the system refuses us a connection (no file handles left, for one), so that it can recover.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Handshakes that run, the oldest first, each with its address and the token that ends it.
 #[derive(Debug, Default)]
-struct Running(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
+struct PendingHandshakes(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
 
 /// One running handshake; dropping it makes room for another.
 struct Slot {
-    running: Arc<Running>,
+    pending: Arc<PendingHandshakes>,
     /// Cancelled when another address has taken its place.
     displaced: Arc<CancellationToken>,
 }
 
-impl Running {
+impl PendingHandshakes {
     /// When all places are taken, the address with the most loses its oldest to one with fewer: a few addresses cannot keep peers out.
     fn enter(self: &Arc<Self>, address: IpAddr, max: usize, max_per_address: usize) -> Option<Slot> {
-        let mut running = self.0.lock();
+        let mut pending = self.0.lock();
         let mut counts: HashMap<IpAddr, usize> = HashMap::new();
-        for (address, _) in running.iter() {
+        for (address, _) in pending.iter() {
             *counts.entry(*address).or_default() += 1;
         }
         let same = counts.get(&address).copied().unwrap_or(0);
         if same >= max_per_address {
             return None;
         }
-        if running.len() >= max {
+        if pending.len() >= max {
             let most = counts.values().max().filter(|most| **most > same)?;
-            let oldest = running.iter().position(|(other, _)| counts.get(other) == Some(most))?;
-            running.remove(oldest).1.cancel();
+            let oldest = pending.iter().position(|(other, _)| counts.get(other) == Some(most))?;
+            pending.remove(oldest).1.cancel();
         }
         let displaced = Arc::new(CancellationToken::new());
-        running.push((address, Arc::clone(&displaced)));
+        pending.push((address, Arc::clone(&displaced)));
         Some(Slot {
-            running: Arc::clone(self),
+            pending: Arc::clone(self),
             displaced,
         })
     }
@@ -55,21 +55,21 @@ impl Running {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut running = self.running.0.lock();
-        running.retain(|(_, token)| !Arc::ptr_eq(token, &self.displaced));
+        let mut pending = self.pending.0.lock();
+        pending.retain(|(_, token)| !Arc::ptr_eq(token, &self.displaced));
     }
 }
 
 /// Accepts until the network stops.
-pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
-    let running = Arc::new(Running::default());
+pub(crate) async fn run(context: Arc<NetworkContext>, listener: TcpListener) {
+    let pending = Arc::new(PendingHandshakes::default());
     loop {
         let accepted = tokio::select! {
-            () = shared.stop.cancelled() => return,
+            () = context.stop.cancelled() => return,
             accepted = listener.accept() => accepted,
         };
         match accepted {
-            Ok((tcp, address)) => enter(&shared, &running, tcp, address),
+            Ok((tcp, address)) => enter(&context, &pending, tcp, address),
             Err(error) => {
                 tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(PAUSE).await;
@@ -78,14 +78,14 @@ pub(crate) async fn run(shared: Arc<Shared>, listener: TcpListener) {
     }
 }
 
-fn enter(shared: &Arc<Shared>, running: &Arc<Running>, tcp: TcpStream, address: SocketAddr) {
-    let limits = &shared.config.limits;
-    let Some(slot) = running.enter(address.ip(), limits.handshakes, limits.handshakes_per_address) else {
+fn enter(context: &Arc<NetworkContext>, pending: &Arc<PendingHandshakes>, tcp: TcpStream, address: SocketAddr) {
+    let limits = &context.config.limits;
+    let Some(slot) = pending.enter(address.ip(), limits.handshakes, limits.handshakes_per_address) else {
         let detail = format!(
             "more than {} handshakes at once, or {} from here",
             limits.handshakes, limits.handshakes_per_address
         );
-        shared.refuse(
+        context.refuse(
             &Refusal::new(RefusalReason::Limit, detail),
             address.ip(),
             Direction::Inbound,
@@ -96,13 +96,13 @@ fn enter(shared: &Arc<Shared>, running: &Arc<Running>, tcp: TcpStream, address: 
         tracing::debug!(%address, %error, "inbound connection lost");
         return;
     }
-    let task = Arc::clone(shared);
-    shared.spawn(async move {
+    let task = Arc::clone(context);
+    context.spawn(async move {
         let stop = task.stop.clone();
         tokio::select! {
             () = stop.cancelled() => {}
             () = slot.displaced.cancelled() => {
-                let detail = "all places for handshakes are taken, and this address held most".to_owned();
+                let detail = "the handshake limit is reached, and this address had the most handshakes".to_owned();
                 task.refuse(&Refusal::new(RefusalReason::Limit, detail), address.ip(), Direction::Inbound);
             }
             () = handshake::accept(Arc::clone(&task), tcp, address) => {}
@@ -117,26 +117,26 @@ mod tests {
 
     #[test]
     fn handshakes_are_bounded_in_all_and_by_address() {
-        let running = Arc::new(Running::default());
+        let pending = Arc::new(PendingHandshakes::default());
         let [first, second] = [IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2])];
-        let held = running.enter(first, 2, 1).unwrap();
-        assert!(running.enter(first, 2, 1).is_none());
-        let other = running.enter(second, 2, 1).unwrap();
-        assert!(running.enter(second, 2, 2).is_none(), "nobody has more than it");
+        let held = pending.enter(first, 2, 1).unwrap();
+        assert!(pending.enter(first, 2, 1).is_none());
+        let other = pending.enter(second, 2, 1).unwrap();
+        assert!(pending.enter(second, 2, 2).is_none(), "nobody has more than it");
         drop(held);
-        let again = running.enter(first, 2, 1);
+        let again = pending.enter(first, 2, 1);
         assert!(again.is_some());
         drop((other, again));
-        assert!(running.0.lock().is_empty());
+        assert!(pending.0.lock().is_empty());
     }
 
     #[test]
     fn newcomer_displaces_a_handshake_when_all_places_are_taken() {
-        let running = Arc::new(Running::default());
-        let enter = |host| running.enter(IpAddr::from([10, 0, 0, host]), 4, 3);
+        let pending = Arc::new(PendingHandshakes::default());
+        let enter = |host| pending.enter(IpAddr::from([10, 0, 0, host]), 4, 3);
         let held = [1, 2, 2, 2, 3].map(|host| enter(host).unwrap());
         let displaced = held.each_ref().map(|slot| slot.displaced.is_cancelled());
         assert_eq!(displaced, [false, true, false, false, false]);
-        assert_eq!(running.0.lock().len(), 4);
+        assert_eq!(pending.0.lock().len(), 4);
     }
 }

@@ -72,7 +72,7 @@ impl Metrics {
         }
         registry.register(
             "althing_network_refused",
-            "Peers not let in, or cut off, by reason",
+            "Peers refused or disconnected, by reason",
             refused.clone(),
         );
         let (consensus, bulk) = register_lanes(registry);
@@ -91,7 +91,7 @@ impl Metrics {
         let dropped = Family::<CauseLabel, Counter>::default();
         registry.register(
             "althing_network_inbound_drops",
-            "Received frames dropped: full (the module reads too slowly), unclaimed (nobody registered)",
+            "Received frames dropped: full (the module reads too slowly), unclaimed (no module registered)",
             dropped.clone(),
         );
         let drop_of = |cause| {

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use crate::api::{Lane, SendOutcome};
 use crate::frame::Frame;
 
-/// Signs of life and announcements that wait, at most; more than a few never do.
+/// Pings, pongs and announcements that wait, at most; more than a few never do.
 const MAX_CONTROL: usize = 64;
 
 /// Maximum bytes per wake-up of the writer: enough to fill a socket buffer, small enough to stay fair.
@@ -23,12 +23,12 @@ pub(crate) struct OutQueue {
     lane: Lane,
     max_frames: usize,
     max_bytes: usize,
-    waiting: Mutex<Waiting>,
+    state: Mutex<QueueState>,
     filled: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct QueueState {
     control: VecDeque<Frame>,
     frames: VecDeque<Frame>,
     bytes: usize,
@@ -37,7 +37,7 @@ struct Waiting {
 
 /// The outcome of a push, and the number of frames dropped because of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Pushed {
+pub(crate) struct PushOutcome {
     pub(crate) outcome: SendOutcome,
     pub(crate) lost: u64,
 }
@@ -48,42 +48,42 @@ impl OutQueue {
             lane,
             max_frames,
             max_bytes,
-            waiting: Mutex::default(),
+            state: Mutex::default(),
             filled: Notify::new(),
         }
     }
 
     /// Adds a frame of a group. The sequence counts dropped frames too, so that the peer can see what it missed.
-    pub(crate) fn push(&self, group: u32, module: u16, payload: Bytes) -> Pushed {
-        let mut waiting = self.waiting.lock();
-        waiting.sequence = waiting.sequence.wrapping_add(1);
+    pub(crate) fn push(&self, group: u32, module: u16, payload: Bytes) -> PushOutcome {
+        let mut state = self.state.lock();
+        state.sequence = state.sequence.wrapping_add(1);
         let frame = Frame {
             group,
             module,
-            sequence: waiting.sequence,
+            sequence: state.sequence,
             payload,
         };
         let size = frame.wire_bytes();
         let mut lost = 0;
-        while waiting.frames.len() >= self.max_frames || waiting.bytes + size > self.max_bytes {
+        while state.frames.len() >= self.max_frames || state.bytes + size > self.max_bytes {
             let oldest = if self.lane == Lane::Consensus {
-                waiting.frames.pop_front()
+                state.frames.pop_front()
             } else {
                 None
             };
             let Some(oldest) = oldest else {
-                return Pushed {
+                return PushOutcome {
                     outcome: SendOutcome::Full,
                     lost: lost + 1,
                 };
             };
-            waiting.bytes -= oldest.wire_bytes();
+            state.bytes -= oldest.wire_bytes();
             lost += 1;
         }
-        let first = waiting.frames.is_empty();
-        waiting.bytes += size;
-        waiting.frames.push_back(frame);
-        drop(waiting);
+        let first = state.frames.is_empty();
+        state.bytes += size;
+        state.frames.push_back(frame);
+        drop(state);
         if first {
             self.filled.notify_one();
         }
@@ -92,15 +92,15 @@ impl OutQueue {
         } else {
             SendOutcome::QueuedDroppingOldest
         };
-        Pushed { outcome, lost }
+        PushOutcome { outcome, lost }
     }
 
     /// Adds one of the network's own frames; these go first.
     pub(crate) fn push_control(&self, module: u16, payload: Bytes) {
-        let mut waiting = self.waiting.lock();
-        if waiting.control.len() < MAX_CONTROL {
-            waiting.control.push_back(Frame::control(module, payload));
-            drop(waiting);
+        let mut state = self.state.lock();
+        if state.control.len() < MAX_CONTROL {
+            state.control.push_back(Frame::control(module, payload));
+            drop(state);
             self.filled.notify_one();
         }
     }
@@ -117,15 +117,15 @@ impl OutQueue {
     }
 
     fn take_now(&self, batch: &mut Vec<Frame>) {
-        let mut waiting = self.waiting.lock();
-        batch.extend(waiting.control.drain(..));
+        let mut state = self.state.lock();
+        batch.extend(state.control.drain(..));
         let mut bytes = 0;
         while bytes < BATCH_BYTES && batch.len() < BATCH_FRAMES {
-            let Some(frame) = waiting.frames.pop_front() else { break };
+            let Some(frame) = state.frames.pop_front() else { break };
             bytes += frame.wire_bytes();
             batch.push(frame);
         }
-        waiting.bytes -= bytes;
+        state.bytes -= bytes;
     }
 }
 
@@ -133,7 +133,7 @@ impl OutQueue {
 mod tests {
     use super::*;
 
-    fn push(queue: &OutQueue, payload: usize) -> Pushed {
+    fn push(queue: &OutQueue, payload: usize) -> PushOutcome {
         queue.push(1, 1, vec![0; payload].into())
     }
 
@@ -148,7 +148,7 @@ mod tests {
         let queue = OutQueue::new(Lane::Bulk, 2, 1_000);
         assert_eq!(
             push(&queue, 1),
-            Pushed {
+            PushOutcome {
                 outcome: SendOutcome::Queued,
                 lost: 0
             }
@@ -156,7 +156,7 @@ mod tests {
         assert_eq!(push(&queue, 1).outcome, SendOutcome::Queued);
         assert_eq!(
             push(&queue, 1),
-            Pushed {
+            PushOutcome {
                 outcome: SendOutcome::Full,
                 lost: 1
             }
@@ -173,7 +173,7 @@ mod tests {
         assert_eq!(push(&queue, 30).outcome, SendOutcome::Queued);
         assert_eq!(
             push(&queue, 80),
-            Pushed {
+            PushOutcome {
                 outcome: SendOutcome::QueuedDroppingOldest,
                 lost: 2
             }
@@ -181,7 +181,7 @@ mod tests {
         assert_eq!(sequences(&queue), [3]);
         assert_eq!(
             push(&queue, 200),
-            Pushed {
+            PushOutcome {
                 outcome: SendOutcome::Full,
                 lost: 1
             }
@@ -208,6 +208,6 @@ mod tests {
             total += batch.len();
         }
         assert_eq!(total, 4_001);
-        assert_eq!(queue.waiting.lock().bytes, 0);
+        assert_eq!(queue.state.lock().bytes, 0);
     }
 }

@@ -1,4 +1,4 @@
-//! Why a peer was not let in, in the closed set of reasons that metrics, logs and `doctor` speak.
+//! The reasons for refusing a peer: a closed set, shared by metrics, logs and `doctor`.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -25,7 +25,7 @@ pub enum RefusalReason {
     NotWhitelisted,
     /// The nodeID it claims, or that we expected at this address, is not that of its key, or it is our own.
     IdentityMismatch,
-    /// It speaks another version: TLS 1.2, or another version of this protocol.
+    /// It uses another version: TLS 1.2, or another version of this protocol.
     ProtocolVersion,
     /// Its identity already has a live connection of this lane from another process.
     Duplicate,
@@ -76,7 +76,7 @@ impl RefusalReason {
         Self::Penalty,
     ];
 
-    /// The word of this reason in metrics and logs, e.g. `foreign_chain`.
+    /// The name of this reason in metrics and logs, e.g. `foreign_chain`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::ForeignChain => "foreign_chain",
@@ -129,7 +129,7 @@ impl EncodeLabelValue for RefusalReason {
     }
 }
 
-/// A peer that is not let in, and why.
+/// A peer that is refused, and why.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}: {detail}")]
 pub struct Refusal {
@@ -142,7 +142,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// A refusal of somebody whose key is not known.
+    /// A refusal of a peer whose key is not known.
     pub fn new(reason: RefusalReason, detail: impl Into<String>) -> Self {
         Self {
             reason,

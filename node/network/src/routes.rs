@@ -1,4 +1,4 @@
-//! Where received frames go: one inbox per module of a group. One that is full loses its own frames and nobody else's.
+//! Where received frames go: one inbox per module of a group. One that is full loses only its own frames.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use crate::api::{Inbound, Lane};
 use crate::frame::Frame;
-use crate::inbox::{Inbox, Lines};
+use crate::inbox::{FairQueue, Inbox};
 
 /// The result of routing a received frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,14 +23,14 @@ pub(crate) enum Delivery {
 /// A receiver of frames for one module of a group.
 pub trait Listener: Send + Sync + 'static {
     /// Whether frames of this peer are taken. It is asked for each, by the thread that read it.
-    fn hears(&self, peer: &NodeId) -> bool;
+    fn accepts(&self, peer: &NodeId) -> bool;
     /// A frame waits where none did. It must not wait for anything.
     fn wake(&self);
 }
 
-/// Hears everybody.
+/// Accepts frames of every peer.
 impl<F: Fn() + Send + Sync + 'static> Listener for F {
-    fn hears(&self, _: &NodeId) -> bool {
+    fn accepts(&self, _: &NodeId) -> bool {
         true
     }
 
@@ -41,7 +41,7 @@ impl<F: Fn() + Send + Sync + 'static> Listener for F {
 
 #[derive(Clone)]
 struct Route {
-    lines: Weak<Mutex<Lines<NodeId, Inbound>>>,
+    queue: Weak<Mutex<FairQueue<NodeId, Inbound>>>,
     listener: Arc<dyn Listener>,
 }
 
@@ -69,26 +69,26 @@ impl Routes {
 
     /// Opens the inbox of a module of a group; an earlier one of the same name gets nothing more.
     pub(crate) fn register(&self, group: GroupId, module: u16, listener: Arc<dyn Listener>) -> Inbox {
-        let lines = Arc::new(Mutex::new(Lines::new(self.max_bytes)));
+        let queue = Arc::new(Mutex::new(FairQueue::new(self.max_bytes)));
         let route = Route {
-            lines: Arc::downgrade(&lines),
+            queue: Arc::downgrade(&queue),
             listener,
         };
         let _writing = self.writing.lock();
         let mut table = self.table.load().as_ref().clone();
-        table.retain(|_, route: &mut Route| route.lines.strong_count() > 0);
+        table.retain(|_, route: &mut Route| route.queue.strong_count() > 0);
         table.insert((group.get(), module), route);
         self.table.store(Arc::new(table));
-        Inbox(lines)
+        Inbox(queue)
     }
 
     pub(crate) fn deliver(&self, peer: NodeId, lane: Lane, frame: Frame) -> Delivery {
         let table = self.table.load();
         let route = table.get(&(frame.group, frame.module));
-        let Some((route, lines)) = route.and_then(|route| Some((route, route.lines.upgrade()?))) else {
+        let Some((route, queue)) = route.and_then(|route| Some((route, route.queue.upgrade()?))) else {
             return Delivery::Unclaimed;
         };
-        if !route.listener.hears(&peer) {
+        if !route.listener.accepts(&peer) {
             return Delivery::Delivered { dropped: 0 };
         }
         let bytes = frame.wire_bytes();
@@ -98,10 +98,10 @@ impl Routes {
             sequence: frame.sequence,
             payload: frame.payload,
         };
-        let mut lines = lines.lock();
-        let was_empty = lines.is_empty();
-        let dropped = lines.push(peer, inbound, bytes);
-        drop(lines);
+        let mut queue = queue.lock();
+        let was_empty = queue.is_empty();
+        let dropped = queue.push(peer, inbound, bytes);
+        drop(queue);
         if was_empty {
             route.listener.wake();
         }
@@ -130,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_inbox_loses_its_own_frames_and_nobody_elses() {
+    fn full_inbox_loses_only_its_own_frames() {
         let routes = Routes::new(1_000);
         let told = Arc::new(AtomicU32::new(0));
         let counted = Arc::clone(&told);
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_nobody_reads_is_unclaimed() {
+    fn frame_is_unclaimed_when_no_inbox_exists() {
         let routes = Routes::new(1_000);
         assert_eq!(deliver(&routes, 1), Delivery::Unclaimed);
         drop(routes.register(group(1), 1, Arc::new(|| {})));

@@ -20,7 +20,7 @@ pub(crate) struct PeerTable {
     own: NodeId,
     max_peers: usize,
     peers: RwLock<HashMap<NodeId, Peer>>,
-    /// The members of this node's groups, whose places nobody takes.
+    /// The members of this node's groups, which are never evicted.
     members: RwLock<BTreeMap<GroupId, BTreeSet<NodeId>>>,
     events: broadcast::Sender<NetworkEvent>,
     /// Ticks on every change, for dialers that wait for one.
@@ -85,13 +85,13 @@ impl Peer {
 pub(crate) enum Admission {
     /// It is the connection of its identity and lane now.
     Admitted,
-    /// There is one already, which has to prove itself before this one is turned away.
+    /// There is one already, which must answer a probe before this one is refused.
     Occupied(Arc<Connection>),
     /// There are as many peers as there may be.
     TooManyPeers,
 }
 
-/// Whether a new connection takes the place of an existing one, without asking the existing one for a sign of life.
+/// Whether a new connection replaces an existing one without a probe.
 ///
 /// Between the same two processes: the side that dialled both knows that its first is gone; of two simultaneous dials
 /// the one of the smaller nodeID stays, on both ends. Another process under the same identity never takes over by itself.
@@ -101,8 +101,8 @@ fn takes_over(existing: Origin, new: Origin, own: &NodeId, peer: &NodeId) -> boo
 }
 
 /// The newest peer of the agency with the most. For a member that is whichever agency has any; for others only one with more than their own
-/// would have: whoever certifies any number of nodes for itself takes no place from others.
-fn crowded<'a>(peers: impl Iterator<Item = &'a Peer>, newcomer: &Newcomer) -> Option<&'a Peer> {
+/// would have: an agency cannot evict others by certifying more nodes.
+fn eviction_candidate<'a>(peers: impl Iterator<Item = &'a Peer>, incoming: &IncomingPeer) -> Option<&'a Peer> {
     let mut agencies: BTreeMap<Option<[u8; 32]>, Vec<&Peer>> = BTreeMap::new();
     for peer in peers {
         let live = peer.connections().find(|connection| !connection.stop.is_cancelled());
@@ -113,17 +113,17 @@ fn crowded<'a>(peers: impl Iterator<Item = &'a Peer>, newcomer: &Newcomer) -> Op
                 .push(peer);
         }
     }
-    let of_newcomer = agencies.get(&newcomer.agency).map_or(0, Vec::len);
+    let of_newcomer = agencies.get(&incoming.agency).map_or(0, Vec::len);
     let largest = agencies.into_values().max_by_key(Vec::len)?;
-    let gives_way = newcomer.is_member || largest.len() > of_newcomer + 1;
+    let may_evict = incoming.is_member || largest.len() > of_newcomer + 1;
     largest
         .into_iter()
-        .filter(|_| gives_way)
+        .filter(|_| may_evict)
         .max_by_key(|peer| peer.since_unix_ms)
 }
 
-/// A peer that finds every place taken.
-struct Newcomer {
+/// A peer that arrives when the table is full.
+struct IncomingPeer {
     agency: Option<[u8; 32]>,
     is_member: bool,
 }
@@ -156,7 +156,7 @@ impl PeerTable {
         self.members.read().values().any(|members| members.contains(node))
     }
 
-    /// Says who the members of a group are from now on; none when this node leaves it.
+    /// Sets the members of a group; none when this node leaves it.
     pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
         if self.members.read().get(&group) != Some(members) {
             let mut groups = self.members.write();
@@ -167,36 +167,36 @@ impl PeerTable {
         }
     }
 
-    /// Puts a connection into the table, if its place is free or it may take it over.
+    /// Puts a connection into the table, if its slot is free or it may take it over.
     pub(crate) fn admit(&self, connection: &Arc<Connection>, hello: &Hello, unix_ms: u64) -> Admission {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
         if !peers.contains_key(&node_id) && peers.len() >= self.max_peers {
-            let newcomer = Newcomer {
+            let incoming = IncomingPeer {
                 agency: connection.peer().identity.agency_key,
                 is_member: self.is_member(&node_id),
             };
             let others = peers.iter().filter(|(id, _)| !self.is_member(id)).map(|(_, peer)| peer);
-            let Some(crowd) = crowded(others, &newcomer) else {
+            let Some(evicted) = eviction_candidate(others, &incoming) else {
                 return Admission::TooManyPeers;
             };
-            for connection in crowd.connections() {
-                connection.close("its place is needed for a member of a group, or for another agency");
+            for connection in evicted.connections() {
+                connection.close("the peer limit is reached: evicted for a member of a group, or for another agency");
             }
         }
         let peer = peers.entry(node_id).or_insert_with(|| Peer::new(hello, unix_ms));
         let was_up = peer.is_up();
-        let place = peer.lane_mut(connection.lane);
-        let replaced = match place {
-            Some(existing) if existing.stop.is_cancelled() => place.take(),
+        let slot = peer.lane_mut(connection.lane);
+        let replaced = match slot {
+            Some(existing) if existing.stop.is_cancelled() => slot.take(),
             Some(existing) if takes_over(existing.origin, connection.origin, &self.own, &node_id) => {
                 existing.close("another connection of the same two processes takes its place");
-                place.take()
+                slot.take()
             }
             Some(existing) => return Admission::Occupied(Arc::clone(existing)),
             None => None,
         };
-        *place = Some(Arc::clone(connection));
+        *slot = Some(Arc::clone(connection));
         peer.software.clone_from(&hello.software);
         peer.trust_hash = hello.trust_hash;
         if connection.lane == Lane::Consensus {
@@ -206,11 +206,11 @@ impl PeerTable {
         if replaced.is_none() {
             lane.inc();
         }
-        self.tell_of_admission(node_id, peer, was_up);
+        self.publish_admission(node_id, peer, was_up);
         Admission::Admitted
     }
 
-    fn tell_of_admission(&self, node_id: NodeId, peer: &Peer, was_up: bool) {
+    fn publish_admission(&self, node_id: NodeId, peer: &Peer, was_up: bool) {
         if was_up {
             drop(self.events.send(NetworkEvent::PeerDown { node_id }));
         } else if peer.is_up() {
@@ -236,17 +236,17 @@ impl PeerTable {
         self.changed.send_modify(|tick| *tick += 1);
     }
 
-    /// Takes a connection that ended out, unless another one has its place.
+    /// Takes a connection that ended out, unless another one has replaced it.
     pub(crate) fn remove(&self, connection: &Connection) {
         let node_id = connection.node_id;
         let mut peers = self.peers.write();
         let Some(peer) = peers.get_mut(&node_id) else { return };
         let was_up = peer.is_up();
-        let place = peer.lane_mut(connection.lane);
-        if place.as_ref().is_none_or(|live| live.id != connection.id) {
+        let slot = peer.lane_mut(connection.lane);
+        if slot.as_ref().is_none_or(|live| live.id != connection.id) {
             return;
         }
-        *place = None;
+        *slot = None;
         self.metrics.lane(connection.lane).connections.dec();
         if was_up {
             self.metrics.peers.dec();
@@ -273,11 +273,11 @@ impl PeerTable {
         }
     }
 
-    /// Takes the hash of the chain certificates a peer trusts since its reload; says whether it is another one.
+    /// Takes the hash of the chain certificates a peer trusts since its reload; returns whether it changed.
     pub(crate) fn set_trust(&self, node_id: &NodeId, trust_hash: [u8; 32]) -> bool {
         let mut peers = self.peers.write();
-        let told = peers.get_mut(node_id).map(|peer| &mut peer.trust_hash);
-        told.is_some_and(|told| std::mem::replace(told, trust_hash) != trust_hash)
+        let stored = peers.get_mut(node_id).map(|peer| &mut peer.trust_hash);
+        stored.is_some_and(|stored| std::mem::replace(stored, trust_hash) != trust_hash)
     }
 
     /// The live connection of a peer's lane.
@@ -305,12 +305,12 @@ impl PeerTable {
         &self,
         served: &ServedGroup,
         lane: Lane,
-        is_meant: impl Fn(&NodeId) -> bool,
+        is_recipient: impl Fn(&NodeId) -> bool,
     ) -> Vec<Option<Arc<Connection>>> {
         let peers = self.peers.read();
         peers
             .iter()
-            .filter(|(id, peer)| is_meant(id) && peer.serves(served))
+            .filter(|(id, peer)| is_recipient(id) && peer.serves(served))
             .map(|(_, peer)| peer.lane(lane).cloned())
             .collect()
     }
@@ -338,8 +338,8 @@ impl PeerTable {
 
 fn info(node_id: NodeId, peer: &Peer) -> Option<PeerInfo> {
     let oldest = peer.connections().min_by_key(|connection| connection.id)?;
-    let shown = oldest.peer();
-    let identity = &shown.identity;
+    let verified = oldest.peer();
+    let identity = &verified.identity;
     Some(PeerInfo {
         node_id,
         agency: identity.agency.clone(),

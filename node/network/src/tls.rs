@@ -119,7 +119,7 @@ fn signing_key(settings: &Settings, edition: &TlsEdition) -> Result<Arc<dyn rust
         .map_err(|error| bad(error.to_string()))
 }
 
-/// A peer whose certificate was accepted, with the chain it showed: a reload looks at it again.
+/// A peer whose certificate was accepted, with the chain it showed: a reload verifies it again.
 #[derive(Debug, Clone)]
 pub(crate) struct VerifiedPeer {
     pub(crate) identity: PeerIdentity,
@@ -179,7 +179,7 @@ impl Verifier {
         answer
     }
 
-    /// All that can be verified, not only those of nodes' keys: with another kind of key a peer shall come as far as being told so.
+    /// All that can be verified, not only those of nodes' keys: a peer with another kind of key then gets a precise refusal.
     fn schemes(&self) -> Vec<SignatureScheme> {
         self.credentials.edition.algorithms().supported_schemes()
     }
@@ -216,7 +216,7 @@ impl Verifier {
     }
 }
 
-/// Why a handshake's signature that does not hold does not. It is asked after the refusal, so that those that hold do not pay for it.
+/// Diagnoses an invalid handshake signature. It runs only after a failure, so valid handshakes do not pay for it.
 fn refuse_signature(edition: &TlsEdition, node_id: &NodeId, message: &[u8], signature: &[u8]) -> Refusal {
     let point = [&[4], node_id.as_bytes().as_slice()].concat();
     // Where an edition signs certificates and handshakes alike, what failed as the one fails as the other.
@@ -224,7 +224,7 @@ fn refuse_signature(edition: &TlsEdition, node_id: &NodeId, message: &[u8], sign
     let (reason, what) = if !is_signature_in_der(signature) {
         (
             RefusalReason::MalformedSignature,
-            "and signs with what is no r and s in DER",
+            "and its signature is not r and s in DER",
         )
     } else if as_certificates.any(|algorithm| algorithm.verify_signature(&point, message, signature).is_ok()) {
         (
@@ -390,7 +390,7 @@ pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> Handshake
         ),
         Error::PeerIncompatible(what) => refused(
             RefusalReason::ProtocolVersion,
-            format!("the peer does not speak TLS 1.3 as we do ({what:?})"),
+            format!("the peer is incompatible with our TLS 1.3 ({what:?})"),
         ),
         Error::NoCertificatesPresented => refused(RefusalReason::NoCertificate, NO_CERTIFICATE.to_owned()),
         Error::PeerMisbehaved(PeerMisbehaved::InvalidKeyShare) => refused(
@@ -402,7 +402,7 @@ pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> Handshake
 }
 
 /// The message for a handshake without common TLS parameters.
-const EDITIONS: &str = "nodes of the standard and of the SM edition do not speak with each other";
+const EDITIONS: &str = "nodes of the standard and of the SM edition cannot connect to each other";
 /// The message for a peer that presents no certificate, as happens when its key type was not requested.
 pub(crate) const NO_CERTIFICATE: &str =
     "no certificate presented, or one with a key that this edition does not sign with";
@@ -427,11 +427,11 @@ fn refusal_of_alert(alert: AlertDescription) -> Refusal {
         AlertDescription::AccessDenied | AlertDescription::CertificateUnknown => {
             (RefusalReason::NotWhitelisted, "it does not accept our identity")
         }
-        AlertDescription::ProtocolVersion => (RefusalReason::ProtocolVersion, "it does not speak TLS 1.3"),
+        AlertDescription::ProtocolVersion => (RefusalReason::ProtocolVersion, "it does not support TLS 1.3"),
         AlertDescription::CertificateRequired => (RefusalReason::NoCertificate, "it got no certificate from us"),
         AlertDescription::HandshakeFailure => (
             RefusalReason::OtherEdition,
-            "it has no suite, group or signature in common with us, as a node of the other edition has not",
+            "it has no suite, group or signature in common with us; it may be a node of the other edition",
         ),
         _ => (RefusalReason::Malformed, "it ended the handshake"),
     };

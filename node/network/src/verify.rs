@@ -29,7 +29,7 @@ const MAX_CERTIFICATE_BYTES: usize = 16 << 10;
 /// The longest common name, RFC 5280 `ub-common-name`.
 const MAX_NAME_CHARS: usize = 64;
 
-/// Decides who presents `chain` (leaf first, as in TLS), or why it is not let in.
+/// Decides who presents `chain` (leaf first, as in TLS), or why it is refused.
 ///
 /// In this order: it parses; a path leads to a root, every certificate on it within its validity and its extended usage
 /// (RFC 5280 section 6, by webpki), signed with what the edition of the roots has; the leaf is a node's (not a CA,
@@ -53,17 +53,17 @@ pub(crate) fn verify_as_of(
     roots: &TrustSet,
     lists: &Lists,
     now: u64,
-    shown_at: u64,
+    presented_at: u64,
     direction: Direction,
 ) -> Result<PeerIdentity, Refusal> {
-    let (leaf_der, rest) = bounded(chain)?;
+    let (leaf_der, rest) = split_chain(chain)?;
     let leaf = parse(leaf_der)?;
     let named = |refusal: Refusal| match key_of(&leaf) {
         Some(key) => refusal.of(NodeId::new(key.point)),
         None => refusal,
     };
     check_leaf_is_no_ca(&leaf).map_err(named)?;
-    let path = check_path(leaf_der, &leaf, rest, roots, (now, shown_at), direction).map_err(named)?;
+    let path = check_path(leaf_der, &leaf, rest, roots, (now, presented_at), direction).map_err(named)?;
     check_leaf_usage(&leaf).map_err(named)?;
     let node_id = node_id_of(&leaf, roots.edition.curve).map_err(named)?;
     let identity = PeerIdentity {
@@ -105,7 +105,7 @@ pub fn verify_client(
     blacklist: &Blacklist,
     unix_time: u64,
 ) -> Result<ClientIdentity, Refusal> {
-    let (leaf_der, rest) = bounded(chain)?;
+    let (leaf_der, rest) = split_chain(chain)?;
     let leaf = parse(leaf_der)?;
     check_leaf_is_no_ca(&leaf)?;
     let path = check_path(leaf_der, &leaf, rest, roots, (unix_time, unix_time), Direction::Inbound)?;
@@ -113,7 +113,7 @@ pub fn verify_client(
     let node_id = key_of(&leaf).map(|key| NodeId::new(key.point));
     check_blacklist(node_id.as_ref(), &serial, &path, blacklist)?;
     Ok(ClientIdentity {
-        role: one_unit(leaf.subject()),
+        role: single_organisational_unit(leaf.subject()),
         agency: path.agency().to_owned(),
         name: common_name(leaf.subject())?,
         serial,
@@ -129,7 +129,7 @@ pub fn not_after(certificate: &CertificateDer<'_>) -> u64 {
 }
 
 /// The one organisational unit of a name; several say nothing.
-fn one_unit(name: &X509Name<'_>) -> Option<String> {
+fn single_organisational_unit(name: &X509Name<'_>) -> Option<String> {
     let mut units = name.iter_organizational_unit();
     match (units.next(), units.next()) {
         (Some(only), None) => only.as_str().ok().map(str::to_owned),
@@ -137,7 +137,7 @@ fn one_unit(name: &X509Name<'_>) -> Option<String> {
     }
 }
 
-fn bounded<'c, 'd>(
+fn split_chain<'c, 'd>(
     chain: &'c [CertificateDer<'d>],
 ) -> Result<(&'c CertificateDer<'d>, &'c [CertificateDer<'d>]), Refusal> {
     let malformed = |detail: String| Refusal::new(RefusalReason::Malformed, detail);
@@ -173,7 +173,7 @@ pub(crate) fn parse<'d>(der: &'d CertificateDer<'_>) -> Result<X509Certificate<'
 }
 
 /// The certificates above a leaf, as far as the lists care.
-struct Path {
+struct IssuerPath {
     root_name: String,
     /// From the leaf's issuer up: common name and serial.
     above: Vec<(String, Serial)>,
@@ -184,7 +184,7 @@ struct Path {
     agency_key: Option<[u8; 32]>,
 }
 
-impl Path {
+impl IssuerPath {
     fn agency(&self) -> &str {
         self.above.last().map_or(self.root_name.as_str(), |(name, _)| name)
     }
@@ -198,12 +198,12 @@ fn check_path(
     roots: &TrustSet,
     (now, time): (u64, u64),
     direction: Direction,
-) -> Result<Path, Refusal> {
+) -> Result<IssuerPath, Refusal> {
     let end_entity = EndEntityCert::try_from(leaf_der).map_err(|error| refuse_path(&error, leaf_der, leaf))?;
     let rest = &first_of_each_subject(rest);
     let valid = roots.anchors_at(now);
     let algorithms = roots.edition.algorithms();
-    match walk(&end_entity, rest, &valid, algorithms, time, direction) {
+    match build_path(&end_entity, rest, &valid, algorithms, time, direction) {
         Ok(path) => read_path(&path, roots, now),
         Err(error) => {
             // Trust anchors carry no dates for webpki; a path that only an outdated root completes is named so.
@@ -211,7 +211,7 @@ fn check_path(
             let outdated = if all.len() == valid.len() {
                 None
             } else {
-                walk(&end_entity, rest, &all, algorithms, time, direction).ok()
+                build_path(&end_entity, rest, &all, algorithms, time, direction).ok()
             };
             match outdated.and_then(|path| roots.root_of(path.anchor(), now)) {
                 Some(root) => Err(refuse_dates(&root.name, root.not_before, root.not_after, now)),
@@ -233,7 +233,7 @@ fn first_of_each_subject<'c>(certificates: &'c [CertificateDer<'_>]) -> Vec<Cert
     first.map(|der| CertificateDer::from(der.as_ref())).collect()
 }
 
-fn walk<'p>(
+fn build_path<'p>(
     end_entity: &'p EndEntityCert<'p>,
     rest: &'p [CertificateDer<'p>],
     anchors: &'p [TrustAnchor<'p>],
@@ -249,7 +249,7 @@ fn walk<'p>(
     end_entity.verify_for_usage(algorithms.all, anchors, rest, time, usage, None, None)
 }
 
-fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Path, Refusal> {
+fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<IssuerPath, Refusal> {
     let (mut above, mut issuer_key, mut issuer, mut agency_key) = (Vec::new(), None, None, None);
     for certificate in path.intermediate_certificates() {
         let der = certificate.der();
@@ -275,7 +275,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Pat
         .map(|root| root.name.clone())
         .unwrap_or_default();
     let issuer_key = issuer_key.unwrap_or_else(|| path.anchor().subject_public_key_info.to_vec());
-    Ok(Path {
+    Ok(IssuerPath {
         root_name,
         above,
         issuer_key,
@@ -291,7 +291,7 @@ fn sha256(bytes: &[u8]) -> [u8; 32] {
 }
 
 /// Seconds since 1970 as RFC 3339 writes them.
-fn moment(seconds: u64) -> String {
+fn format_time(seconds: u64) -> String {
     let known = i64::try_from(seconds).ok().map(OffsetDateTime::from_unix_timestamp);
     let Some(Ok(at)) = known else {
         return format!("{seconds} s after 1970");
@@ -306,15 +306,15 @@ fn refuse_dates(name: &str, not_before: i64, not_after: i64, time: u64) -> Refus
     if i64::try_from(time).is_ok_and(|time| time < not_before) {
         let detail = format!(
             "{name:?} is valid from {}, now is {}",
-            moment(u64::try_from(not_before).unwrap_or(0)),
-            moment(time)
+            format_time(u64::try_from(not_before).unwrap_or(0)),
+            format_time(time)
         );
         return Refusal::new(RefusalReason::NotYetValid, detail);
     }
     let detail = format!(
         "{name:?} was valid until {}, now is {}",
-        moment(u64::try_from(not_after).unwrap_or(0)),
-        moment(time)
+        format_time(u64::try_from(not_after).unwrap_or(0)),
+        format_time(time)
     );
     Refusal::new(RefusalReason::Expired, detail)
 }
@@ -326,16 +326,16 @@ fn refuse_path(error: &webpki::Error, leaf_der: &CertificateDer<'_>, leaf: &X509
         E::CertExpired { time, not_after } => {
             let detail = format!(
                 "the certificate of {subject:?} or one above it was valid until {}, now is {}",
-                moment(not_after.as_secs()),
-                moment(time.as_secs())
+                format_time(not_after.as_secs()),
+                format_time(time.as_secs())
             );
             Refusal::new(RefusalReason::Expired, detail)
         }
         E::CertNotValidYet { time, not_before } => {
             let detail = format!(
                 "the certificate of {subject:?} or one above it is valid from {}, now is {}",
-                moment(not_before.as_secs()),
-                moment(time.as_secs())
+                format_time(not_before.as_secs()),
+                format_time(time.as_secs())
             );
             Refusal::new(RefusalReason::NotYetValid, detail)
         }
@@ -349,7 +349,7 @@ fn refuse_path(error: &webpki::Error, leaf_der: &CertificateDer<'_>, leaf: &X509
             RefusalReason::WrongUsage,
             format!("the certificate of {subject:?}: {error}"),
         ),
-        E::UnknownIssuer | E::InvalidSignatureForPublicKey if signs_itself(leaf_der, leaf) => {
+        E::UnknownIssuer | E::InvalidSignatureForPublicKey if is_self_signed(leaf_der, leaf) => {
             let detail = format!("{subject:?} signs itself and is none of our chain certificates");
             Refusal::new(RefusalReason::SelfSigned, detail)
         }
@@ -383,7 +383,7 @@ fn refuse_path(error: &webpki::Error, leaf_der: &CertificateDer<'_>, leaf: &X509
     }
 }
 
-fn signs_itself(leaf_der: &CertificateDer<'_>, leaf: &X509Certificate<'_>) -> bool {
+fn is_self_signed(leaf_der: &CertificateDer<'_>, leaf: &X509Certificate<'_>) -> bool {
     leaf.subject().as_raw() == leaf.issuer().as_raw() && verify_signed(leaf_der, leaf.public_key().raw).is_ok()
 }
 
@@ -484,7 +484,7 @@ pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
 fn check_blacklist(
     node_id: Option<&NodeId>,
     serial: &Serial,
-    path: &Path,
+    path: &IssuerPath,
     blacklist: &Blacklist,
 ) -> Result<(), Refusal> {
     let blacklisted = |detail: String| Err(Refusal::new(RefusalReason::Blacklisted, detail));
@@ -502,7 +502,7 @@ fn check_blacklist(
     Ok(())
 }
 
-fn check_lists(identity: &PeerIdentity, path: &Path, lists: &Lists) -> Result<(), Refusal> {
+fn check_lists(identity: &PeerIdentity, path: &IssuerPath, lists: &Lists) -> Result<(), Refusal> {
     check_blacklist(Some(&identity.node_id), &identity.serial, path, &lists.blacklist)?;
     if !lists.whitelist.is_empty() && !lists.whitelist.contains(&identity.node_id) {
         let detail = format!(

@@ -87,7 +87,7 @@ fn status(call: &Call<'_>) -> Answer {
         certificates,
         peers,
         groups,
-    } = call.session.shared.node.status();
+    } = call.session.context.node.status();
     call.answer(&StatusObject {
         version,
         node_id,

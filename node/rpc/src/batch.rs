@@ -12,16 +12,16 @@ use crate::dispatch::{answer, authorized_method, no_session, observe, params_of,
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::limits::Limits;
 use crate::methods::method;
+use crate::permits::{Permit, PermitPool};
 use crate::session::{Answer, Session};
-use crate::shares::{Place, Shares};
 use crate::work::{Params, Work};
 
-/// A piece of the room for answers, bytes; shorter answers need none.
-const PIECE_BYTES: usize = 128 << 10;
+/// Bytes of answers for each permit; shorter answers need none.
+const PERMIT_BYTES: usize = 128 << 10;
 
-/// The room of all batches under way: for three of the longest.
-pub(crate) fn room(limits: &Limits) -> Shares {
-    Shares::new(3 * limits.response_bytes as usize / PIECE_BYTES)
+/// The memory of all batches in progress: enough for three of the longest.
+pub(crate) fn memory_pool(limits: &Limits) -> PermitPool {
+    PermitPool::new(3 * limits.response_bytes as usize / PERMIT_BYTES)
 }
 
 type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
@@ -43,7 +43,7 @@ where
     let Some(session) = session else {
         return without_session(entries);
     };
-    let _passage = session.gate.enter();
+    let _in_flight = session.flow.begin_request();
     let deadline = Instant::now() + session.limits().request_timeout;
     let limit = session.limits().response_bytes as usize;
     let mut batched = run_batch_handlers(&session, group_by_method(&session, &entries), deadline).await;
@@ -56,29 +56,29 @@ where
         match entry {
             Ok(BatchEntry::Call(request)) if is_deferred(&request) => deferred.push((answers.reserve(), request)),
             Ok(BatchEntry::Call(request)) => {
-                let place = answers.reserve();
+                let slot = answers.reserve();
                 let response = match batched.get_mut(&*request.method).and_then(VecDeque::pop_front) {
                     Some(result) => response(request, result, limit),
                     None => answer(&*inner, &session, request, deadline).await,
                 };
-                answers.put(place, response);
+                answers.put(slot, response);
             }
             Ok(BatchEntry::Notification(_)) => answers.notified = true,
             Err(error) => {
-                let place = answers.reserve();
-                answers.put(place, malformed(error));
+                let slot = answers.reserve();
+                answers.put(slot, malformed(error));
             }
         }
     }
-    for (place, request) in deferred {
+    for (slot, request) in deferred {
         if !answers.may_grow(&session) {
             break;
         }
         let response = answer(&*inner, &session, request, deadline).await;
-        answers.put(place, response);
+        answers.put(slot, response);
     }
     let response = answers.finish();
-    session.gate.unread.add(response.as_json().get().len());
+    session.flow.unread.add(response.as_json().get().len());
     response
 }
 
@@ -89,12 +89,12 @@ fn without_session(entries: Vec<Entry<'_>>) -> MethodResponse {
         match entry {
             Ok(BatchEntry::Notification(_)) => answers.notified = true,
             Ok(BatchEntry::Call(request)) => {
-                let place = answers.reserve();
-                answers.put(place, no_session(request));
+                let slot = answers.reserve();
+                answers.put(slot, no_session(request));
             }
             Err(error) => {
-                let place = answers.reserve();
-                answers.put(place, malformed(error));
+                let slot = answers.reserve();
+                answers.put(slot, malformed(error));
             }
         }
     }
@@ -152,48 +152,48 @@ fn is_deferred(request: &Request<'_>) -> bool {
     method(&request.method).is_some_and(|method| matches!(method.work, Work::ReadAfter(..)))
 }
 
-/// The answers of a batch, each at its place, bounded together.
+/// The answers of a batch, each in its slot, bounded together.
 struct Answers {
-    places: Vec<Option<MethodResponse>>,
+    slots: Vec<Option<MethodResponse>>,
     bytes: usize,
     limit: usize,
     notified: bool,
-    room: Vec<Place>,
-    /// Whether there was no room for them.
+    memory: Vec<Permit>,
+    /// Whether a memory permit was refused.
     is_refused: bool,
 }
 
 impl Answers {
     fn new(limit: usize) -> Self {
         Self {
-            places: Vec::new(),
+            slots: Vec::new(),
             bytes: 0,
             limit,
             notified: false,
-            room: Vec::new(),
+            memory: Vec::new(),
             is_refused: false,
         }
     }
 
-    /// The next place, to be filled later.
+    /// The next slot, to be filled later.
     fn reserve(&mut self) -> usize {
-        self.places.push(None);
-        self.places.len() - 1
+        self.slots.push(None);
+        self.slots.len() - 1
     }
 
-    fn put(&mut self, place: usize, response: MethodResponse) {
+    fn put(&mut self, slot: usize, response: MethodResponse) {
         self.bytes = self.bytes.saturating_add(response.as_json().get().len());
-        if let Some(place) = self.places.get_mut(place) {
-            *place = Some(response);
+        if let Some(slot) = self.slots.get_mut(slot) {
+            *slot = Some(response);
         }
     }
 
-    /// Takes room for the answers so far; false when they are too long, or there is none. It never waits: batches that hold room would wait
+    /// Acquires permits for the answers so far; false when they are too long, or none is free. It never waits: batches that hold permits would wait
     /// for each other.
     fn may_grow(&mut self, session: &Session) -> bool {
-        while !self.is_refused && self.bytes <= self.limit && self.room.len() < self.bytes / PIECE_BYTES {
-            match session.shared.batches.try_enter(&session.asker) {
-                Some(piece) => self.room.push(piece),
+        while !self.is_refused && self.bytes <= self.limit && self.memory.len() < self.bytes / PERMIT_BYTES {
+            match session.context.batches.try_acquire(&session.client_id) {
+                Some(permit) => self.memory.push(permit),
                 None => self.is_refused = true,
             }
         }
@@ -209,7 +209,7 @@ impl Answers {
             return MethodResponse::error(Id::Null, ErrorObjectOwned::from(error));
         }
         let mut answers = BatchResponseBuilder::new_with_limit(self.limit);
-        for response in self.places.into_iter().flatten() {
+        for response in self.slots.into_iter().flatten() {
             if let Err(too_large) = answers.append(response) {
                 return too_large;
             }

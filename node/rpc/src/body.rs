@@ -8,31 +8,31 @@ use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::error::{OVERSIZED, RpcError, UNAVAILABLE};
 use crate::http_error::{refusal, unreadable};
-use crate::session::Shared;
-use crate::shares::{Asker, Place};
+use crate::permits::{ClientId, Permit};
+use crate::session::ListenerContext;
 
-/// Bodies up to this length need no room of their own.
+/// Bodies up to this length need no permit.
 const SHORT_BODY_BYTES: usize = 64 << 10;
-/// A piece of the room for longer ones, bytes, and how many there are.
-const ROOM_BYTES: usize = 256 << 10;
-pub(crate) const ROOMS: usize = 256;
+/// Bytes of a longer body for each permit.
+const PERMIT_BYTES: usize = 256 << 10;
+pub(crate) const BODY_PERMITS: usize = 256;
 
 /// Commas in one request at most. The transport splits a batch before it checks its length, at 16 bytes for each entry.
 pub(crate) const COMMAS_MAX: usize = 1 << 20;
 
-/// The pieces of room that a body or a WebSocket message of this length needs.
-pub(crate) const fn places_for(bytes: usize) -> usize {
-    bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(ROOM_BYTES)
+/// The permits that a body or a WebSocket message of this length needs.
+pub(crate) const fn permits_for(bytes: usize) -> usize {
+    bytes.saturating_sub(SHORT_BODY_BYTES).div_ceil(PERMIT_BYTES)
 }
 
-/// Reads the body of a request. Room is taken for what has arrived, and kept for as long as it is worked on; a short body needs none, so
-/// that nobody waits for the long ones of others.
+/// Reads the body of a request. Permits are acquired as bytes arrive, and held until it is answered; a short body needs none, so
+/// that it never waits for the long bodies of other clients.
 pub(crate) async fn read(
-    shared: &Shared,
-    asker: &Asker,
+    context: &ListenerContext,
+    client_id: &ClientId,
     request: HttpRequest<HttpBody>,
-) -> Result<(HttpRequest<HttpBody>, Vec<Place>), Box<HttpResponse>> {
-    let limit = shared.limits.body_bytes;
+) -> Result<(HttpRequest<HttpBody>, Vec<Permit>), Box<HttpResponse>> {
+    let limit = context.limits.body_bytes;
     let (head, mut body) = request.into_parts();
     let known = body.size_hint().lower();
     if known > u64::from(limit) {
@@ -40,20 +40,20 @@ pub(crate) async fn read(
         let error = RpcError::new(OVERSIZED, error);
         return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
     }
-    let (mut bytes, mut room) = (BytesMut::new(), Vec::new());
+    let (mut bytes, mut memory) = (BytesMut::new(), Vec::new());
     while let Some(frame) = body.frame().await {
         let data = frame.ok().and_then(|frame| frame.into_data().ok()).unwrap_or_default();
         if data.is_empty() || bytes.len() + data.len() > limit as usize {
             return Err(Box::new(unreadable(limit)));
         }
         bytes.extend_from_slice(&data);
-        while room.len() < places_for(bytes.len()) {
-            // A body that holds room does not wait for more: several of them would wait for each other.
-            let piece = match room.is_empty() {
-                true => shared.bodies.enter(asker).await,
-                false => shared.bodies.try_enter(asker),
+        while memory.len() < permits_for(bytes.len()) {
+            // A body that holds permits does not wait for more: several of them would wait for each other.
+            let permit = match memory.is_empty() {
+                true => context.bodies.acquire(client_id).await,
+                false => context.bodies.try_acquire(client_id),
             };
-            room.push(piece.ok_or_else(|| {
+            memory.push(permit.ok_or_else(|| {
                 let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
                 Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error))
             })?);
@@ -67,5 +67,5 @@ pub(crate) async fn read(
         return Err(Box::new(refusal(StatusCode::PAYLOAD_TOO_LARGE, &error)));
     }
     let body = HttpBody::new(Full::new(bytes.freeze()));
-    Ok((HttpRequest::from_parts(head, body), room))
+    Ok((HttpRequest::from_parts(head, body), memory))
 }

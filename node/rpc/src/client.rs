@@ -19,7 +19,7 @@ use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 
 use crate::error::{RpcError, UNAUTHORIZED};
-use crate::gate::Gate;
+use crate::flow_control::FlowControl;
 use crate::token::AdminToken;
 
 /// TLS of a listener. It is asked at every handshake, so that certificates and lists change while connections live.
@@ -54,13 +54,13 @@ pub(crate) enum Access {
     /// The same, with the admin token.
     Token,
     /// The same, asked by a web page.
-    Page,
+    WebPage,
     /// A plain listener that other machines may reach.
     Plain,
     /// TLS, without a certificate of the client's.
     Anonymous,
     /// TLS, with one.
-    Known(Arc<Client>),
+    Authenticated(Arc<Client>),
 }
 
 impl Access {
@@ -78,19 +78,19 @@ impl Access {
         let is_page =
             || headers.contains_key(header::ORIGIN) || headers.get(header::HOST).is_some_and(|it| !is_local(it));
         match self {
-            Self::Loopback if is_page() => Self::Page,
-            Self::Loopback if token.is_shown_in(headers) => Self::Token,
+            Self::Loopback if is_page() => Self::WebPage,
+            Self::Loopback if token.is_presented_in(headers) => Self::Token,
             other => other.clone(),
         }
     }
 
     /// Whether it may ask administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
-        self.administer("").is_ok()
+        self.authorize_admin("").is_ok()
     }
 
     /// Whether it may ask an administrative method; else what is needed.
-    pub(crate) fn administer(&self, method: &str) -> Result<(), RpcError> {
+    pub(crate) fn authorize_admin(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";
         let found = match self {
             Self::Token => return Ok(()),
@@ -101,14 +101,14 @@ impl Access {
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
-            Self::Page => {
+            Self::WebPage => {
                 let message = format!(
                     "{method} administers the node and is not served to web pages; ask at 127.0.0.1 or localhost (the header `Host`), \
                      without the header `Origin`"
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
-            Self::Known(client) if client.own_agency && client.role.as_deref() == Some(ADMIN) => return Ok(()),
+            Self::Authenticated(client) if client.own_agency && client.role.as_deref() == Some(ADMIN) => return Ok(()),
             Self::Plain => {
                 let message = format!(
                     "{method} administers the node and is not served on a plain port that other machines reach; \
@@ -118,7 +118,7 @@ impl Access {
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }
             Self::Anonymous => "no client certificate was shown".to_owned(),
-            Self::Known(client) => {
+            Self::Authenticated(client) => {
                 let role = client.role.as_deref().unwrap_or("no");
                 let agency: &str = &client.agency;
                 let whose = if client.own_agency {
@@ -150,50 +150,50 @@ fn is_local(host: &HeaderValue) -> bool {
 
 /// A connection whose client showed certificates.
 #[derive(Debug)]
-struct Live {
+struct LiveClient {
     chain: Vec<CertificateDer<'static>>,
-    gate: Arc<Gate>,
+    flow: Arc<FlowControl>,
 }
 
 /// The connected clients with certificates, by the number of the connection.
 #[derive(Debug, Default)]
-pub(crate) struct LiveClients(Mutex<HashMap<u64, Live>>);
+pub(crate) struct LiveClients(Mutex<HashMap<u64, LiveClient>>);
 
 impl LiveClients {
-    /// Counts a client in until the guard is dropped.
-    pub(crate) fn enter(
+    /// Registers a client until the guard is dropped.
+    pub(crate) fn register(
         self: &Arc<Self>,
         number: u64,
         chain: Vec<CertificateDer<'static>>,
-        gate: Arc<Gate>,
-    ) -> Presence {
-        self.0.lock().insert(number, Live { chain, gate });
-        Presence {
+        flow: Arc<FlowControl>,
+    ) -> ClientRegistration {
+        self.0.lock().insert(number, LiveClient { chain, flow });
+        ClientRegistration {
             clients: Arc::clone(self),
             number,
         }
     }
 
-    /// Ends the connections of all who are refused now, and says why each.
+    /// Ends the connections of all clients that are refused now, and returns the reasons.
     pub(crate) fn recheck(&self, tls: &dyn ListenerTls) -> Vec<String> {
         let live = self.0.lock();
         let refused = live.values().filter_map(|live| {
             let why = tls.client(&live.chain).err()?;
-            live.gate.shut();
+            live.flow.abort();
             Some(why)
         });
         refused.collect()
     }
 }
 
-/// A client's place among the connected ones.
+/// Removes the client from [`LiveClients`] when dropped.
 #[derive(Debug)]
-pub(crate) struct Presence {
+pub(crate) struct ClientRegistration {
     clients: Arc<LiveClients>,
     number: u64,
 }
 
-impl Drop for Presence {
+impl Drop for ClientRegistration {
     fn drop(&mut self) {
         self.clients.0.lock().remove(&self.number);
     }

@@ -23,29 +23,29 @@ use tower::{Service, ServiceExt};
 use tower_http::cors::CorsLayer;
 
 use crate::body;
-use crate::client::{Access, ListenerTls, LiveClients, Presence};
+use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
 use crate::error::{INVALID_REQUEST, RpcError, UNAVAILABLE};
-use crate::gate::{Gate, Gated};
+use crate::flow_control::{FlowControl, FlowControlled};
 use crate::http_error::refusal;
-use crate::metrics::{Metrics, Refusal};
+use crate::metrics::{ConnectionRefusal, Metrics};
+use crate::permits::{ClientId, Permit};
 use crate::request::prepare;
-use crate::session::Shared;
-use crate::shares::{Asker, Place};
+use crate::session::ListenerContext;
 use crate::websocket::WholeMessages;
 
 /// Bytes of a request's head at most; every connection may hold an unfinished one.
 const HEAD_BYTES: usize = 32 << 10;
 
-/// Closes a connection whose client read nothing of its answers for a whole `period`: they fill the room of others at the same address.
-async fn close_when_unread(gate: Weak<Gate>, period: Duration) {
+/// Closes a connection whose client read nothing of its answers for a whole `period`: they count against the backlog of others at the same address.
+async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let mut before = None;
     loop {
         tokio::time::sleep(period).await;
-        let Some(gate) = gate.upgrade() else { return };
-        gate.free_idle_room();
-        let now = gate.unread.progress();
+        let Some(flow) = flow.upgrade() else { return };
+        flow.release_idle_memory();
+        let now = flow.unread.progress();
         if now.is_some() && now == before {
-            return gate.shut();
+            return flow.abort();
         }
         before = now;
     }
@@ -56,19 +56,19 @@ pub(crate) type TransportService =
 
 /// Counts a connection from its acceptance until its last part, a WebSocket session included, is gone.
 pub(crate) struct ConnectionPermit {
-    _place: Place,
+    _permit: Permit,
     metrics: Metrics,
-    /// Its place among the clients with certificates.
-    presence: OnceLock<Presence>,
+    /// Set only for a client with a certificate.
+    registration: OnceLock<ClientRegistration>,
 }
 
 impl ConnectionPermit {
-    pub(crate) fn new(place: Place, metrics: &Metrics) -> Self {
+    pub(crate) fn new(permit: Permit, metrics: &Metrics) -> Self {
         metrics.connections.inc();
         Self {
-            _place: place,
+            _permit: permit,
             metrics: metrics.clone(),
-            presence: OnceLock::new(),
+            registration: OnceLock::new(),
         }
     }
 }
@@ -84,24 +84,24 @@ impl Drop for ConnectionPermit {
 pub(crate) struct Connection {
     pub(crate) service: TransportService,
     /// The state that all connections share.
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) context: Arc<ListenerContext>,
     pub(crate) shutdown: CancellationToken,
     pub(crate) number: u64,
     /// Its rights.
     pub(crate) access: Access,
     /// Its requests and answers in flight.
-    pub(crate) gate: Arc<Gate>,
+    pub(crate) flow: Arc<FlowControl>,
     pub(crate) permit: Arc<ConnectionPermit>,
     /// The client by its address.
-    pub(crate) asker: Asker,
+    pub(crate) client_id: ClientId,
 }
 
 impl Connection {
     /// The client whose share is charged: by its certificate where it showed one, else by its address.
-    pub(crate) fn asker(&self) -> Asker {
+    pub(crate) fn client_id(&self) -> ClientId {
         match &self.access {
-            Access::Known(client) => Asker::Certificate(client.agency.clone(), client.name.clone()),
-            _ => self.asker.clone(),
+            Access::Authenticated(client) => ClientId::Certificate(client.agency.clone(), client.name.clone()),
+            _ => self.client_id.clone(),
         }
     }
 
@@ -113,29 +113,29 @@ impl Connection {
         cors: CorsLayer,
         peer: SocketAddr,
     ) {
-        let metrics = self.shared.metrics.clone();
+        let metrics = self.context.metrics.clone();
         let accepting = TlsAcceptor::from(tls.server_config()).accept(stream);
-        match tokio::time::timeout(self.shared.limits.arrival_timeout, accepting).await {
-            Ok(Ok(stream)) => match self.recognise(&*tls, clients, stream.get_ref().1.peer_certificates()) {
+        match tokio::time::timeout(self.context.limits.arrival_timeout, accepting).await {
+            Ok(Ok(stream)) => match self.authenticate(&*tls, clients, stream.get_ref().1.peer_certificates()) {
                 Ok(()) => self.serve(stream, cors).await,
                 Err(why) => {
-                    metrics.refuse(Refusal::Handshake);
+                    metrics.refuse(ConnectionRefusal::Handshake);
                     tracing::debug!(%peer, "RPC client refused: {why}");
                 }
             },
             Ok(Err(error)) => {
-                metrics.refuse(Refusal::Handshake);
+                metrics.refuse(ConnectionRefusal::Handshake);
                 tracing::debug!(%peer, %error, "RPC TLS handshake failed");
             }
             Err(_) => {
-                metrics.refuse(Refusal::Handshake);
+                metrics.refuse(ConnectionRefusal::Handshake);
                 tracing::debug!(%peer, "RPC TLS handshake took too long");
             }
         }
     }
 
-    /// Notes who the client is.
-    fn recognise(
+    /// Sets the access level from the client's certificates.
+    fn authenticate(
         &mut self,
         tls: &dyn ListenerTls,
         clients: &Arc<LiveClients>,
@@ -146,22 +146,27 @@ impl Connection {
             self.access = Access::Anonymous;
             return Ok(());
         }
-        // Its place first, then the look: whoever is refused in between is found by one of the two.
-        let presence = clients.enter(self.number, chain.to_vec(), Arc::clone(&self.gate));
-        self.access = Access::Known(Arc::new(tls.client(chain)?));
-        // A connection is recognised once.
-        let _ = self.permit.presence.set(presence);
+        // Register before verifying: a revocation in between is then caught either here or by `LiveClients::recheck`.
+        let registration = clients.register(self.number, chain.to_vec(), Arc::clone(&self.flow));
+        self.access = Access::Authenticated(Arc::new(tls.client(chain)?));
+        // A connection is authenticated once.
+        let _ = self.permit.registration.set(registration);
         Ok(())
     }
 
     pub(crate) async fn serve(self, stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static, cors: CorsLayer) {
-        let (shutdown, idle) = (self.shutdown.clone(), self.shared.limits.idle_timeout);
+        let (shutdown, idle) = (self.shutdown.clone(), self.context.limits.idle_timeout);
         tokio::spawn(close_when_unread(
-            Arc::downgrade(&self.gate),
-            self.shared.limits.unread_timeout,
+            Arc::downgrade(&self.flow),
+            self.context.limits.unread_timeout,
         ));
-        let stream = WholeMessages::new(stream, Arc::clone(&self.shared), Arc::clone(&self.gate), self.asker());
-        let stream = Gated::new(stream, Arc::clone(&self.gate));
+        let stream = WholeMessages::new(
+            stream,
+            Arc::clone(&self.context),
+            Arc::clone(&self.flow),
+            self.client_id(),
+        );
+        let stream = FlowControlled::new(stream, Arc::clone(&self.flow));
         let service = tower::ServiceBuilder::new().layer(cors).service(self);
         let service = service.map_request(|request: http::Request<hyper::body::Incoming>| request.map(HttpBody::new));
         let connection = http1::Builder::new()
@@ -184,13 +189,13 @@ impl Connection {
     }
 
     async fn answer(mut self, request: HttpRequest<HttpBody>) -> HttpResponse {
-        let limits = self.shared.limits.clone();
+        let limits = self.context.limits.clone();
         let mut request = match prepare(&self, request) {
             Ok(request) => request,
             Err(refusal) => return *refusal,
         };
         let is_upgrade = is_upgrade_request(&request);
-        if is_upgrade && !(request.body().is_end_stream() && self.gate.handshake.upgrade()) {
+        if is_upgrade && !(request.body().is_end_stream() && self.flow.handshake.upgrade()) {
             let error = RpcError::new(
                 INVALID_REQUEST,
                 "bytes follow the WebSocket handshake; wait for its answer first",
@@ -199,9 +204,12 @@ impl Connection {
         }
         // Held until the session of an upgraded connection ends.
         request.extensions_mut().insert(Arc::clone(&self.permit));
-        let arrived =
-            tokio::time::timeout(limits.arrival_timeout, body::read(&self.shared, &self.asker(), request)).await;
-        let (request, _room) = match arrived {
+        let arrived = tokio::time::timeout(
+            limits.arrival_timeout,
+            body::read(&self.context, &self.client_id(), request),
+        )
+        .await;
+        let (request, _memory) = match arrived {
             Ok(Ok(arrived)) => arrived,
             Ok(Err(refusal)) => return *refusal,
             Err(_) => {
@@ -210,7 +218,7 @@ impl Connection {
             }
         };
         let bytes = request.body().size_hint().lower() as usize;
-        if let Some(turn) = self.shared.read_turns.queue(&self.asker()).enter(bytes, 1) {
+        if let Some(turn) = self.context.decode_queues.queue(&self.client_id()).charge(bytes, 1) {
             // It fails only when the runtime ends.
             let _ = turn.await;
         }

@@ -16,9 +16,9 @@ use crate::batch::answer_batch;
 use crate::blocking;
 use crate::error::{INTERNAL, METHOD_NOT_FOUND, RpcError};
 use crate::methods::{Method, method};
-use crate::metrics::{OTHER, Outcome};
+use crate::metrics::{OTHER, RequestOutcome};
+use crate::permits::PermitPool;
 use crate::session::{Answer, Call, Session};
-use crate::shares::Shares;
 use crate::types::check_shape;
 use crate::work::{Handler, Params, Work};
 
@@ -57,7 +57,7 @@ where
             let Some(session) = session_of(&request) else {
                 return no_session(request);
             };
-            let _passage = session.gate.enter();
+            let _in_flight = session.flow.begin_request();
             let deadline = Instant::now() + session.limits().request_timeout;
             if let Some(Method {
                 work: Work::ReadAfter(wait, _),
@@ -67,7 +67,7 @@ where
                 wait(&session, &[params_of(&request)], deadline).await;
             }
             let response = answer(&*inner, &session, request, deadline).await;
-            session.gate.unread.add(response.as_json().get().len());
+            session.flow.unread.add(response.as_json().get().len());
             response
         }
     }
@@ -128,14 +128,14 @@ where
     }
     let params = params_of(&request);
     let result = match work {
-        Work::Now(handler) => match tokio::time::timeout_at(deadline, session.gate.unread.room()).await {
+        Work::Now(handler) => match tokio::time::timeout_at(deadline, session.flow.unread.wait_for_capacity()).await {
             Ok(()) => Call::new(session, params, Cancel::default()).and_then(|call| handler(&call)),
             Err(_) => Err(session.timed_out()),
         },
         Work::Read(handler) | Work::ReadAfter(_, handler) => {
-            run(session, &session.shared.reads, handler, params, deadline).await
+            run(session, &session.context.reads, handler, params, deadline).await
         }
-        Work::Compute(handler) => run(session, &session.shared.computations, handler, params, deadline).await,
+        Work::Compute(handler) => run(session, &session.context.computations, handler, params, deadline).await,
         Work::Async(handler) => handler(session, params, deadline).await,
         Work::Batched(handler) => {
             let answer = handler(session, &[params], deadline).await.pop();
@@ -153,11 +153,11 @@ where
                 }
                 let response = inner.call(request).await;
                 let outcome = if response.is_success() {
-                    Outcome::Ok
+                    RequestOutcome::Ok
                 } else {
-                    Outcome::Error
+                    RequestOutcome::Error
                 };
-                session.shared.metrics.observe(name, outcome, began.elapsed());
+                session.context.metrics.observe(name, outcome, began.elapsed());
                 return response;
             }
         },
@@ -180,13 +180,13 @@ fn transport_refusal(session: &Session, params: Params<'_>) -> Option<RpcError> 
 /// Runs a handler on a blocking thread, until the deadline.
 async fn run(
     session: &Arc<Session>,
-    places: &Shares,
+    pool: &PermitPool,
     handler: Handler,
     params: Params<'_>,
     deadline: Instant,
 ) -> Answer {
     let params = params.map(str::to_owned);
-    let work = blocking::run(session, places, move |session, cancel| {
+    let work = blocking::run(session, pool, move |session, cancel| {
         handler(&Call::new(session, params.as_deref(), cancel)?)
     });
     let done = tokio::time::timeout_at(deadline, work).await;
@@ -196,11 +196,11 @@ async fn run(
 /// Counts a request.
 pub(crate) fn observe(session: &Session, name: &'static str, result: &Answer, took: Duration) {
     let outcome = match result {
-        Ok(_) => Outcome::Ok,
-        Err(error) if error.is_timeout => Outcome::Timeout,
-        Err(_) => Outcome::Error,
+        Ok(_) => RequestOutcome::Ok,
+        Err(error) if error.is_timeout => RequestOutcome::Timeout,
+        Err(_) => RequestOutcome::Error,
     };
-    session.shared.metrics.observe(name, outcome, took);
+    session.context.metrics.observe(name, outcome, took);
 }
 
 /// The response to a request.

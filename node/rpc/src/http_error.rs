@@ -5,7 +5,7 @@ use jsonrpsee::server::{HttpBody, HttpResponse};
 
 use crate::error::{OVERSIZED, RpcError};
 
-/// An answer beside JSON-RPC, with its error as the body.
+/// The body is a JSON-RPC error with a null id.
 pub(crate) fn refusal(status: StatusCode, error: &RpcError) -> HttpResponse {
     let mut response = HttpResponse::new(HttpBody::from(error_json(error)));
     *response.status_mut() = status;

@@ -27,7 +27,7 @@ pub struct Limits {
     pub requests_in_flight: usize,
     /// Subscriptions of one WebSocket connection. Default 64.
     pub subscriptions_per_connection: u32,
-    /// Subscriptions of the listener; one counts once more for every 100 addresses and topics that it names. Default 4096.
+    /// Subscriptions of the listener; one counts once more forevery 100 addresses and topics that it names. Default 4096.
     pub subscriptions: usize,
     /// Notifications that wait for one slow WebSocket reader. Default 256.
     pub notifications_waiting: u32,
@@ -35,7 +35,7 @@ pub struct Limits {
     pub filters_per_connection: usize,
     /// Filters of the listener, counted like subscriptions. Default 4096.
     pub filters: usize,
-    /// A filter that was not polled for that long is forgotten when its room is needed. Default 5 minutes.
+    /// A filter that was not polled for that long is evicted when a limit is reached. Default 5 minutes.
     pub filter_idle: Duration,
     /// How long the receipt of a pending transaction is waited for before the answer is null; the receipts of a batch
     /// together. Zero answers at once. Above 250 ms, for which ethers remembers a null, and not above the second after

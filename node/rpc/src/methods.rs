@@ -21,7 +21,7 @@ impl Method {
     /// Fails if the method is administrative and the client is no administrator.
     pub(crate) fn authorize(&self, session: &Session) -> Result<(), RpcError> {
         match self.administrative {
-            true => session.access.administer(self.name),
+            true => session.access.authorize_admin(self.name),
             false => Ok(()),
         }
     }

@@ -16,7 +16,7 @@ pub(crate) const OTHER: &str = "other";
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct RequestLabels {
     method: &'static str,
-    outcome: Outcome,
+    outcome: RequestOutcome,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
@@ -26,12 +26,12 @@ struct MethodLabels {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct RefusalLabels {
-    reason: Refusal,
+    reason: ConnectionRefusal,
 }
 
 /// How a request ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Outcome {
+pub(crate) enum RequestOutcome {
     /// With a result.
     Ok,
     /// With an error.
@@ -40,7 +40,7 @@ pub(crate) enum Outcome {
     Timeout,
 }
 
-impl EncodeLabelValue for Outcome {
+impl EncodeLabelValue for RequestOutcome {
     fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> std::fmt::Result {
         let name = match self {
             Self::Ok => "ok",
@@ -51,16 +51,16 @@ impl EncodeLabelValue for Outcome {
     }
 }
 
-/// Why a connection was turned away.
+/// Why a connection was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Refusal {
+pub(crate) enum ConnectionRefusal {
     /// As many are open as are accepted.
     Full,
     /// The TLS handshake failed or took too long.
     Handshake,
 }
 
-impl EncodeLabelValue for Refusal {
+impl EncodeLabelValue for ConnectionRefusal {
     fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> std::fmt::Result {
         let name = match self {
             Self::Full => "full",
@@ -111,11 +111,7 @@ impl Metrics {
             Unit::Seconds,
             metrics.seconds.clone(),
         );
-        registry.register(
-            "connections_refused",
-            "Connections turned away",
-            metrics.refused.clone(),
-        );
+        registry.register("connections_refused", "Connections refused", metrics.refused.clone());
         registry.register("connections", "Open connections", metrics.connections.clone());
         registry.register(
             "receipts_waiting",
@@ -131,15 +127,15 @@ impl Metrics {
     }
 
     /// Counts a request.
-    pub(crate) fn observe(&self, method: &'static str, outcome: Outcome, took: Duration) {
+    pub(crate) fn observe(&self, method: &'static str, outcome: RequestOutcome, took: Duration) {
         self.requests.get_or_create(&RequestLabels { method, outcome }).inc();
         self.seconds
             .get_or_create(&MethodLabels { method })
             .observe(took.as_secs_f64());
     }
 
-    /// Counts a connection turned away.
-    pub(crate) fn refuse(&self, reason: Refusal) {
+    /// Counts a refused connection.
+    pub(crate) fn refuse(&self, reason: ConnectionRefusal) {
         self.refused.get_or_create(&RefusalLabels { reason }).inc();
     }
 }

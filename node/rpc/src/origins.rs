@@ -13,7 +13,7 @@ pub enum Origins {
 }
 
 impl Origins {
-    /// Whether pages of this origin are let in.
+    /// Whether pages of this origin are allowed.
     pub(crate) fn accept(&self, origin: &HeaderValue) -> bool {
         match self {
             Self::Any => true,

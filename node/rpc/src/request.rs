@@ -30,7 +30,7 @@ pub(crate) fn prepare(
             )));
         }
     };
-    if let Some(Err(error)) = path.map(|id| connection.shared.node.group(id)) {
+    if let Some(Err(error)) = path.map(|id| connection.context.node.group(id)) {
         return Err(match error {
             GroupUnavailable::NotReady(_) => Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error.into())),
             GroupUnavailable::Missing(_) | GroupUnavailable::NotMember(_) => not_found(&error.into()),
@@ -41,7 +41,7 @@ pub(crate) fn prepare(
     if let Some(origin) = request
         .headers()
         .get(header::ORIGIN)
-        .filter(|origin| !connection.shared.origins.accept(origin))
+        .filter(|origin| !connection.context.origins.accept(origin))
     {
         let shown = String::from_utf8_lossy(origin.as_bytes())
             .chars()
@@ -49,13 +49,13 @@ pub(crate) fn prepare(
             .collect::<String>();
         let error = RpcError::new(
             INVALID_REQUEST,
-            format!("pages of {shown:?} are not let in by this listener"),
+            format!("pages of {shown:?} are not allowed by this listener"),
         );
         return Err(Box::new(refusal(StatusCode::FORBIDDEN, &error)));
     }
     if matches!(*request.method(), Method::GET | Method::HEAD) && !websocket {
         // Load balancers and scripts that wait for a node probe it with a GET, which geth answers with 200 too.
-        let error = RpcError::new(INVALID_REQUEST, "JSON-RPC is asked by POST, or by WebSocket");
+        let error = RpcError::new(INVALID_REQUEST, "JSON-RPC requires POST or WebSocket");
         return Err(Box::new(refusal(StatusCode::OK, &error)));
     }
     // FISCO's documents call with a bare `curl --data`, which names another type. A browser must name JSON, or a page
@@ -66,17 +66,20 @@ pub(crate) fn prepare(
             .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
     // By its certificate, where it showed one.
-    let asker = connection.asker();
-    connection.gate.unread.is_of(&asker, &connection.shared.unread);
+    let client_id = connection.client_id();
+    connection
+        .flow
+        .unread
+        .bind_client(&client_id, &connection.context.unread);
     let session = Session {
-        shared: Arc::clone(&connection.shared),
+        context: Arc::clone(&connection.context),
         path,
         connection: connection.number,
         websocket,
         may_cache: may_cache(request.headers()),
-        asker,
-        access: connection.access.of(request.headers(), &connection.shared.token),
-        gate: Arc::clone(&connection.gate),
+        client_id,
+        access: connection.access.of(request.headers(), &connection.context.token),
+        flow: Arc::clone(&connection.flow),
         accepting: tokio::sync::Mutex::default(),
         missed_heads: MissedHeads::default(),
     };

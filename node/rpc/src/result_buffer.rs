@@ -12,7 +12,7 @@ use crate::error::{INTERNAL, RpcError};
 /// A result of more bytes is long.
 const LONG_BYTES: usize = 1 << 20;
 
-/// Writes the results of one listener, the long ones one at a time: places count requests, and not the memory of their results.
+/// Writes the results of one listener, the long ones one at a time: permits count requests, and not the memory of their results.
 #[derive(Debug, Default)]
 pub(crate) struct ResultBuffers(Mutex<()>);
 

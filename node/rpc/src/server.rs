@@ -20,23 +20,23 @@ use tokio_util::task::TaskTracker;
 use tower_http::cors::{AllowOrigin, Any, CorsLayer};
 
 use crate::backend::NodeBackend;
-use crate::body::ROOMS;
+use crate::body::BODY_PERMITS;
 use crate::client::{Access, ListenerTls, LiveClients};
 use crate::connection::{Connection, ConnectionPermit, TransportService};
+use crate::decode_queue::DecodeQueues;
 use crate::dispatch::Dispatch;
 use crate::error::{RpcError, UNAVAILABLE};
-use crate::eth::{FilterStore, HexIds, ReceiptWaits, ToldNonces, subscriptions};
-use crate::gate::Gate;
+use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
+use crate::flow_control::FlowControl;
 use crate::http_error::error_json;
 use crate::limits::Limits;
-use crate::metrics::{Metrics, Refusal};
+use crate::metrics::{ConnectionRefusal, Metrics};
 use crate::origins::Origins;
-use crate::read_turns::ReadTurns;
+use crate::permits::{ClientId, PermitPool};
 use crate::result_buffer::ResultBuffers;
-use crate::session::Shared;
-use crate::shares::{Asker, Shares};
+use crate::session::ListenerContext;
 use crate::token::AdminToken;
-use crate::unread::UnreadAnswers;
+use crate::unread::ClientBacklogs;
 
 /// One listener.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ pub struct ServeConfig {
 /// Why a listener cannot start.
 #[derive(Debug, thiserror::Error)]
 pub enum ServeError {
-    /// Somebody else listens there.
+    /// Another process listens there.
     #[error(
         "RPC cannot listen on {address}: the address is in use; stop what uses it or set another jsonrpc_listen_port"
     )]
@@ -84,8 +84,8 @@ pub struct ServerHandle {
 }
 
 impl ServerHandle {
-    /// Looks again at the certificates of all connected clients, and ends the connections of those that are refused now.
-    /// Returns who they are, in words.
+    /// Verifies the certificates of all connected clients again, and ends the connections of those that are refused now.
+    /// Returns the reason for each.
     pub fn recheck_clients(&self) -> Vec<String> {
         match &self.tls {
             Some(tls) => self.clients.recheck(&**tls),
@@ -97,12 +97,12 @@ impl ServerHandle {
     /// was cancelled.
     pub async fn stopped(&self) {
         self.tasks.wait().await;
-        // Every permit back: nobody is connected any more.
+        // All permits are free only when no connection is left.
         let _ = self.connections.acquire_many(self.limit).await;
     }
 }
 
-/// Starts a listener. It stops, and its connections end, when the token is cancelled; an open WebSocket is told so.
+/// Starts a listener. It stops, and its connections end, when the token is cancelled; an open WebSocket is closed.
 pub async fn serve(
     config: ServeConfig,
     node: Arc<dyn NodeBackend>,
@@ -117,41 +117,41 @@ pub async fn serve(
     })?;
     let limits = config.limits.clone();
     let metrics = Metrics::register(registry);
-    let shared = Arc::new(Shared {
+    let context = Arc::new(ListenerContext {
         node,
         filters: FilterStore::new(&limits),
-        told_nonces: ToldNonces::default(),
+        nonce_queries: NonceQueries::default(),
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
-        computations: Shares::new(limits.computations),
-        reads: Shares::in_halves(limits.reads),
-        submissions: Shares::in_halves(limits.submissions),
-        batches: crate::batch::room(&limits),
-        bodies: Shares::new(ROOMS),
-        subscriptions: Shares::new(limits.subscriptions),
-        unread: UnreadAnswers::default(),
+        computations: PermitPool::new(limits.computations),
+        reads: PermitPool::with_half_per_client(limits.reads),
+        submissions: PermitPool::with_half_per_client(limits.submissions),
+        batches: crate::batch::memory_pool(&limits),
+        bodies: PermitPool::new(BODY_PERMITS),
+        subscriptions: PermitPool::new(limits.subscriptions),
+        unread: ClientBacklogs::default(),
         results: ResultBuffers::default(),
-        read_turns: ReadTurns::default(),
-        numbers: std::hash::RandomState::new(),
+        decode_queues: DecodeQueues::default(),
+        client_hasher: std::hash::RandomState::new(),
         metrics,
         token: config.token,
         origins: config.origins,
         limits,
     });
-    let limit = u32::try_from(shared.limits.connections.max(1)).unwrap_or(u32::MAX >> 4);
-    let places = Shares::new(limit as usize);
-    let connections = Arc::clone(places.all());
+    let limit = u32::try_from(context.limits.connections.max(1)).unwrap_or(u32::MAX >> 4);
+    let pool = PermitPool::new(limit as usize);
+    let connections = Arc::clone(pool.all());
     let tasks = TaskTracker::new();
     let clients = Arc::new(LiveClients::default());
     let acceptor = Acceptor {
         methods: subscriptions()?.into(),
-        connections: places,
-        turned_away: Arc::new(Semaphore::new(TURNED_AWAY_AT_ONCE)),
+        connections: pool,
+        rejections: Arc::new(Semaphore::new(CONCURRENT_REJECTIONS)),
         tls: config.tls.clone(),
         plain: Access::of_plain(local_addr),
         clients: Arc::clone(&clients),
         next_connection: AtomicU64::new(1),
         tasks: tasks.clone(),
-        shared,
+        context,
         cors,
         shutdown,
     };
@@ -194,10 +194,10 @@ fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 struct Acceptor {
-    shared: Arc<Shared>,
+    context: Arc<ListenerContext>,
     methods: Methods,
-    connections: Shares,
-    turned_away: Arc<Semaphore>,
+    connections: PermitPool,
+    rejections: Arc<Semaphore>,
     tls: Option<Arc<dyn ListenerTls>>,
     /// The access level of connections without TLS.
     plain: Access,
@@ -230,14 +230,14 @@ impl Acceptor {
     }
 
     fn admit(&self, stream: TcpStream, peer: SocketAddr, stop: &StopHandle) {
-        let asker = Asker::at(peer.ip());
-        let Some(place) = self.connections.try_enter(&asker) else {
-            self.shared.metrics.refuse(Refusal::Full);
+        let client_id = ClientId::at(peer.ip());
+        let Some(permit) = self.connections.try_acquire(&client_id) else {
+            self.context.metrics.refuse(ConnectionRefusal::Full);
             if self.tls.is_none()
-                && let Ok(permit) = Arc::clone(&self.turned_away).try_acquire_owned()
+                && let Ok(permit) = Arc::clone(&self.rejections).try_acquire_owned()
             {
                 self.tasks
-                    .spawn(turn_away(stream, self.shared.limits.connections, permit));
+                    .spawn(reject(stream, self.context.limits.connections, permit));
             }
             return;
         };
@@ -247,13 +247,16 @@ impl Acceptor {
         let number = self.next_connection.fetch_add(1, Ordering::Relaxed);
         let connection = Connection {
             service: self.service(stop, number),
-            shared: Arc::clone(&self.shared),
+            context: Arc::clone(&self.context),
             shutdown: self.shutdown.clone(),
             number,
             access: self.plain.clone(),
-            gate: Arc::new(Gate::new(self.shared.limits.requests_in_flight, READ_AHEAD_BYTES)),
-            permit: Arc::new(ConnectionPermit::new(place, &self.shared.metrics)),
-            asker,
+            flow: Arc::new(FlowControl::new(
+                self.context.limits.requests_in_flight,
+                READ_AHEAD_BYTES,
+            )),
+            permit: Arc::new(ConnectionPermit::new(permit, &self.context.metrics)),
+            client_id,
         };
         let (tls, cors, clients) = (self.tls.clone(), self.cors.clone(), Arc::clone(&self.clients));
         self.tasks.spawn(async move {
@@ -266,7 +269,7 @@ impl Acceptor {
 
     /// The transport of one connection; subscriptions are told apart by its number.
     fn service(&self, stop: &StopHandle, number: u64) -> TransportService {
-        let limits = &self.shared.limits;
+        let limits = &self.context.limits;
         let config = ServerConfig::builder()
             .max_request_body_size(limits.body_bytes)
             .max_response_body_size(limits.response_bytes)
@@ -290,11 +293,11 @@ impl Acceptor {
 /// Bytes that are read from a WebSocket beyond what is being answered; a longer message is read whole.
 const READ_AHEAD_BYTES: usize = 256 << 10;
 
-/// How many clients at once are told that they are not served; the others only see the connection close.
-const TURNED_AWAY_AT_ONCE: usize = 64;
+/// How many clients at once receive a 503; the others only see the connection close.
+const CONCURRENT_REJECTIONS: usize = 64;
 
-/// Tells a plain client why it is not served.
-async fn turn_away(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
+/// Answers a plain client with 503 and the connection limit.
+async fn reject(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
     let body = error_json(&RpcError::new(
         UNAVAILABLE,
         format!("too many connections, at most {limit} are served"),
@@ -305,9 +308,9 @@ async fn turn_away(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphoreP
     );
     let mut unread = [0; 4096];
     let exchange = async {
-        // Clients take an answer only to a question, and lose it when what they sent was not read.
-        let question = stream.read(&mut unread).await?;
-        if question == 0 {
+        // Clients read a response only after their request, and lose it when what they sent was not read.
+        let received = stream.read(&mut unread).await?;
+        if received == 0 {
             return Ok(());
         }
         stream.write_all(answer.as_bytes()).await?;

@@ -9,24 +9,24 @@ use serde_json::value::RawValue;
 
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
+use crate::decode_queue::DecodeQueues;
 use crate::error::{INTERNAL, NOT_FOUND, RpcError, UNAVAILABLE};
-use crate::eth::{FilterStore, MissedHeads, ReceiptWaits, ToldNonces};
-use crate::gate::Gate;
+use crate::eth::{FilterStore, MissedHeads, NonceQueries, ReceiptWaits};
+use crate::flow_control::FlowControl;
 use crate::limits::Limits;
 use crate::metrics::Metrics;
 use crate::origins::Origins;
-use crate::read_turns::ReadTurns;
+use crate::permits::{ClientId, PermitPool};
 use crate::result_buffer::ResultBuffers;
-use crate::shares::{Asker, Shares};
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
-use crate::unread::UnreadAnswers;
+use crate::unread::ClientBacklogs;
 
 /// A result, already JSON.
 pub(crate) type Answer = Result<Box<RawValue>, RpcError>;
 
 /// State common to all connections of a listener.
-pub(crate) struct Shared {
+pub(crate) struct ListenerContext {
     pub(crate) node: Arc<dyn NodeBackend>,
     /// The bounds.
     pub(crate) limits: Limits,
@@ -37,35 +37,35 @@ pub(crate) struct Shared {
     pub(crate) filters: FilterStore,
     /// Requests for receipts that are about to exist.
     pub(crate) receipt_waits: ReceiptWaits,
-    /// Accounts that were told their nonces just now.
-    pub(crate) told_nonces: ToldNonces,
-    /// Places for calls, estimates, searches and proofs.
-    pub(crate) computations: Shares,
-    /// Places for reads of blocks, transactions, receipts and code.
-    pub(crate) reads: Shares,
-    /// Places for transactions on their way into a pool.
-    pub(crate) submissions: Shares,
-    /// Room for the answers of batches under way.
-    pub(crate) batches: Shares,
-    /// Room for long bodies of requests.
-    pub(crate) bodies: Shares,
-    /// Places for subscriptions.
-    pub(crate) subscriptions: Shares,
+    /// Accounts whose nonces were queried recently.
+    pub(crate) nonce_queries: NonceQueries,
+    /// Permits for calls, estimates, searches and proofs.
+    pub(crate) computations: PermitPool,
+    /// Permits for reads of blocks, transactions, receipts and code.
+    pub(crate) reads: PermitPool,
+    /// Permits for transactions on their way into a pool.
+    pub(crate) submissions: PermitPool,
+    /// Memory for the answers of batches under way.
+    pub(crate) batches: PermitPool,
+    /// Memory for long bodies of requests.
+    pub(crate) bodies: PermitPool,
+    /// Permits for subscriptions.
+    pub(crate) subscriptions: PermitPool,
     /// Answers that clients have not taken yet.
-    pub(crate) unread: UnreadAnswers,
+    pub(crate) unread: ClientBacklogs,
     /// The buffers in which results are written.
     pub(crate) results: ResultBuffers,
     /// The order in which requests are decoded.
-    pub(crate) read_turns: ReadTurns,
-    /// By what clients are numbered for the pool, and through it for peers, who learn nobody's address.
-    pub(crate) numbers: RandomState,
+    pub(crate) decode_queues: DecodeQueues,
+    /// Numbers the clients for the pool. Peers see these numbers, so the random key hides the addresses.
+    pub(crate) client_hasher: RandomState,
     /// The counters.
     pub(crate) metrics: Metrics,
 }
 
 /// One connection with the path it asked for.
 pub(crate) struct Session {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) context: Arc<ListenerContext>,
     /// The group of the path; none for `/`.
     pub(crate) path: Option<GroupId>,
     /// The number of the connection.
@@ -75,10 +75,10 @@ pub(crate) struct Session {
     /// Whether the client may be ethers, which caches answers.
     pub(crate) may_cache: bool,
     /// The client whose share is charged.
-    pub(crate) asker: Asker,
+    pub(crate) client_id: ClientId,
     pub(crate) access: Access,
     /// Limits this connection's requests in flight.
-    pub(crate) gate: Arc<Gate>,
+    pub(crate) flow: Arc<FlowControl>,
     /// Blocks that came while it waited for receipts.
     pub(crate) missed_heads: MissedHeads,
     /// Held while a subscription is accepted. The transport sends the id before it registers it, and would not find it for a quick
@@ -95,7 +95,7 @@ impl Session {
     /// A group that this client may ask. A node outside a group has old blocks only, which administrators may still read: an operator learns
     /// from them that its node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
-        let group = self.shared.node.group(id)?;
+        let group = self.context.node.group(id)?;
         match group.is_member() || self.access.is_administrator() {
             true => Ok(group),
             false => Err(GroupUnavailable::NotMember(id)),
@@ -105,13 +105,13 @@ impl Session {
     /// The id of that group.
     pub(crate) fn group_id(&self) -> Result<GroupId, RpcError> {
         self.path
-            .or_else(|| self.shared.node.default_group())
+            .or_else(|| self.context.node.default_group())
             .ok_or_else(|| RpcError::new(NOT_FOUND, "this node has no default group; ask at /group/<id>"))
     }
 
     /// The number of the client, which stays the same while the listener lives.
     pub(crate) fn client_number(&self) -> u64 {
-        self.shared.numbers.hash_one(&self.asker)
+        self.context.client_hasher.hash_one(&self.client_id)
     }
 
     /// The error of a request that missed its deadline.
@@ -124,7 +124,7 @@ impl Session {
     }
 
     pub(crate) fn limits(&self) -> &Limits {
-        &self.shared.limits
+        &self.context.limits
     }
 }
 
@@ -134,7 +134,7 @@ pub(crate) struct Call<'a> {
     pub(crate) session: &'a Session,
     /// Its parameters.
     pub(crate) arguments: Arguments<'a>,
-    /// Set when nobody waits for the answer any more.
+    /// Set when the answer is no longer needed.
     pub(crate) cancel: Cancel,
 }
 
@@ -162,7 +162,7 @@ impl<'a> Call<'a> {
     /// The JSON of a result.
     pub(crate) fn answer(&self, value: &(impl Serialize + ?Sized)) -> Answer {
         let limit = self.limits().response_bytes as usize;
-        self.session.shared.results.write(value, limit)
+        self.session.context.results.write(value, limit)
     }
 }
 

@@ -20,7 +20,7 @@ impl AdminToken {
     }
 
     /// Whether these headers show the token; compared in constant time.
-    pub(crate) fn is_shown_in(&self, headers: &HeaderMap) -> bool {
+    pub(crate) fn is_presented_in(&self, headers: &HeaderMap) -> bool {
         let shown = headers.get(header::AUTHORIZATION);
         let shown = shown.and_then(|value| value.to_str().ok()?.split_once(' '));
         shown.is_some_and(|(scheme, token)| {

@@ -5,42 +5,42 @@ use std::sync::{Arc, OnceLock};
 
 use tokio::sync::Notify;
 
-use crate::shares::{Asker, PerClient};
+use crate::permits::{ClientId, PerClient};
 
 /// Bytes of answers that may wait for one connection before it is answered again.
-const OF_CONNECTION: usize = 4 << 20;
+const CONNECTION_BYTES_MAX: usize = 4 << 20;
 /// The same for all connections of one client together.
-const OF_CLIENT: usize = 64 << 20;
+const CLIENT_BYTES_MAX: usize = 64 << 20;
 /// Bytes that the transport puts around answers at most.
 const FRAMING: usize = 16 << 10;
 
 /// Tracks unread responses per client.
 #[derive(Debug, Default)]
-pub(crate) struct UnreadAnswers(PerClient<OfClient>);
+pub(crate) struct ClientBacklogs(PerClient<ClientBacklog>);
 
 #[derive(Debug, Default)]
-struct OfClient {
+struct ClientBacklog {
     bytes: AtomicUsize,
     taken: Notify,
 }
 
 /// A connection's unread responses, which count against its client until this is dropped.
 #[derive(Debug, Default)]
-pub(crate) struct Unread {
+pub(crate) struct ConnectionBacklog {
     bytes: AtomicUsize,
     /// All that was ever taken.
     taken: AtomicUsize,
-    client: OnceLock<Arc<OfClient>>,
+    client: OnceLock<Arc<ClientBacklog>>,
 }
 
-impl Unread {
-    /// Says whose connection it is; before any answer, and once.
-    pub(crate) fn is_of(&self, asker: &Asker, answers: &UnreadAnswers) {
+impl ConnectionBacklog {
+    /// Must precede the first answer; later calls have no effect.
+    pub(crate) fn bind_client(&self, client_id: &ClientId, answers: &ClientBacklogs) {
         self.client
-            .get_or_init(|| answers.0.get_or_insert_with(asker, OfClient::default));
+            .get_or_init(|| answers.0.get_or_insert_with(client_id, ClientBacklog::default));
     }
 
-    fn client(&self) -> &OfClient {
+    fn client(&self) -> &ClientBacklog {
         self.client.get_or_init(Arc::default)
     }
 
@@ -61,17 +61,17 @@ impl Unread {
     pub(crate) fn raise_to(&self, bytes: usize) -> bool {
         let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
         self.add(unknown);
-        unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= OF_CLIENT
+        unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
     }
 
     /// As `add`, for notifications that may never be sent.
-    pub(crate) fn reserve(&self, bytes: usize) -> Unsent<'_> {
+    pub(crate) fn reserve(&self, bytes: usize) -> BacklogReservation<'_> {
         self.add(bytes);
-        Unsent { unread: self, bytes }
+        BacklogReservation { unread: self, bytes }
     }
 
     /// The client took so many bytes, with whatever the transport put around the answers.
-    pub(crate) fn taken(&self, bytes: usize) {
+    pub(crate) fn release(&self, bytes: usize) {
         let less = |held: usize| Some(held.saturating_sub(bytes));
         let before = self.bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, less);
         let taken = before.unwrap_or_default().min(bytes);
@@ -81,18 +81,19 @@ impl Unread {
     }
 
     /// Whether the client may be given another answer now.
-    pub(crate) fn has_room(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) <= OF_CONNECTION && self.client().bytes.load(Ordering::Acquire) <= OF_CLIENT
+    pub(crate) fn has_capacity(&self) -> bool {
+        self.bytes.load(Ordering::Acquire) <= CONNECTION_BYTES_MAX
+            && self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
     }
 
     /// Waits until the client may be given another answer.
-    pub(crate) async fn room(&self) {
+    pub(crate) async fn wait_for_capacity(&self) {
         loop {
-            // Registered before the look, so that what is taken in between is not missed.
+            // Registered before the check, so that what is taken in between is not missed.
             let taken = self.client().taken.notified();
             tokio::pin!(taken);
             taken.as_mut().enable();
-            if self.has_room() {
+            if self.has_capacity() {
                 return;
             }
             taken.await;
@@ -101,27 +102,27 @@ impl Unread {
 }
 
 /// Notifications that count as unread and that the transport does not have yet; the rest is given back when this is dropped.
-pub(crate) struct Unsent<'a> {
-    unread: &'a Unread,
+pub(crate) struct BacklogReservation<'a> {
+    unread: &'a ConnectionBacklog,
     bytes: usize,
 }
 
-impl Unsent<'_> {
+impl BacklogReservation<'_> {
     /// The transport has so many bytes of them now.
     pub(crate) const fn hand_over(&mut self, bytes: usize) {
         self.bytes = self.bytes.saturating_sub(bytes);
     }
 }
 
-impl Drop for Unsent<'_> {
+impl Drop for BacklogReservation<'_> {
     fn drop(&mut self) {
-        self.unread.taken(self.bytes);
+        self.unread.release(self.bytes);
     }
 }
 
-impl Drop for Unread {
+impl Drop for ConnectionBacklog {
     fn drop(&mut self) {
-        self.taken(usize::MAX);
+        self.release(usize::MAX);
     }
 }
 
@@ -131,32 +132,36 @@ mod tests {
 
     use super::*;
 
-    fn of(answers: &UnreadAnswers, address: &str) -> Unread {
-        let unread = Unread::default();
-        unread.is_of(&Asker::at(address.parse().unwrap()), answers);
+    fn of(answers: &ClientBacklogs, address: &str) -> ConnectionBacklog {
+        let unread = ConnectionBacklog::default();
+        unread.bind_client(&ClientId::at(address.parse().unwrap()), answers);
         unread
     }
 
     #[tokio::test]
     async fn who_takes_no_answers_waits_for_the_next() {
-        let answers = UnreadAnswers::default();
+        let answers = ClientBacklogs::default();
         let [slow, other] = [(); 2].map(|()| of(&answers, "10.0.0.1"));
-        slow.add(OF_CONNECTION + 100);
-        assert!(poll_immediate(slow.room()).await.is_none());
-        assert!(poll_immediate(other.room()).await.is_some());
-        slow.taken(100);
-        assert!(poll_immediate(slow.room()).await.is_some());
+        slow.add(CONNECTION_BYTES_MAX + 100);
+        assert!(poll_immediate(slow.wait_for_capacity()).await.is_none());
+        assert!(poll_immediate(other.wait_for_capacity()).await.is_some());
+        slow.release(100);
+        assert!(poll_immediate(slow.wait_for_capacity()).await.is_some());
     }
 
     #[tokio::test]
     async fn all_connections_of_a_client_share_what_may_wait() {
-        let answers = UnreadAnswers::default();
-        let held: Vec<Unread> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
-        held.iter().for_each(|connection| connection.add(OF_CONNECTION));
+        let answers = ClientBacklogs::default();
+        let held: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
+        held.iter().for_each(|connection| connection.add(CONNECTION_BYTES_MAX));
         let next = of(&answers, "10.0.0.1");
-        assert!(poll_immediate(next.room()).await.is_none());
-        assert!(poll_immediate(of(&answers, "10.0.0.2").room()).await.is_some());
+        assert!(poll_immediate(next.wait_for_capacity()).await.is_none());
+        assert!(
+            poll_immediate(of(&answers, "10.0.0.2").wait_for_capacity())
+                .await
+                .is_some()
+        );
         drop(held);
-        assert!(poll_immediate(next.room()).await.is_some());
+        assert!(poll_immediate(next.wait_for_capacity()).await.is_some());
     }
 }

@@ -16,7 +16,7 @@
 //! # Use
 //!
 //! [`provider`] makes a fresh value, to be given to `builder_with_provider`. It never installs itself as the default of
-//! the process and should not be installed as such: whoever asks for that default wants to talk to ordinary servers.
+//! the process and should not be installed as such: code that uses that default connects to ordinary servers.
 //!
 //! ```
 //! use std::sync::Arc;

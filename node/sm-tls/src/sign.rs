@@ -27,7 +27,7 @@ impl KeyProvider for Keys {
     }
 }
 
-/// A key that signs handshakes, from PKCS #8 or SEC 1. Its public half is told in the form in which PKCS #8 names the
+/// A key that signs handshakes, from PKCS #8 or SEC 1. Its public half is encoded in the form in which PKCS #8 names the
 /// key (id-ecPublicKey with the curve, or the curve twice), and has to stand so in the certificate.
 pub fn signing_key(der: &PrivateKeyDer<'_>) -> Result<Arc<dyn SigningKey>, Error> {
     let (secret, name) = match der {

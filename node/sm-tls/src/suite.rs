@@ -23,7 +23,7 @@ const KEY_LEN: usize = 16;
 /// Octets of a tag of GCM.
 const TAG_LEN: usize = 16;
 
-/// The suite 0x00C6. RFC 8998 has a second one, with SM4 in CCM, which nobody needs who has this one.
+/// The suite 0x00C6. RFC 8998 has a second one, with SM4 in CCM, which is not implemented.
 pub static TLS13_SM4_GCM_SM3: &Tls13CipherSuite = &Tls13CipherSuite {
     common: CipherSuiteCommon {
         suite: CipherSuite::Unknown(0x00C6),

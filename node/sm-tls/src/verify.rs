@@ -86,7 +86,7 @@ impl SignatureVerificationAlgorithm for Sm2Sm3 {
         let key = point(public_key).ok_or(InvalidSignature)?;
         let key = VerifyingKey::new(self.identifier, key).map_err(|_| InvalidSignature)?;
         let parsed = Signature::from_der(signature).map_err(|_| InvalidSignature)?;
-        // One signature has one encoding, so that nobody makes a second certificate out of the first.
+        // One signature has one encoding, so that a certificate cannot be altered into a second valid one.
         if parsed.to_der().as_bytes() != signature {
             return Err(InvalidSignature);
         }

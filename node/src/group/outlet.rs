@@ -122,7 +122,7 @@ pub(crate) struct MembersOnly<F> {
 }
 
 impl<F: Fn() + Send + Sync + 'static> Listener for MembersOnly<F> {
-    fn hears(&self, peer: &NodeId) -> bool {
+    fn accepts(&self, peer: &NodeId) -> bool {
         let may_send = self.audience.may_send(peer);
         if !may_send {
             self.metrics.message_refused("no_member");

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_types::{Address, B256, Bytes, U256};
 
-/// Tells a running call that nobody waits for it any more.
+/// Signals to a running call that its result is no longer needed.
 #[derive(Clone, Debug, Default)]
 pub struct Cancel(Arc<AtomicBool>);
 
@@ -16,7 +16,7 @@ impl Cancel {
         self.0.store(true, Ordering::Relaxed);
     }
 
-    /// The flag itself, for work that looks at it by its own means.
+    /// The flag itself, for work that polls it directly.
     pub fn flag(&self) -> &AtomicBool {
         &self.0
     }
@@ -59,7 +59,7 @@ pub struct CallContext {
     pub state: StateOverrides,
     /// Block fields to see differently.
     pub block: BlockOverrides,
-    /// To be looked at while running.
+    /// Must be polled during execution.
     pub cancel: Cancel,
 }
 

@@ -42,12 +42,12 @@ pub struct TransactionLocation {
     pub index: u64,
 }
 
-/// A transaction with its sender and its place.
+/// A transaction with its sender and its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MinedTransaction {
     /// The transaction and who signed it.
     pub recovered: RecoveredTransaction,
-    /// Its place.
+    /// Its block and its index there.
     pub location: TransactionLocation,
 }
 
@@ -77,7 +77,7 @@ impl LogFilter {
     }
 }
 
-/// An event with its place.
+/// An event with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
     /// The event.

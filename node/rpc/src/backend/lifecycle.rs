@@ -21,7 +21,7 @@ pub enum Lifecycle {
 }
 
 impl Lifecycle {
-    /// FISCO's word.
+    /// The status string of FISCO's API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Inexistent => "INEXISTENT",
@@ -72,7 +72,7 @@ pub enum LifecycleCode {
 pub struct LifecycleAnswer {
     /// In a number.
     pub code: LifecycleCode,
-    /// In words.
+    /// An explanation for the user.
     pub message: String,
 }
 

@@ -1,4 +1,4 @@
-//! The border to the node: what the shell gives this room of one group and of the node, in the words of
+//! The traits by which this crate reads a group and the node. The shell implements them, with the types of
 //! `althing_types`.
 //!
 //! Every method is synchronous. *Cheap* methods are called on the runtime's own threads
@@ -75,7 +75,7 @@ pub enum GroupUnavailable {
     /// The node has no such group.
     #[error("group {0} does not exist on this node")]
     Missing(GroupId),
-    /// The node knows the group and is neither sealer nor observer of it.
+    /// The node has the group and is neither sealer nor observer of it.
     #[error("this node is not a member of group {0}; ask one of its sealers or observers")]
     NotMember(GroupId),
     /// The group exists and is not running yet or any more.

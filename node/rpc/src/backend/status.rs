@@ -76,7 +76,7 @@ pub enum GroupEvent {
 pub struct ConsensusStatus {
     /// The view; none in a protocol without.
     pub view: Option<u64>,
-    /// The view this node wants to move to; the same when it is content.
+    /// The target of this node's view change; the current view when there is none.
     pub to_view: Option<u64>,
     /// The leader of the current round.
     pub leader: Option<NodeId>,
@@ -86,7 +86,7 @@ pub struct ConsensusStatus {
     pub sealers: Vec<NodeId>,
     /// How many sealers this node is connected to, without itself.
     pub connected: u64,
-    /// The last view heard of each sealer.
+    /// The last view received from each sealer.
     pub views: Vec<(NodeId, u64)>,
 }
 
@@ -134,7 +134,7 @@ pub struct NodeStatus {
     pub started_at: u64,
     /// The certificates it shows and trusts.
     pub certificates: CertificateStatus,
-    /// The same of every connected peer, by nodeID, as it told and showed them last.
+    /// The same of every connected peer, by nodeID, as it last reported them.
     pub peers: BTreeMap<NodeId, CertificateStatus>,
     /// Every group it has files of, those included that could not be opened.
     pub groups: BTreeMap<GroupId, GroupStatus>,
@@ -189,7 +189,7 @@ pub enum GroupRole {
 }
 
 impl GroupRole {
-    /// Its word in `althing_status`.
+    /// Its name in `althing_status`.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Sealer => "sealer",

@@ -7,7 +7,7 @@ use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity};
 
 /// The block that a parameter names; none when this chain has no such block.
-pub(super) fn named(call: &Call<'_>, group: &dyn GroupBackend) -> Result<Option<BlockView>, RpcError> {
+pub(super) fn requested_block(call: &Call<'_>, group: &dyn GroupBackend) -> Result<Option<BlockView>, RpcError> {
     let selector: BlockSelector = call.arguments.required(0, "block")?;
     match selector.find(group)? {
         Some(height) => Ok(group.block(height)?),
@@ -23,13 +23,13 @@ pub(super) fn number(call: &Call<'_>) -> Answer {
 /// `eth_getBlockByNumber`, `eth_getBlockByHash`.
 pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     let full = call.arguments.optional(1, "full transactions")?.unwrap_or(false);
-    let view = named(call, &*call.group()?)?;
+    let view = requested_block(call, &*call.group()?)?;
     call.answer(&view.as_ref().map(|view| BlockObject::new(view, full)))
 }
 
 /// `eth_getBlockTransactionCountByNumber`, `eth_getBlockTransactionCountByHash`.
 pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
-    let view = named(call, &*call.group()?)?;
+    let view = requested_block(call, &*call.group()?)?;
     call.answer(&view.map(|view| Quantity(view.block.transactions.len() as u64)))
 }
 
@@ -49,7 +49,7 @@ pub(super) fn uncle(call: &Call<'_>) -> Answer {
 /// `eth_getBlockReceipts`.
 pub(super) fn receipts(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    let Some(view) = named(call, &*group)? else {
+    let Some(view) = requested_block(call, &*group)? else {
         return call.answer(&());
     };
     let receipts = group.receipts(view.block.height())?;

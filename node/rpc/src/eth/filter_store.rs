@@ -1,4 +1,4 @@
-//! Filters that clients poll. An idle one is forgotten only when its room is needed: ethers polls when it sees a block, which on an idle group
+//! Filters that clients poll. An idle one is evicted only when its permits are needed: ethers polls when it sees a block, which on an idle group
 //! may be after days.
 
 use std::cmp::Reverse;
@@ -14,15 +14,15 @@ use tokio::sync::broadcast::Receiver;
 use crate::backend::{GroupEvent, LogFilter};
 use crate::error::{RpcError, SERVER};
 use crate::limits::Limits;
-use crate::shares::{Asker, Place, Shares};
+use crate::permits::{ClientId, Permit, PermitPool};
 use crate::types::RangeQuery;
 
-/// The time without a poll after which any filter makes room.
+/// The time without a poll after which any filter may be evicted.
 const ABANDONED: Duration = Duration::from_secs(7 * 24 * 3600);
-/// A client with no more than one of so many shares of the places keeps its idle filters in a flood, whose own are never idle.
+/// A client with no more than one of so many shares of the permits keeps its idle filters in a flood, whose own are never idle.
 const SAFE_SHARES: usize = 64;
 
-/// The number of a filter: random, so that nobody can poll or remove another client's.
+/// The number of a filter: random, so that a client cannot poll or remove another's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct FilterId(u128);
 
@@ -44,7 +44,7 @@ impl<'de> Deserialize<'de> for FilterId {
 }
 
 /// A filter's subject and its client's read position.
-pub(super) enum Watch {
+pub(super) enum FilterState {
     Logs {
         range: RangeQuery,
         filter: LogFilter,
@@ -58,23 +58,23 @@ pub(super) enum Watch {
 
 /// The client and the connection whose limits a new filter counts against.
 pub(super) struct Owner<'a> {
-    pub(super) asker: &'a Asker,
+    pub(super) client_id: &'a ClientId,
     pub(super) connection: u64,
 }
 
 struct Filter {
     group: GroupId,
-    asker: Asker,
+    client_id: ClientId,
     connection: u64,
-    places: Vec<Place>,
-    asked: Instant,
-    watch: Arc<Mutex<Watch>>,
+    permits: Vec<Permit>,
+    polled_at: Instant,
+    state: Arc<Mutex<FilterState>>,
 }
 
 /// The filters of one listener.
 pub(crate) struct FilterStore {
     filters: Mutex<HashMap<FilterId, Filter>>,
-    places: Shares,
+    permits: PermitPool,
     limit: usize,
     limit_per_connection: usize,
     idle: Duration,
@@ -85,20 +85,20 @@ impl FilterStore {
     pub(crate) fn new(limits: &Limits) -> Self {
         Self {
             filters: Mutex::default(),
-            places: Shares::new(limits.filters),
+            permits: PermitPool::new(limits.filters),
             limit: limits.filters,
             limit_per_connection: limits.filters_per_connection,
             idle: limits.filter_idle,
         }
     }
 
-    /// Places for a filter of this weight, within the limits of its connection, its client and the node.
-    fn find_room(
+    /// Permits for a filter of this weight, within the limits of its connection, its client and the node.
+    fn acquire_permits(
         &self,
         filters: &HashMap<FilterId, Filter>,
         owner: &Owner<'_>,
         weight: usize,
-    ) -> Result<Vec<Place>, RpcError> {
+    ) -> Result<Vec<Permit>, RpcError> {
         let own = filters
             .values()
             .filter(|filter| filter.connection == owner.connection)
@@ -116,13 +116,13 @@ impl FilterStore {
                 self.limit
             )));
         }
-        let place = self.places.try_enter_many(owner.asker, weight);
-        place.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
+        let acquired = self.permits.try_acquire_many(owner.client_id, weight);
+        acquired.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
     }
 
-    /// The idle filters that may make room for `weight` more places, those of the largest holder and the longest idle first: the client's own, those
+    /// The idle filters that may be evicted for `weight` more permits, those of the largest holder and the longest idle first: the client's own, those
     /// of clients that would still hold more, and abandoned ones. For a full connection only its own count; for a client's first on a full node, any.
-    fn displaceable(
+    fn evictable(
         &self,
         filters: &HashMap<FilterId, Filter>,
         owner: &Owner<'_>,
@@ -131,44 +131,44 @@ impl FilterStore {
     ) -> Vec<FilterId> {
         let mut idle: Vec<_> = filters
             .iter()
-            .filter(|(_, it)| now.duration_since(it.asked) >= self.idle)
+            .filter(|(_, it)| now.duration_since(it.polled_at) >= self.idle)
             .collect();
         if idle.is_empty() {
             return Vec::new();
         }
-        let mut places: HashMap<&Asker, usize> = HashMap::new();
+        let mut permits: HashMap<&ClientId, usize> = HashMap::new();
         for filter in filters.values() {
-            *places.entry(&filter.asker).or_default() += filter.places.len();
+            *permits.entry(&filter.client_id).or_default() += filter.permits.len();
         }
-        let held = |asker: &Asker| places.get(asker).copied().unwrap_or_default();
+        let held = |client_id: &ClientId| permits.get(client_id).copied().unwrap_or_default();
         let is_own = |filter: &Filter| filter.connection == owner.connection;
         let is_full = filters.values().filter(|it| is_own(it)).count() >= self.limit_per_connection;
-        let is_locked_out = filters.len() >= self.limit && held(owner.asker) == 0;
+        let is_locked_out = filters.len() >= self.limit && held(owner.client_id) == 0;
         idle.retain(|(_, it)| match is_full {
             true => is_own(it),
             false => {
                 is_locked_out
-                    || (held(&it.asker) > self.limit / SAFE_SHARES
-                        && (it.asker == *owner.asker || held(&it.asker) > held(owner.asker) + weight))
-                    || now.duration_since(it.asked) >= ABANDONED
+                    || (held(&it.client_id) > self.limit / SAFE_SHARES
+                        && (it.client_id == *owner.client_id || held(&it.client_id) > held(owner.client_id) + weight))
+                    || now.duration_since(it.polled_at) >= ABANDONED
             }
         });
-        idle.sort_by_key(|(_, it)| (Reverse(held(&it.asker)), it.asked));
+        idle.sort_by_key(|(_, it)| (Reverse(held(&it.client_id)), it.polled_at));
         idle.into_iter().map(|(id, _)| *id).collect()
     }
 
-    pub(super) fn insert(&self, group: GroupId, owner: &Owner<'_>, watch: Watch) -> Result<FilterId, RpcError> {
+    pub(super) fn insert(&self, group: GroupId, owner: &Owner<'_>, state: FilterState) -> Result<FilterId, RpcError> {
         let now = Instant::now();
-        let weight = match &watch {
-            Watch::Logs { filter, .. } => filter.weight(),
-            Watch::Blocks { .. } | Watch::Pending(_) => 1,
+        let weight = match &state {
+            FilterState::Logs { filter, .. } => filter.weight(),
+            FilterState::Blocks { .. } | FilterState::Pending(_) => 1,
         };
         let mut filters = self.filters.lock();
-        let place = self.find_room(&filters, owner, weight).or_else(|refusal| {
-            let mut displaceable = self.displaceable(&filters, owner, weight, now).into_iter();
-            let found = displaceable.find_map(|id| {
+        let acquired = self.acquire_permits(&filters, owner, weight).or_else(|refusal| {
+            let mut evictable = self.evictable(&filters, owner, weight, now).into_iter();
+            let found = evictable.find_map(|id| {
                 filters.remove(&id);
-                self.find_room(&filters, owner, weight).ok()
+                self.acquire_permits(&filters, owner, weight).ok()
             });
             found.ok_or(refusal)
         })?;
@@ -177,25 +177,25 @@ impl FilterStore {
             id,
             Filter {
                 group,
-                asker: owner.asker.clone(),
+                client_id: owner.client_id.clone(),
                 connection: owner.connection,
-                places: place,
-                asked: now,
-                watch: Arc::new(Mutex::new(watch)),
+                permits: acquired,
+                polled_at: now,
+                state: Arc::new(Mutex::new(state)),
             },
         );
         Ok(id)
     }
 
-    pub(super) fn find(&self, id: FilterId, group: GroupId) -> Result<Arc<Mutex<Watch>>, RpcError> {
+    pub(super) fn find(&self, id: FilterId, group: GroupId) -> Result<Arc<Mutex<FilterState>>, RpcError> {
         let now = Instant::now();
         let mut filters = self.filters.lock();
         let filter = filters
             .get_mut(&id)
             .filter(|filter| filter.group == group)
             .ok_or_else(not_found)?;
-        filter.asked = now;
-        Ok(Arc::clone(&filter.watch))
+        filter.polled_at = now;
+        Ok(Arc::clone(&filter.state))
     }
 
     pub(super) fn remove(&self, id: FilterId, group: GroupId) -> bool {

@@ -8,18 +8,18 @@ use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
 use crate::backend::{GroupBackend, GroupEvent, LogFilter};
 use crate::error::RpcError;
-use crate::eth::filter_store::{Owner, Watch, not_found};
+use crate::eth::filter_store::{FilterState, Owner, not_found};
 use crate::eth::logs::{next_logs, objects, search};
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, LogQuery, RangeQuery};
 
-fn install(call: &Call<'_>, watch: Watch) -> Answer {
+fn install(call: &Call<'_>, state: FilterState) -> Answer {
     let session = call.session;
     let owner = Owner {
-        asker: &session.asker,
+        client_id: &session.client_id,
         connection: session.connection,
     };
-    let id = session.shared.filters.insert(session.group_id()?, &owner, watch)?;
+    let id = session.context.filters.insert(session.group_id()?, &owner, state)?;
     call.answer(&id.to_string())
 }
 
@@ -35,41 +35,41 @@ pub(super) fn new_filter(call: &Call<'_>) -> Answer {
         } => next.max(from),
         _ => next,
     };
-    install(call, Watch::Logs { range, filter, next })
+    install(call, FilterState::Logs { range, filter, next })
 }
 
 /// `eth_newBlockFilter`.
 pub(super) fn new_block_filter(call: &Call<'_>) -> Answer {
     let next = call.group()?.head().height + 1;
-    install(call, Watch::Blocks { next })
+    install(call, FilterState::Blocks { next })
 }
 
 /// `eth_newPendingTransactionFilter`.
 pub(super) fn new_pending_filter(call: &Call<'_>) -> Answer {
     let events = call.group()?.events();
-    install(call, Watch::Pending(events))
+    install(call, FilterState::Pending(events))
 }
 
 /// `eth_uninstallFilter`.
 pub(super) fn uninstall(call: &Call<'_>) -> Answer {
     let id = call.arguments.required(0, "filter id")?;
-    call.answer(&call.session.shared.filters.remove(id, call.session.group_id()?))
+    call.answer(&call.session.context.filters.remove(id, call.session.group_id()?))
 }
 
-fn watched(call: &Call<'_>) -> Result<Arc<Mutex<Watch>>, RpcError> {
+fn filter_state(call: &Call<'_>) -> Result<Arc<Mutex<FilterState>>, RpcError> {
     let id = call.arguments.required(0, "filter id")?;
-    call.session.shared.filters.find(id, call.session.group_id()?)
+    call.session.context.filters.find(id, call.session.group_id()?)
 }
 
 /// `eth_getFilterChanges`: what came since the last time.
 pub(super) fn changes(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    let watch = watched(call)?;
-    let mut watch = watch.lock();
-    match &mut *watch {
-        Watch::Logs { range, filter, next } => log_changes(call, &*group, range, filter, next),
-        Watch::Blocks { next } => block_changes(call, &*group, next),
-        Watch::Pending(events) => call.answer(&pending_changes(events, call.limits().log_results)),
+    let state = filter_state(call)?;
+    let mut state = state.lock();
+    match &mut *state {
+        FilterState::Logs { range, filter, next } => log_changes(call, &*group, range, filter, next),
+        FilterState::Blocks { next } => block_changes(call, &*group, next),
+        FilterState::Pending(events) => call.answer(&pending_changes(events, call.limits().log_results)),
     }
 }
 
@@ -126,10 +126,10 @@ fn pending_changes(events: &mut Receiver<GroupEvent>, limit: usize) -> Vec<B256>
 /// `eth_getFilterLogs`: everything the filter's range holds.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
     let group = call.group()?;
-    let watch = watched(call)?;
-    let (range, filter) = match &*watch.lock() {
-        Watch::Logs { range, filter, .. } => (*range, filter.clone()),
-        Watch::Blocks { .. } | Watch::Pending(_) => return Err(not_found()),
+    let state = filter_state(call)?;
+    let (range, filter) = match &*state.lock() {
+        FilterState::Logs { range, filter, .. } => (*range, filter.clone()),
+        FilterState::Blocks { .. } | FilterState::Pending(_) => return Err(not_found()),
     };
     search(call, &*group, &range, &filter)
 }

@@ -7,19 +7,19 @@ mod filter_store;
 mod filters;
 mod logs;
 mod node;
+mod nonce_queries;
 mod objects;
 mod pool;
 mod receipt_wait;
 mod state;
 mod submit;
 mod subscribe;
-mod told_nonces;
 mod transaction;
 
 pub(crate) use filter_store::FilterStore;
+pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};
-pub(crate) use told_nonces::{ToldNonces, may_cache};
 
 use crate::work::Work::{self, Batched, Compute, Now, Read, ReadAfter, Transport};
 

@@ -8,7 +8,7 @@ use crate::types::Quantity;
 
 /// `web3_clientVersion`.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
-    let facts = call.session.shared.node.client_version();
+    let facts = call.session.context.node.client_version();
     let platform = format!("{}-{}", std::env::consts::OS, std::env::consts::ARCH);
     call.answer(&format!("althing/v{}/{platform}", facts.version))
 }
@@ -26,7 +26,7 @@ pub(super) fn net_version(call: &Call<'_>) -> Answer {
 
 /// `net_listening`.
 pub(super) fn listening(call: &Call<'_>) -> Answer {
-    call.answer(&call.session.shared.node.listening())
+    call.answer(&call.session.context.node.listening())
 }
 
 /// `net_peerCount`: the connected members of the group.
@@ -72,7 +72,7 @@ pub(super) fn accounts(call: &Call<'_>) -> Answer {
     call.answer(&none)
 }
 
-/// `eth_coinbase`: nobody is paid.
+/// `eth_coinbase`: there are no block rewards.
 pub(super) fn coinbase(call: &Call<'_>) -> Answer {
     call.answer(&Address::ZERO)
 }

@@ -173,7 +173,7 @@ pub(crate) struct TransactionObject<'a> {
 }
 
 impl<'a> TransactionObject<'a> {
-    /// A transaction of the pool, or one with its place.
+    /// A transaction of the pool, or one with its location.
     pub(crate) fn new(recovered: &'a RecoveredTransaction, location: Option<TransactionLocation>) -> Self {
         Self::build(&recovered.transaction, recovered.sender, location)
     }
@@ -233,7 +233,7 @@ impl<'a> TransactionObject<'a> {
         }
     }
 
-    /// A transaction in FISCO's format as a legacy one that nobody signed: clients that check signatures leave zeros alone, and its nonce
+    /// A transaction in FISCO's format as an unsigned legacy one: clients that check signatures leave zeros alone, and its nonce
     /// and chain id would be others than Ethereum's (ADR 0024).
     fn of_fisco(hash: B256, fisco: &'a FiscoTransaction, from: Address, location: Option<TransactionLocation>) -> Self {
         let request = &fisco.request;
@@ -271,7 +271,7 @@ fn shown_price(envelope: &TxEnvelope, mined: bool) -> U256 {
     }
 }
 
-/// The place of a block's transaction.
+/// The location of a block's transaction.
 pub(crate) fn location(view: &BlockView, index: u64) -> TransactionLocation {
     let header = &view.block.header;
     TransactionLocation {
@@ -378,7 +378,7 @@ pub(crate) struct LogObject<'a> {
 }
 
 impl<'a> LogObject<'a> {
-    /// An event with its place.
+    /// An event with its location.
     pub(crate) fn new(entry: &'a LogEntry) -> Self {
         Self::build(&entry.log, entry.transaction, entry.location, entry.log_index)
     }

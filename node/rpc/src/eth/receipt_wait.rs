@@ -1,7 +1,7 @@
 //! The receipt of a pending transaction is answered when there is one.
 //!
-//! Blocks come on demand. A client that hears "no receipt yet" and then begins to watch for *another* block than the
-//! newest waits for ever when its transaction was committed in between and nobody sends a second one. So the question
+//! Blocks come on demand. A client that receives "no receipt yet" and then begins to watch for *another* block than the
+//! newest waits forever when its transaction was committed in between and no second one follows. So the request
 //! itself waits: until the transaction is committed or has left the pool, a bounded time (`docs/adr/0005`).
 
 use std::collections::HashMap;
@@ -23,10 +23,10 @@ use crate::metrics::Metrics;
 
 /// The waits of one listener.
 pub(crate) struct ReceiptWaits {
-    /// For each group what tells its waits of committed blocks: one reader of the group's events for all of them, so
+    /// The commit signal of each group: one task reads the group's events for all waits, so
     /// that a transaction that enters the pool wakes one task and not a thousand.
     commits: Mutex<HashMap<GroupId, watch::Receiver<()>>>,
-    places: Arc<Semaphore>,
+    semaphore: Arc<Semaphore>,
     longest: Duration,
     metrics: Metrics,
     shutdown: CancellationToken,
@@ -37,7 +37,7 @@ impl ReceiptWaits {
     pub(crate) fn new(limits: &Limits, metrics: Metrics, shutdown: CancellationToken) -> Self {
         Self {
             commits: Mutex::default(),
-            places: Arc::new(Semaphore::new(limits.receipt_waits.min(Semaphore::MAX_PERMITS))),
+            semaphore: Arc::new(Semaphore::new(limits.receipt_waits.min(Semaphore::MAX_PERMITS))),
             longest: limits.receipt_wait,
             metrics,
             shutdown,
@@ -45,19 +45,24 @@ impl ReceiptWaits {
     }
 
     /// Returns once none of these transactions is pending any more, at the latest after the bound; at once without a
-    /// place for each pending one. Whether there was anything to wait for.
-    pub(super) async fn settle(&self, group: &dyn GroupBackend, mut hashes: Vec<B256>, deadline: Instant) -> bool {
+    /// permit for each pending one. Whether there was anything to wait for.
+    pub(super) async fn wait_until_committed(
+        &self,
+        group: &dyn GroupBackend,
+        mut hashes: Vec<B256>,
+        deadline: Instant,
+    ) -> bool {
         // A transaction outside the pool is committed or unknown, so there is nothing to wait for.
         hashes.retain(|hash| group.pending_transaction(hash).is_some());
         if hashes.is_empty() {
             return false;
         }
-        let Some(_places) = self.places(hashes.len()) else {
+        let Some(_permits) = self.try_acquire(hashes.len()) else {
             self.metrics.receipts_not_waited.inc_by(hashes.len() as u64);
             return false;
         };
         let deadline = deadline.min(Instant::now() + self.longest);
-        // Listens before it looks: a block that the look misses is told.
+        // Subscribe before the check, so that a commit in between is not missed.
         let mut commits = self.commits(group);
         let mut waited = false;
         loop {
@@ -69,26 +74,26 @@ impl ReceiptWaits {
             tokio::select! {
                 () = self.shutdown.cancelled() => return waited,
                 () = tokio::time::sleep_until(deadline) => return waited,
-                told = commits.changed() => if told.is_err() {
+                changed = commits.changed() => if changed.is_err() {
                     return waited;
                 },
             }
         }
     }
 
-    fn places(&self, count: usize) -> Option<Places> {
+    fn try_acquire(&self, count: usize) -> Option<WaitPermits> {
         let permits = u32::try_from(count).ok()?;
-        let permit = Arc::clone(&self.places).try_acquire_many_owned(permits).ok()?;
+        let permit = Arc::clone(&self.semaphore).try_acquire_many_owned(permits).ok()?;
         let (count, gauge) = (i64::from(permits), self.metrics.receipts_waiting.clone());
         gauge.inc_by(count);
-        Some(Places {
+        Some(WaitPermits {
             _permit: permit,
             count,
             gauge,
         })
     }
 
-    /// Tells of every block that is committed from now on.
+    /// Signals every block that is committed from now on.
     fn commits(&self, group: &dyn GroupBackend) -> watch::Receiver<()> {
         let mut commits = self.commits.lock();
         let known = commits.get(&group.info().group);
@@ -99,20 +104,20 @@ impl ReceiptWaits {
             return receiver;
         }
         let (sender, receiver) = watch::channel(());
-        tokio::spawn(tell_commits(group.events(), sender));
+        tokio::spawn(forward_commits(group.events(), sender));
         commits.insert(group.info().group, receiver.clone());
         receiver
     }
 }
 
-/// The places that one request takes, counted as long as it does.
-struct Places {
+/// The permits that one request takes, counted as long as it does.
+struct WaitPermits {
     _permit: OwnedSemaphorePermit,
     count: i64,
     gauge: Gauge<i64, AtomicI64>,
 }
 
-impl Drop for Places {
+impl Drop for WaitPermits {
     fn drop(&mut self) {
         self.gauge.dec_by(self.count);
     }
@@ -122,8 +127,8 @@ fn is_pending(group: &dyn GroupBackend, hash: &B256) -> bool {
     matches!(group.height_of_transaction(hash), Ok(None)) && group.pending_transaction(hash).is_some()
 }
 
-/// Until the group stops, or nobody can listen any more.
-async fn tell_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()>) {
+/// Runs until the group stops or all receivers are dropped.
+async fn forward_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()>) {
     loop {
         let event = tokio::select! {
             () = sender.closed() => return,
@@ -139,29 +144,29 @@ async fn tell_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender<()
 }
 
 /// A subscription to heads that begins this long after a wait is taken to be begun because of it.
-const REMEMBERED: Duration = Duration::from_secs(2);
+const REPLAY_WINDOW: Duration = Duration::from_secs(2);
 
-/// Blocks that such a subscription is told at most of those that came before it.
-const TOLD_AT_MOST: u64 = 16;
+/// The most earlier blocks that are replayed to such a subscription.
+const REPLAYED_MAX: u64 = 16;
 
-/// The blocks that came while a connection waited for a receipt. A client that would have heard "not yet" at once would
-/// have subscribed to new heads before them; they are told to it as if it had.
+/// The blocks that came while a connection waited for a receipt. A client that had received "not yet" at once would
+/// have subscribed to new heads before them; they are replayed to it as if it had.
 #[derive(Debug, Default)]
 pub(crate) struct MissedHeads(Mutex<Option<(u64, Instant)>>);
 
 impl MissedHeads {
     /// A wait ended now that began when `next` was the next block.
-    pub(super) fn note(&self, next: u64, now: Instant) {
-        let mut noted = self.0.lock();
-        let earlier = noted.filter(|(_, at)| now.duration_since(*at) < REMEMBERED);
-        *noted = Some((earlier.map_or(next, |(earlier, _)| earlier.min(next)), now));
+    pub(super) fn record(&self, next: u64, now: Instant) {
+        let mut recorded = self.0.lock();
+        let earlier = recorded.filter(|(_, at)| now.duration_since(*at) < REPLAY_WINDOW);
+        *recorded = Some((earlier.map_or(next, |(earlier, _)| earlier.min(next)), now));
     }
 
     /// The height with which a subscription begins now that would otherwise begin with `next`.
     pub(crate) fn first(&self, next: u64, now: Instant) -> u64 {
         match self.0.lock().take() {
-            Some((noted, at)) if now.duration_since(at) < REMEMBERED => {
-                noted.clamp(next.saturating_sub(TOLD_AT_MOST), next)
+            Some((recorded, at)) if now.duration_since(at) < REPLAY_WINDOW => {
+                recorded.clamp(next.saturating_sub(REPLAYED_MAX), next)
             }
             _ => next,
         }
@@ -173,16 +178,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn missed_heads_are_told_once_not_too_many_and_not_for_long() {
+    fn missed_heads_are_replayed_once_within_limits() {
         let (missed, now) = (MissedHeads::default(), Instant::now());
         assert_eq!(missed.first(7, now), 7);
-        missed.note(5, now);
-        missed.note(6, now);
+        missed.record(5, now);
+        missed.record(6, now);
         assert_eq!(missed.first(7, now), 5);
         assert_eq!(missed.first(7, now), 7, "told already");
-        missed.note(5, now);
+        missed.record(5, now);
         assert_eq!(missed.first(100, now), 84);
-        missed.note(5, now);
-        assert_eq!(missed.first(7, now + REMEMBERED), 7);
+        missed.record(5, now);
+        assert_eq!(missed.first(7, now + REPLAY_WINDOW), 7);
     }
 }

@@ -31,8 +31,8 @@ pub(super) fn transaction_count(call: &Call<'_>) -> Answer {
     let address: Address = call.arguments.required(0, "address")?;
     let group = call.group()?;
     if call.session.may_cache {
-        let told = &call.session.shared.told_nonces;
-        told.note(group.info().group, address, Instant::now());
+        let queries = &call.session.context.nonce_queries;
+        queries.record(group.info().group, address, Instant::now());
     }
     if call
         .arguments

@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use tokio::time::Instant;
 
 use crate::backend::{Cancel, GroupBackend};
-use crate::blocking::hand_to_pool;
+use crate::blocking::submit_to_pool;
 use crate::error::{INTERNAL, RpcError};
 use crate::session::{Answer, Call, Session, json};
 use crate::work::Params;
@@ -45,7 +45,7 @@ async fn pool_answers(session: &Arc<Session>, transactions: Vec<Bytes>, deadline
         Err(error) => return vec![Err(error); count],
     };
     let arrived = Instant::now();
-    let results = match hand_to_pool(session, Arc::clone(&group), transactions, deadline).await {
+    let results = match submit_to_pool(session, Arc::clone(&group), transactions, deadline).await {
         Ok(results) => results,
         Err(error) => return vec![Err(error); count],
     };
@@ -56,7 +56,7 @@ async fn pool_answers(session: &Arc<Session>, transactions: Vec<Bytes>, deadline
     results.into_iter().map(|result| json(&result?)).collect()
 }
 
-/// Returns when the client may hear that these transactions, which arrived at `arrived`, are accepted.
+/// Delays the answer for accepted transactions until the client's cache has expired: see [`super::nonce_queries`].
 async fn hold_accepted(
     session: &Session,
     group: &dyn GroupBackend,
@@ -64,15 +64,18 @@ async fn hold_accepted(
     arrived: Instant,
     deadline: Instant,
 ) {
-    let (shared, id) = (&session.shared, group.info().group);
+    let (context, id) = (&session.context, group.info().group);
     // The sender of one that has left the pool already would take a read of the disk. A single one is held, since ethers sends no more.
     let is_single = hashes.len() == 1;
     hashes.retain(|hash| {
         let pending = group.pending_transaction(hash);
-        pending.map_or(is_single, |it| shared.told_nonces.take(id, it.sender, arrived))
+        pending.map_or(is_single, |it| context.nonce_queries.take(id, it.sender, arrived))
     });
     if !hashes.is_empty() {
-        shared.receipt_waits.settle(group, hashes, deadline).await;
-        tokio::time::sleep_until(deadline.min(arrived + shared.limits.client_cache)).await;
+        context
+            .receipt_waits
+            .wait_until_committed(group, hashes, deadline)
+            .await;
+        tokio::time::sleep_until(deadline.min(arrived + context.limits.client_cache)).await;
     }
 }

@@ -15,8 +15,8 @@ use crate::blocking;
 use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
+use crate::permits::Permit;
 use crate::session::{Call, Session, json};
-use crate::shares::Place;
 use crate::types::LogQuery;
 
 /// Subscription ids as Ethereum's clients expect them: hex strings.
@@ -47,19 +47,19 @@ pub(crate) fn subscriptions() -> Result<RpcModule<()>, RegisterMethodError> {
         "eth_unsubscribe",
         |params, pending, _, extensions| {
             let session = extensions.get::<Arc<Session>>().cloned();
-            let begun = session
+            let start = session
                 .ok_or_else(|| RpcError::new(INTERNAL, "the request has no session"))
-                .and_then(|session| begin(&session, params.as_str()).map(|begun| (session, begun)));
-            tokio::spawn(run(pending, begun));
+                .and_then(|session| begin(&session, params.as_str()).map(|start| (session, start)));
+            tokio::spawn(run(pending, start));
         },
     )?;
     Ok(module)
 }
 
-type Begun = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64, Vec<Place>);
+type SubscriptionStart = (Topic, Arc<dyn GroupBackend>, Receiver<GroupEvent>, u64, Vec<Permit>);
 
 /// Reads the parameters and begins to listen, so that nothing is missed between the answer and the first event.
-fn begin(session: &Session, params: Option<&str>) -> Result<Begun, RpcError> {
+fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, RpcError> {
     let call = Call::new(session, params, Cancel::default())?;
     let name: String = call.arguments.required(0, "subscription")?;
     let topic = match name.as_str() {
@@ -82,21 +82,24 @@ fn begin(session: &Session, params: Option<&str>) -> Result<Begun, RpcError> {
         Topic::Logs(filter) => filter.weight(),
         Topic::Heads | Topic::Pending { .. } => 1,
     };
-    let places = session.shared.subscriptions.try_enter_many(&session.asker, weight);
-    let places =
-        places.ok_or_else(|| RpcError::limit("this client has its share of the node's subscriptions; end one"))?;
+    let permits = session
+        .context
+        .subscriptions
+        .try_acquire_many(&session.client_id, weight);
+    let permits =
+        permits.ok_or_else(|| RpcError::limit("this client has its share of the node's subscriptions; end one"))?;
     let group = session.group()?;
     let events = group.events();
     let next = match topic {
         Topic::Heads => session.missed_heads.first(group.head().height + 1, Instant::now()),
         Topic::Logs(_) | Topic::Pending { .. } => group.head().height + 1,
     };
-    Ok((topic, group, events, next, places))
+    Ok((topic, group, events, next, permits))
 }
 
-async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begun), RpcError>) {
-    let (session, (topic, group, events, next, _places)) = match begun {
-        Ok(begun) => begun,
+async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, SubscriptionStart), RpcError>) {
+    let (session, (topic, group, events, next, _permits)) = match start {
+        Ok(start) => start,
         Err(error) => return pending.reject(ErrorObjectOwned::from(error)).await,
     };
     let accepting = session.accepting.lock().await;
@@ -108,7 +111,7 @@ async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begu
         group,
         topic: Arc::new(topic),
     };
-    // Also while it waits for a place or reads: a client that has left causes no more work.
+    // Also while it waits for a permit or reads: a client that has left causes no more work.
     tokio::select! {
         () = subscription.sink.closed() => {}
         ended = subscription.follow(events, next) => if let Err(reason) = ended {
@@ -121,7 +124,7 @@ async fn run(pending: PendingSubscriptionSink, begun: Result<(Arc<Session>, Begu
 const CHUNK: u64 = 256;
 
 /// The reason for which a subscription ends.
-type Ended = &'static str;
+type EndReason = &'static str;
 
 struct Subscription {
     sink: SubscriptionSink,
@@ -132,7 +135,7 @@ struct Subscription {
 
 impl Subscription {
     /// Sends notifications, those of blocks from height `next` on, until the group stops: its ledger is held no longer than it runs.
-    async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: u64) -> Result<(), Ended> {
+    async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: u64) -> Result<(), EndReason> {
         // Heads may begin before the subscription did.
         self.catch_up(&mut next).await?;
         loop {
@@ -146,23 +149,23 @@ impl Subscription {
         }
     }
 
-    async fn send_pending(&self, hash: B256, full: bool) -> Result<(), Ended> {
+    async fn send_pending(&self, hash: B256, full: bool) -> Result<(), EndReason> {
         let message = if full {
-            // Taken now: it may be in a block by the time that there is a place.
+            // Taken now: it may be in a block by the time that there is a permit.
             let Some(recovered) = self.group.pending_transaction(&hash) else {
                 return Ok(());
             };
             self.read(move |_, _| json(&TransactionObject::new(&recovered, None)))
                 .await?
         } else {
-            self.session.gate.unread.room().await;
+            self.session.flow.unread.wait_for_capacity().await;
             json(&hash).map_err(|_| "a hash could not be written")?
         };
         self.send(vec![message]).await
     }
 
     /// Sends what every block up to the head has for this subscription.
-    async fn catch_up(&self, next: &mut u64) -> Result<(), Ended> {
+    async fn catch_up(&self, next: &mut u64) -> Result<(), EndReason> {
         while *next <= self.group.head().height {
             let (group, topic, from) = (Arc::clone(&self.group), Arc::clone(&self.topic), *next);
             let read = self.read(move |session, cancel| read_blocks(session, &*group, &topic, from, &cancel));
@@ -176,8 +179,8 @@ impl Subscription {
     async fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Session, Cancel) -> Result<T, RpcError> + Send + 'static,
-    ) -> Result<T, Ended> {
-        let read = blocking::run(&self.session, &self.session.shared.reads, work).await;
+    ) -> Result<T, EndReason> {
+        let read = blocking::run(&self.session, &self.session.context.reads, work).await;
         read.map_err(|error| {
             tracing::warn!(%error, "a subscription could not read the chain");
             "the chain could not be read"
@@ -185,9 +188,9 @@ impl Subscription {
     }
 
     /// Hands notifications to the transport. They count as unread from now on.
-    async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), Ended> {
+    async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), EndReason> {
         let bytes = |message: &RawValue| message.get().len();
-        let unread = &self.session.gate.unread;
+        let unread = &self.session.flow.unread;
         let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());
         for message in messages {
             let bytes = bytes(&message);

@@ -8,13 +8,13 @@ use tokio::time::Instant;
 
 use crate::backend::{Cancel, TransactionLocation};
 use crate::error::RpcError;
-use crate::eth::block::named;
+use crate::eth::block::requested_block;
 use crate::eth::objects::{ReceiptObject, TransactionObject};
 use crate::session::{Answer, Call, Session};
 use crate::types::Quantity;
 use crate::work::Params;
 
-/// The transaction that a call names by its hash, with its place in a block; without one while it waits in the pool.
+/// The transaction that a call names by its hash, with its location in a block; without one while it waits in the pool.
 fn find(call: &Call<'_>) -> Result<Option<(RecoveredTransaction, Option<TransactionLocation>)>, RpcError> {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
@@ -39,7 +39,7 @@ pub(super) fn by_hash(call: &Call<'_>) -> Answer {
 /// `eth_getTransactionByBlockHashAndIndex`, `eth_getTransactionByBlockNumberAndIndex`.
 pub(super) fn by_index(call: &Call<'_>) -> Answer {
     let Quantity(index) = call.arguments.required(1, "index")?;
-    let view = named(call, &*call.group()?)?;
+    let view = requested_block(call, &*call.group()?)?;
     let index = usize::try_from(index).unwrap_or(usize::MAX);
     call.answer(&view.as_ref().and_then(|view| TransactionObject::of_block(view, index)))
 }
@@ -53,7 +53,7 @@ pub(super) fn raw_by_hash(call: &Call<'_>) -> Answer {
 /// `eth_getRawTransactionByBlockHashAndIndex`, `eth_getRawTransactionByBlockNumberAndIndex`.
 pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
     let Quantity(index) = call.arguments.required(1, "index")?;
-    let view = named(call, &*call.group()?)?;
+    let view = requested_block(call, &*call.group()?)?;
     let index = usize::try_from(index).unwrap_or(usize::MAX);
     let raw: Option<&Bytes> = view
         .as_ref()
@@ -98,12 +98,16 @@ async fn wait_for_commits(session: &Session, hashes: Vec<B256>, deadline: Instan
     let Ok(group) = session.group() else { return };
     let next = group.head().height + 1;
     let asked = hashes.clone();
-    let settled = session.shared.receipt_waits.settle(&*group, hashes, deadline).await;
-    if settled && session.websocket {
+    let waited = session
+        .context
+        .receipt_waits
+        .wait_until_committed(&*group, hashes, deadline)
+        .await;
+    if waited && session.websocket {
         for hash in &asked {
             // A transaction that is still pending may end up in any block from `next` on.
             let first = group.height_of_transaction(hash).ok().flatten().unwrap_or(next);
-            session.missed_heads.note(first, Instant::now());
+            session.missed_heads.record(first, Instant::now());
         }
     }
 }

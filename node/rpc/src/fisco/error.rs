@@ -23,7 +23,7 @@ const NOT_IN_GROUP: i32 = -40009;
 /// The group cannot answer yet.
 const NOT_READY: i32 = -40010;
 
-/// The configuration lets nobody change what groups there are.
+/// The configuration forbids changing groups by RPC.
 const NO_DYNAMIC_GROUPS: i32 = -100_001;
 
 pub(super) fn no_dynamic_groups() -> RpcError {

@@ -31,7 +31,7 @@ impl From<LifecycleAnswer> for AnswerObject {
 
 fn lifecycle<'a>(call: &'a Call<'_>) -> Result<&'a dyn GroupLifecycle, RpcError> {
     call.session
-        .shared
+        .context
         .node
         .lifecycle()
         .ok_or_else(error::no_dynamic_groups)

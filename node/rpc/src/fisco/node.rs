@@ -32,7 +32,7 @@ struct VersionObject {
 
 /// `getClientVersion`.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
-    let facts = call.session.shared.node.client_version();
+    let facts = call.session.context.node.client_version();
     call.answer(&VersionObject {
         fisco: format!("{FISCO_VERSION}{}", facts.version_suffix),
         supported: FISCO_VERSION,
@@ -47,12 +47,12 @@ pub(super) fn client_version(call: &Call<'_>) -> Answer {
 
 /// `getGroupList`.
 pub(super) fn group_list(call: &Call<'_>) -> Answer {
-    call.answer(&call.session.shared.node.groups())
+    call.answer(&call.session.context.node.groups())
 }
 
 /// `getNodeIDList`: this node and its peers. The group that it names does not matter.
 pub(super) fn node_ids(call: &Call<'_>) -> Answer {
-    let node = &call.session.shared.node;
+    let node = &call.session.context.node;
     let peers = node.peers().into_iter().map(|peer| peer.node_id);
     call.answer(
         &std::iter::once(node.own().node_id)
@@ -89,7 +89,7 @@ impl From<PeerInfo> for PeerObject {
 
 /// `getPeers`. The group that it names does not matter.
 pub(super) fn peers(call: &Call<'_>) -> Answer {
-    let peers = call.session.shared.node.peers();
+    let peers = call.session.context.node.peers();
     call.answer(&peers.into_iter().map(PeerObject::from).collect::<Vec<_>>())
 }
 

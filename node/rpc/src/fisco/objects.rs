@@ -160,7 +160,7 @@ impl Signature {
 }
 
 impl<'a> TransactionObject<'a> {
-    /// A transaction of the pool, or one with its place.
+    /// A transaction of the pool, or one with its location.
     pub(super) fn new(
         recovered: &'a RecoveredTransaction,
         location: Option<TransactionLocation>,

@@ -29,7 +29,7 @@ pub(super) fn pbft_view(call: &Call<'_>) -> Answer {
     }
 }
 
-/// `getConsensusStatus`: what this node knows, and the last view heard of each sealer.
+/// `getConsensusStatus`: this node's status, and the last view received from each sealer.
 pub(super) fn consensus(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let status = group.consensus_status();

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use crate::backend::{CallContext, CallFailure, CallOutcome, CallRequest, Cancel, GroupBackend};
-use crate::blocking::hand_to_pool;
+use crate::blocking::submit_to_pool;
 use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
@@ -79,7 +79,7 @@ pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadli
             let raw: Bytes = call.arguments.required(1, "rlp")?;
             (group(&call)?, raw)
         };
-        match hand_to_pool(session, group, vec![raw], deadline).await?.pop() {
+        match submit_to_pool(session, group, vec![raw], deadline).await?.pop() {
             Some(Ok(hash)) => json(&hash),
             Some(Err(why)) => Err(error::refused(&why)),
             None => Err(RpcError::new(crate::error::INTERNAL, "the pool gave no answer")),

@@ -1,5 +1,5 @@
 //! A frame that is longer than a request may be. It is discarded as it arrives, and a short request with its id takes its place: clients
-//! match answers by id, and would wait for ever after an error without one.
+//! match answers by id, and would wait forever after an error without one.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use serde_json::{Value, json};
@@ -35,8 +35,8 @@ impl OverLong {
     pub(super) fn discard(&mut self, bytes: &mut BytesMut) -> Option<Bytes> {
         let piece = bytes.split_to(bytes.len().min(self.payload - self.read));
         let unmasked = |from: usize, to: usize| {
-            let places = from.max(self.read)..to.min(self.read + piece.len());
-            places.filter_map(|place| Some(piece.get(place - self.read)? ^ self.mask.get(place % 4)?))
+            let offsets = from.max(self.read)..to.min(self.read + piece.len());
+            offsets.filter_map(|offset| Some(piece.get(offset - self.read)? ^ self.mask.get(offset % 4)?))
         };
         self.head.extend(unmasked(0, END_BYTES));
         self.tail

@@ -11,11 +11,11 @@ use tokio::time::{Sleep, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::frames::{Frames, Message};
-use crate::body::places_for;
-use crate::gate::Gate;
-use crate::read_turns::Queue;
-use crate::session::Shared;
-use crate::shares::{Asker, Place};
+use crate::body::permits_for;
+use crate::decode_queue::DecodeQueue;
+use crate::flow_control::FlowControl;
+use crate::permits::{ClientId, Permit};
+use crate::session::ListenerContext;
 
 /// Bytes read from the socket at once.
 const READ_BYTES: usize = 16 << 10;
@@ -23,34 +23,34 @@ const READ_BYTES: usize = 16 << 10;
 /// Passes HTTP through, and after an upgrade whole messages only.
 pub(crate) struct WholeMessages<S> {
     stream: S,
-    shared: Arc<Shared>,
-    gate: Arc<Gate>,
-    asker: Asker,
+    context: Arc<ListenerContext>,
+    flow: Arc<FlowControl>,
+    client_id: ClientId,
     frames: Frames,
     /// The rest of the message that the transport is reading.
     whole: Bytes,
-    queue: Queue,
+    queue: DecodeQueue,
     /// Ends when the transport may have that message.
     turn: Option<AbortOnDropHandle<()>>,
-    room: Vec<Place>,
-    /// The time by which a message that holds room must be whole.
+    memory: Vec<Permit>,
+    /// The time by which a message that holds permits must be whole.
     deadline: Option<Pin<Box<Sleep>>>,
     /// Whether a message was discarded: the bytes that follow are no frames.
     has_failed: bool,
 }
 
 impl<S> WholeMessages<S> {
-    pub(crate) fn new(stream: S, shared: Arc<Shared>, gate: Arc<Gate>, asker: Asker) -> Self {
+    pub(crate) fn new(stream: S, context: Arc<ListenerContext>, flow: Arc<FlowControl>, client_id: ClientId) -> Self {
         Self {
-            queue: shared.read_turns.queue(&asker),
+            queue: context.decode_queues.queue(&client_id),
             turn: None,
             stream,
-            shared,
-            gate,
-            asker,
+            context,
+            flow,
+            client_id,
             frames: Frames::default(),
             whole: Bytes::new(),
-            room: Vec::new(),
+            memory: Vec::new(),
             deadline: None,
             has_failed: false,
         }
@@ -59,10 +59,10 @@ impl<S> WholeMessages<S> {
     /// Fails, which ends the connection, when the client's long requests fill its share.
     fn hold(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.frames.push(bytes);
-        while self.room.len() < places_for(self.frames.len()) {
-            let place = self.shared.bodies.try_enter(&self.asker);
-            self.room
-                .push(place.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
+        while self.memory.len() < permits_for(self.frames.len()) {
+            let permit = self.context.bodies.try_acquire(&self.client_id);
+            self.memory
+                .push(permit.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
         }
         Ok(())
     }
@@ -72,15 +72,15 @@ impl<S: AsyncRead + Unpin> WholeMessages<S> {
     /// Reads until there is a whole message and its turn has come, or the stream ends.
     fn poll_message(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while self.whole.is_empty() {
-            if let Some(Message { bytes, frames }) = self.frames.pop(self.shared.limits.body_bytes as usize)? {
-                self.turn = self.queue.enter(bytes.len(), frames);
+            if let Some(Message { bytes, frames }) = self.frames.pop(self.context.limits.body_bytes as usize)? {
+                self.turn = self.queue.charge(bytes.len(), frames);
                 (self.whole, self.deadline) = (bytes, None);
                 break;
             }
-            if !self.room.is_empty() {
+            if !self.memory.is_empty() {
                 let deadline = self
                     .deadline
-                    .get_or_insert_with(|| Box::pin(sleep(self.shared.limits.arrival_timeout)));
+                    .get_or_insert_with(|| Box::pin(sleep(self.context.limits.arrival_timeout)));
                 if deadline.as_mut().poll(cx).is_ready() {
                     return Poll::Ready(Err(io::ErrorKind::TimedOut.into()));
                 }
@@ -105,10 +105,10 @@ impl<S: AsyncRead + Unpin> WholeMessages<S> {
 impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
-        if !this.gate.handshake.is_upgraded() {
+        if !this.flow.handshake.is_upgraded() {
             let before = buffer.filled().len();
             ready!(Pin::new(&mut this.stream).poll_read(cx, buffer))?;
-            this.gate
+            this.flow
                 .handshake
                 .record_read(buffer.filled().get(before..).unwrap_or_default());
             return Poll::Ready(Ok(()));
@@ -117,14 +117,14 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
             return Poll::Ready(Err(io::ErrorKind::ConnectionAborted.into()));
         }
         if let Err(error) = ready!(this.poll_message(cx)) {
-            // The transport drops this stream later. Until then its room would be missing, and other long messages would fail too.
-            this.room.clear();
+            // The transport drops this stream later. Until then its permits would be missing, and other long messages would fail too.
+            this.memory.clear();
             (this.frames, this.has_failed) = (Frames::default(), true);
             return Poll::Ready(Err(error));
         }
         buffer.put_slice(&this.whole.split_to(buffer.remaining().min(this.whole.len())));
         if this.whole.is_empty() {
-            this.gate.keep_room(&mut this.room);
+            this.flow.hold_memory(&mut this.memory);
         }
         Poll::Ready(Ok(()))
     }
@@ -132,7 +132,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for WholeMessages<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.gate.handshake.record_write();
+        self.flow.handshake.record_write();
         Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
@@ -141,7 +141,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for WholeMessages<S> {
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.gate.handshake.record_write();
+        self.flow.handshake.record_write();
         Pin::new(&mut self.stream).poll_write_vectored(cx, slices)
     }
 

@@ -19,13 +19,13 @@ use crate::tls::Credentials;
 
 /// The trust hash and certificates that a node presents.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Shown {
+pub(crate) struct CertificateUpdate {
     pub(crate) trust_hash: [u8; 32],
     /// Leaf first, as in TLS.
     pub(crate) chain: Vec<CertificateDer<'static>>,
 }
 
-impl Shown {
+impl CertificateUpdate {
     pub(crate) fn of(credentials: &Credentials) -> Self {
         Self {
             trust_hash: *credentials.trust.hash(),
@@ -47,15 +47,15 @@ impl Shown {
 
     /// Reads one; what the certificates say is for [`crate::verify_peer`].
     pub(crate) fn decode(mut bytes: Bytes) -> Result<Self, Refusal> {
-        let cut = || malformed("it ends within its fields");
+        let truncated = || malformed("it ends within its fields");
         let mut trust_hash = [0; 32];
-        bytes.try_copy_to_slice(&mut trust_hash).map_err(|_| cut())?;
-        let count = bytes.try_get_u8().map_err(|_| cut())?;
+        bytes.try_copy_to_slice(&mut trust_hash).map_err(|_| truncated())?;
+        let count = bytes.try_get_u8().map_err(|_| truncated())?;
         let mut chain = Vec::new();
         for _ in 0..count {
-            let length = usize::from(bytes.try_get_u16().map_err(|_| cut())?);
+            let length = usize::from(bytes.try_get_u16().map_err(|_| truncated())?);
             if bytes.len() < length {
-                return Err(cut());
+                return Err(truncated());
             }
             chain.push(CertificateDer::from(bytes.split_to(length).to_vec()));
         }
@@ -67,15 +67,15 @@ impl Shown {
 }
 
 fn malformed(what: &str) -> Refusal {
-    Refusal::new(RefusalReason::Malformed, format!("certificates shown again: {what}"))
+    Refusal::new(RefusalReason::Malformed, format!("certificate update: {what}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn shown() -> Shown {
-        Shown {
+    fn update() -> CertificateUpdate {
+        CertificateUpdate {
             trust_hash: [7; 32],
             chain: vec![CertificateDer::from(vec![1, 2, 3]), CertificateDer::from(vec![4; 700])],
         }
@@ -83,25 +83,28 @@ mod tests {
 
     #[test]
     fn what_is_shown_is_read_back() {
-        let bytes = shown().encode().unwrap();
-        assert_eq!(Shown::decode(bytes).unwrap(), shown());
+        let bytes = update().encode().unwrap();
+        assert_eq!(CertificateUpdate::decode(bytes).unwrap(), update());
     }
 
     #[test]
     fn every_cut_and_every_byte_too_many_is_refused() {
-        let bytes = shown().encode().unwrap();
+        let bytes = update().encode().unwrap();
         for length in 0..bytes.len() {
-            assert!(Shown::decode(bytes.slice(..length)).is_err(), "{length} bytes");
+            assert!(
+                CertificateUpdate::decode(bytes.slice(..length)).is_err(),
+                "{length} bytes"
+            );
         }
         let longer = Bytes::from([bytes.as_ref(), &[0]].concat());
-        assert!(Shown::decode(longer).is_err());
+        assert!(CertificateUpdate::decode(longer).is_err());
     }
 
     #[test]
     fn more_than_a_frame_holds_is_not_sent() {
-        let long = Shown {
+        let long = CertificateUpdate {
             chain: vec![CertificateDer::from(vec![0; 60_000]); 2],
-            ..shown()
+            ..update()
         };
         assert_eq!(long.encode(), None);
     }

@@ -14,16 +14,16 @@ use tokio_util::task::TaskTracker;
 
 use crate::api::{Lane, ServedGroup};
 use crate::budget::Offences;
+use crate::certificate_update::CertificateUpdate;
 use crate::config::Config;
 use crate::connection::{Connection, Origin};
 use crate::frame::control;
 use crate::hello::{Hello, encode_groups};
 use crate::metrics::Metrics;
-use crate::outsiders::Outsiders;
+use crate::non_members::NonMemberQuotas;
 use crate::refusal::{Direction, Refusal, RefusalRecord};
 use crate::routes::Routes;
 use crate::settings::PeerAddress;
-use crate::shown::Shown;
 use crate::table::{PeerTable, find_group};
 use crate::tls::Credentials;
 
@@ -38,7 +38,7 @@ const LOG_AGAIN_MS: u64 = 60_000;
 
 /// The common state.
 #[derive(Debug)]
-pub(crate) struct Shared {
+pub(crate) struct NetworkContext {
     pub(crate) config: Config,
     pub(crate) own: NodeId,
     pub(crate) local: SocketAddr,
@@ -46,7 +46,7 @@ pub(crate) struct Shared {
     pub(crate) groups: ArcSwap<Vec<ServedGroup>>,
     pub(crate) table: PeerTable,
     pub(crate) routes: Routes,
-    pub(crate) outsiders: Outsiders,
+    pub(crate) non_members: NonMemberQuotas,
     pub(crate) metrics: Metrics,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
@@ -57,11 +57,11 @@ pub(crate) struct Shared {
     connections: AtomicU64,
     records: Mutex<Vec<RefusalRecord>>,
     offenders: Mutex<HashMap<NodeId, Offences>>,
-    /// Of which peer and group it was said in this minute that it serves another ledger.
-    other_ledgers: Mutex<HashMap<(NodeId, GroupId), u64>>,
+    /// The minute in which a genesis mismatch of a peer and group was last logged.
+    logged_mismatches: Mutex<HashMap<(NodeId, GroupId), u64>>,
 }
 
-impl Shared {
+impl NetworkContext {
     pub(crate) fn new(config: Config, local: SocketAddr, credentials: Credentials, metrics: Metrics) -> Self {
         let own = credentials.identity.node_id;
         Self {
@@ -70,7 +70,7 @@ impl Shared {
             groups: ArcSwap::default(),
             table: PeerTable::new(own, config.limits.peers, metrics.clone()),
             routes: Routes::new(config.limits.inbound_bytes),
-            outsiders: Outsiders::default(),
+            non_members: NonMemberQuotas::default(),
             credentials: ArcSwap::from_pointee(credentials),
             config,
             metrics,
@@ -82,7 +82,7 @@ impl Shared {
             connections: AtomicU64::new(0),
             records: Mutex::default(),
             offenders: Mutex::default(),
-            other_ledgers: Mutex::default(),
+            logged_mismatches: Mutex::default(),
         }
     }
 
@@ -112,34 +112,36 @@ impl Shared {
         }
     }
 
-    /// Shows every live peer what a reload has made of our certificates and trust.
-    pub(crate) fn show_again(&self, credentials: &Credentials) {
+    /// Sends our certificates and trust hash to every peer, after a reload.
+    pub(crate) fn broadcast_certificates(&self, credentials: &Credentials) {
         for connection in self.table.connections() {
-            self.show(&connection, credentials);
+            self.send_certificates(&connection, credentials);
         }
     }
 
-    /// Shows them to one peer.
-    pub(crate) fn show_to(&self, node_id: &NodeId, credentials: &Credentials) {
+    /// Uses both lanes: each connection keeps its own copy of the certificates.
+    pub(crate) fn send_certificates_to_peer(&self, node_id: &NodeId, credentials: &Credentials) {
         for connection in Lane::ALL
             .into_iter()
             .filter_map(|lane| self.table.connection(node_id, lane))
         {
-            self.show(&connection, credentials);
+            self.send_certificates(&connection, credentials);
         }
     }
 
-    /// Shows them over one connection.
-    pub(crate) fn show(&self, connection: &Connection, credentials: &Credentials) {
-        match Shown::of(credentials).encode() {
-            Some(payload) => connection.queue.push_control(control::SHOWN, payload),
+    /// Only logs a warning if they exceed a control frame.
+    pub(crate) fn send_certificates(&self, connection: &Connection, credentials: &Credentials) {
+        match CertificateUpdate::of(credentials).encode() {
+            Some(payload) => connection.queue.push_control(control::CERTIFICATE_UPDATE, payload),
             None => {
-                tracing::warn!("our certificates are too long to be shown again: peers see them when they reconnect")
+                tracing::warn!(
+                    "our certificates are too long for a certificate update: peers see them when they reconnect"
+                )
             }
         }
     }
 
-    /// Tells one connection which groups we serve; a bulk lane has no place for it.
+    /// Announces our groups, on the consensus lane only.
     pub(crate) fn announce(&self, connection: &Connection) {
         if connection.lane == Lane::Consensus {
             connection
@@ -149,12 +151,12 @@ impl Shared {
     }
 
     /// Counts and logs announced groups that are ours by number and not by genesis.
-    pub(crate) fn watch_genesis(&self, node_id: &NodeId, announced: &[ServedGroup]) {
+    pub(crate) fn report_genesis_mismatch(&self, node_id: &NodeId, announced: &[ServedGroup]) {
         for own in self.groups.load().iter() {
             match find_group(announced, own.group) {
                 Some(theirs) if theirs.genesis_hash != own.genesis_hash => {
                     self.metrics.genesis_differs.inc();
-                    if !self.is_to_be_told(*node_id, own.group) {
+                    if !self.should_log_mismatch(*node_id, own.group) {
                         continue;
                     }
                     tracing::warn!(
@@ -168,11 +170,11 @@ impl Shared {
     }
 
     /// Once a minute: a peer announces as often as it likes.
-    fn is_to_be_told(&self, peer: NodeId, group: GroupId) -> bool {
+    fn should_log_mismatch(&self, peer: NodeId, group: GroupId) -> bool {
         let minute = unix_ms() / LOG_AGAIN_MS;
-        let mut told = self.other_ledgers.lock();
-        told.retain(|_, at| *at == minute);
-        told.insert((peer, group), minute).is_none()
+        let mut logged = self.logged_mismatches.lock();
+        logged.retain(|_, at| *at == minute);
+        logged.insert((peer, group), minute).is_none()
     }
 
     pub(crate) const fn direction(&self, origin: Origin) -> Direction {
@@ -183,10 +185,10 @@ impl Shared {
         }
     }
 
-    /// Counts, remembers and (at times) logs that a peer is not let in.
+    /// Counts, remembers and (at times) logs that a peer is refused.
     pub(crate) fn refuse(&self, refusal: &Refusal, address: IpAddr, direction: Direction) {
         self.metrics.refused(refusal.reason);
-        if self.remember(refusal, address, direction, false) {
+        if self.record_refusal(refusal, address, direction, false) {
             let peer = refusal.node_id.map(|node_id| node_id.short());
             tracing::warn!(peer, %address, reason = %refusal.reason, detail = refusal.detail, event = "peer_refused", "peer refused");
         }
@@ -194,13 +196,13 @@ impl Shared {
 
     /// Remembers and (at times) logs that a peer does not let us in.
     pub(crate) fn refused_by_peer(&self, refusal: &Refusal, address: IpAddr) {
-        if self.remember(refusal, address, Direction::Outbound, true) {
+        if self.record_refusal(refusal, address, Direction::Outbound, true) {
             tracing::warn!(%address, reason = %refusal.reason, detail = refusal.detail, event = "refused_by_peer", "refused by a peer");
         }
     }
 
-    /// Files a refusal; says whether it is new or has not been logged for long.
-    fn remember(&self, refusal: &Refusal, address: IpAddr, direction: Direction, by_peer: bool) -> bool {
+    /// Returns whether the refusal is new or has not been logged for long.
+    fn record_refusal(&self, refusal: &Refusal, address: IpAddr, direction: Direction, by_peer: bool) -> bool {
         let now = unix_ms();
         let same = |record: &&mut RefusalRecord| {
             record.refusal.reason == refusal.reason
@@ -245,10 +247,10 @@ impl Shared {
     }
 
     /// Counts a malformed frame against its sender, which stays out for a while.
-    pub(crate) fn offend(&self, node_id: NodeId) {
+    pub(crate) fn record_offence(&self, node_id: NodeId) {
         let now = self.now();
         let mut offenders = self.offenders.lock();
-        offenders.retain(|_, offences| !offences.is_forgotten(now));
+        offenders.retain(|_, offences| !offences.has_expired(now));
         if offenders.len() < MAX_OFFENDERS || offenders.contains_key(&node_id) {
             offenders
                 .entry(node_id)
@@ -266,7 +268,7 @@ impl Shared {
     }
 
     /// Gives every live connection to `keep`, and closes those it refuses.
-    pub(crate) fn sift(&self, keep: impl Fn(&Connection) -> Result<(), Refusal>) -> Vec<NodeId> {
+    pub(crate) fn close_refused(&self, keep: impl Fn(&Connection) -> Result<(), Refusal>) -> Vec<NodeId> {
         let mut closed = Vec::new();
         for connection in self.table.connections() {
             if let Err(refusal) = keep(&connection) {

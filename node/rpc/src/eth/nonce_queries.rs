@@ -14,8 +14,8 @@ use tokio::time::Instant;
 
 /// Accounts that are remembered at most; the oldest gives way.
 const ACCOUNTS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
-/// A transaction that comes this soon after a question for its nonce is taken to have got the nonce from it.
-const REMEMBERED: Duration = Duration::from_secs(2);
+/// A transaction that comes this soon after a query of its nonce is taken to have got the nonce from it.
+const QUERY_TTL: Duration = Duration::from_secs(2);
 
 /// Whether a client may be ethers, which sends no `User-Agent` of its own: there is none under Node.js, and else that of the runtime.
 pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
@@ -29,25 +29,25 @@ pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
         .is_none_or(|agent| is_runtime(agent.as_bytes()))
 }
 
-/// The accounts whose nonce such a client was told, and when.
-pub(crate) struct ToldNonces(Mutex<LruCache<(GroupId, Address), Instant>>);
+/// The accounts whose nonce such a client queried, and when.
+pub(crate) struct NonceQueries(Mutex<LruCache<(GroupId, Address), Instant>>);
 
-impl Default for ToldNonces {
+impl Default for NonceQueries {
     fn default() -> Self {
         Self(Mutex::new(LruCache::new(ACCOUNTS)))
     }
 }
 
-impl ToldNonces {
-    /// Notes that a nonce is told now.
-    pub(crate) fn note(&self, group: GroupId, account: Address, now: Instant) {
+impl NonceQueries {
+    /// Replaces an earlier query for the same account.
+    pub(crate) fn record(&self, group: GroupId, account: Address, now: Instant) {
         self.0.lock().put((group, account), now);
     }
 
-    /// Whether the nonce was told lately. True once for each time: a client that counts on by itself is not held again.
+    /// Whether the nonce was queried recently. True once for each query: a client that counts on by itself is not held again.
     pub(super) fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
-        let told = self.0.lock().pop(&(group, account));
-        told.is_some_and(|at| now.duration_since(at) < REMEMBERED)
+        let queried_at = self.0.lock().pop(&(group, account));
+        queried_at.is_some_and(|at| now.duration_since(at) < QUERY_TTL)
     }
 }
 
@@ -60,14 +60,14 @@ mod tests {
     }
 
     #[test]
-    fn told_nonce_counts_once_for_its_account_and_not_for_long() {
-        let (now, told) = (Instant::now(), ToldNonces::default());
+    fn nonce_query_counts_once_for_its_account_and_not_for_long() {
+        let (now, queries) = (Instant::now(), NonceQueries::default());
         let (asked, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
-        told.note(group(), asked, now);
-        assert!(!told.take(group(), other, now));
-        assert!(told.take(group(), asked, now));
-        assert!(!told.take(group(), asked, now));
-        told.note(group(), asked, now);
-        assert!(!told.take(group(), asked, now + REMEMBERED));
+        queries.record(group(), asked, now);
+        assert!(!queries.take(group(), other, now));
+        assert!(queries.take(group(), asked, now));
+        assert!(!queries.take(group(), asked, now));
+        queries.record(group(), asked, now);
+        assert!(!queries.take(group(), asked, now + QUERY_TTL));
     }
 }

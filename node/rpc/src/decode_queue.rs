@@ -1,14 +1,14 @@
 //! Clients take turns in having their requests decoded, so that many connections get no more of the runtime's time than one.
 //!
 //! The transport decodes requests on the threads that also serve all other clients and the peers. Tokio lets every task read 128 times before it
-//! runs the next, so fifty full sockets kept everybody else waiting for seconds. No rate is set: turns on an idle runtime follow at once.
+//! runs the next, so fifty full sockets kept all other clients waiting for seconds. No rate is set: turns on an idle runtime follow at once.
 
 use std::sync::Arc;
 
 use tokio::sync::Mutex;
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::shares::{Asker, PerClient};
+use crate::permits::{ClientId, PerClient};
 
 /// The cost that a client may cause before the other tasks run, in bytes.
 const TURN_BYTES: usize = 32 << 10;
@@ -17,29 +17,29 @@ const FRAME_BYTES: usize = 512;
 
 /// The queues of all clients.
 #[derive(Debug, Default)]
-pub(crate) struct ReadTurns(PerClient<Mutex<usize>>);
+pub(crate) struct DecodeQueues(PerClient<Mutex<usize>>);
 
-impl ReadTurns {
+impl DecodeQueues {
     /// The queue that all connections of this client share.
-    pub(crate) fn queue(&self, asker: &Asker) -> Queue {
-        Queue {
-            owed: self.0.get_or_insert_with(asker, Mutex::default),
+    pub(crate) fn queue(&self, client_id: &ClientId) -> DecodeQueue {
+        DecodeQueue {
+            owed: self.0.get_or_insert_with(client_id, Mutex::default),
         }
     }
 }
 
 /// The requests of one client, in the order of their arrival.
 #[derive(Debug)]
-pub(crate) struct Queue {
+pub(crate) struct DecodeQueue {
     /// The cost that the client has not waited for yet.
     owed: Arc<Mutex<usize>>,
 }
 
-impl Queue {
+impl DecodeQueue {
     /// Charges a request that has arrived whole. It may be decoded when the returned task has ended, or at once without one.
     ///
     /// The wait is a task because the transport may stop polling a connection, which must not block the queue.
-    pub(crate) fn enter(&self, bytes: usize, frames: usize) -> Option<AbortOnDropHandle<()>> {
+    pub(crate) fn charge(&self, bytes: usize, frames: usize) -> Option<AbortOnDropHandle<()>> {
         let cost = bytes + frames * FRAME_BYTES;
         if let Ok(mut owed) = self.owed.try_lock()
             && *owed < TURN_BYTES
@@ -69,19 +69,19 @@ mod tests {
     const CONNECTIONS: usize = 50;
     const TURNS: usize = 100;
 
-    fn queue(turns: &ReadTurns, address: &str) -> Queue {
-        turns.queue(&Asker::at(address.parse().unwrap()))
+    fn queue(turns: &DecodeQueues, address: &str) -> DecodeQueue {
+        turns.queue(&ClientId::at(address.parse().unwrap()))
     }
 
-    async fn request(queue: &Queue, bytes: usize, frames: usize) {
-        if let Some(turn) = queue.enter(bytes, frames) {
+    async fn request(queue: &DecodeQueue, bytes: usize, frames: usize) {
+        if let Some(turn) = queue.charge(bytes, frames) {
             turn.await.unwrap();
         }
     }
 
     /// The number of such requests that many connections of one client get through while another client takes [`TURNS`] turns.
     async fn passed(bytes: usize, frames: usize) -> usize {
-        let (turns, passed) = (ReadTurns::default(), Arc::new(AtomicUsize::new(0)));
+        let (turns, passed) = (DecodeQueues::default(), Arc::new(AtomicUsize::new(0)));
         for _ in 0..CONNECTIONS {
             let (queue, passed) = (queue(&turns, "10.0.0.1"), Arc::clone(&passed));
             tokio::spawn(async move {
@@ -112,9 +112,9 @@ mod tests {
 
     #[tokio::test]
     async fn queue_moves_on_when_a_waiting_connection_is_not_polled() {
-        let queue = queue(&ReadTurns::default(), "10.0.0.1");
-        assert!(queue.enter(TURN_BYTES, 1).is_none());
-        let _stopped = queue.enter(TURN_BYTES, 1).unwrap();
+        let queue = queue(&DecodeQueues::default(), "10.0.0.1");
+        assert!(queue.charge(TURN_BYTES, 1).is_none());
+        let _stopped = queue.charge(TURN_BYTES, 1).unwrap();
         let next = tokio::time::timeout(Duration::from_secs(60), request(&queue, 1, 1));
         next.await.unwrap();
     }

@@ -1,0 +1,191 @@
+//! Semaphores with a limit for each client, so that no single client exhausts a resource.
+
+use std::collections::HashMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+/// A client, as far as clients can be told apart.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(crate) enum ClientId {
+    /// Programs of this machine, or of a proxy on it: they are all one to the listener, and not held to a share of permits.
+    Local,
+    /// All programs at this address; of IPv6, in this network of 64 bits, which one customer has.
+    Address(IpAddr),
+    /// The agency and the name of a client's certificate.
+    Certificate(String, String),
+}
+
+impl ClientId {
+    /// Identifies a client by address. An IPv6 /64 counts as one client.
+    pub(crate) fn at(address: IpAddr) -> Self {
+        match address.to_canonical() {
+            IpAddr::V4(Ipv4Addr::LOCALHOST) | IpAddr::V6(Ipv6Addr::LOCALHOST) => Self::Local,
+            IpAddr::V6(address) => {
+                let network = u128::from(address) >> 64 << 64;
+                Self::Address(IpAddr::V6(Ipv6Addr::from(network)))
+            }
+            address => Self::Address(address),
+        }
+    }
+}
+
+/// A value for each client, kept while a reference to it exists.
+#[derive(Debug)]
+pub(crate) struct PerClient<T>(Mutex<HashMap<ClientId, Weak<T>>>);
+
+impl<T> Default for PerClient<T> {
+    fn default() -> Self {
+        Self(Mutex::default())
+    }
+}
+
+impl<T> PerClient<T> {
+    pub(crate) fn get_or_insert_with(&self, client_id: &ClientId, create: impl FnOnce() -> T) -> Arc<T> {
+        let mut clients = self.0.lock();
+        clients.get(client_id).and_then(Weak::upgrade).unwrap_or_else(|| {
+            clients.retain(|_, value| value.strong_count() > 0);
+            let value = Arc::new(create());
+            clients.insert(client_id.clone(), Arc::downgrade(&value));
+            value
+        })
+    }
+}
+
+/// A client that holds so many permits gets none of the reserve.
+const RESERVE_PER_CLIENT: usize = 2;
+
+/// A number of permits, of which one client may hold three quarters at most.
+#[derive(Debug)]
+pub(crate) struct PermitPool {
+    all: Arc<Semaphore>,
+    per_client: usize,
+    /// The last permits, kept for clients that hold few: the operator still connects when two addresses hold all that they may.
+    reserve: usize,
+    clients: PerClient<Semaphore>,
+}
+
+/// Returns to its pool when dropped.
+#[derive(Debug)]
+pub(crate) struct Permit {
+    _of_client: Option<OwnedSemaphorePermit>,
+    _of_all: OwnedSemaphorePermit,
+}
+
+impl PermitPool {
+    pub(crate) fn new(permits: usize) -> Self {
+        Self {
+            all: Arc::new(Semaphore::new(permits.max(1))),
+            per_client: (permits - permits / 4).max(1),
+            reserve: permits / 8,
+            clients: PerClient::default(),
+        }
+    }
+
+    /// Permits of which one client may hold half.
+    pub(crate) fn with_half_per_client(permits: usize) -> Self {
+        Self {
+            per_client: (permits / 2).max(1),
+            ..Self::new(permits)
+        }
+    }
+
+    /// The semaphore of all clients together.
+    pub(crate) const fn all(&self) -> &Arc<Semaphore> {
+        &self.all
+    }
+
+    /// The permits that are left to this client; none where it has no share of its own.
+    fn client_semaphore(&self, client_id: &ClientId) -> Option<Arc<Semaphore>> {
+        (*client_id != ClientId::Local).then(|| {
+            self.clients
+                .get_or_insert_with(client_id, || Semaphore::new(self.per_client))
+        })
+    }
+
+    /// Waits for a permit. None when the listener is closed.
+    pub(crate) async fn acquire(&self, client_id: &ClientId) -> Option<Permit> {
+        // The client's semaphore first: a client that waits at its own limit must hold no permit of the pool.
+        let of_client = match self.client_semaphore(client_id) {
+            Some(left) => Some(left.acquire_owned().await.ok()?),
+            None => None,
+        };
+        Some(Permit {
+            _of_client: of_client,
+            _of_all: Arc::clone(&self.all).acquire_owned().await.ok()?,
+        })
+    }
+
+    /// So many permits, or none.
+    pub(crate) fn try_acquire_many(&self, client_id: &ClientId, count: usize) -> Option<Vec<Permit>> {
+        (0..count).map(|_| self.try_acquire(client_id)).collect()
+    }
+
+    /// A permit, if there is one at this moment.
+    pub(crate) fn try_acquire(&self, client_id: &ClientId) -> Option<Permit> {
+        let of_client = match self.client_semaphore(client_id) {
+            Some(left)
+                if self.all.available_permits() <= self.reserve
+                    && self.per_client - left.available_permits() >= RESERVE_PER_CLIENT =>
+            {
+                return None;
+            }
+            Some(left) => Some(left.try_acquire_owned().ok()?),
+            None => None,
+        };
+        Some(Permit {
+            _of_client: of_client,
+            _of_all: Arc::clone(&self.all).try_acquire_owned().ok()?,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(address: &str) -> ClientId {
+        ClientId::at(address.parse().unwrap())
+    }
+
+    #[test]
+    fn one_client_never_holds_every_permit() {
+        let pool = PermitPool::new(4);
+        let held: Vec<Permit> = (0..4).filter_map(|_| pool.try_acquire(&at("10.0.0.1"))).collect();
+        assert_eq!(held.len(), 3);
+        let other = pool.try_acquire(&at("10.0.0.2"));
+        assert!(other.is_some());
+        assert!(pool.try_acquire(&at("10.0.0.3")).is_none(), "there are four");
+        drop(held);
+        assert!(pool.try_acquire(&at("10.0.0.1")).is_some());
+        assert_eq!(pool.clients.0.lock().len(), 2, "who holds nothing is forgotten");
+    }
+
+    #[test]
+    fn new_client_gets_a_permit_when_sixty_hold_all_they_can() {
+        let pool = PermitPool::new(1024);
+        let mut held = vec![];
+        for host in 0..60 {
+            held.extend(std::iter::from_fn(|| pool.try_acquire(&at(&format!("10.0.0.{host}")))));
+        }
+        assert!(pool.try_acquire(&at("10.0.1.1")).is_some(), "{} are held", held.len());
+    }
+
+    #[test]
+    fn programs_of_this_machine_may_hold_every_permit() {
+        let pool = PermitPool::new(2);
+        let held: Vec<Permit> = (0..3)
+            .filter_map(|_| pool.try_acquire(&at("::ffff:127.0.0.1")))
+            .collect();
+        assert_eq!(held.len(), 2);
+    }
+
+    #[test]
+    fn addresses_of_one_ipv6_network_are_one_client() {
+        assert_eq!(at("2001:db8:1:2::1"), at("2001:db8:1:2:ffff::9"));
+        assert_ne!(at("2001:db8:1:2::1"), at("2001:db8:1:3::1"));
+        assert_eq!(at("::ffff:10.0.0.1"), at("10.0.0.1"));
+    }
+}
