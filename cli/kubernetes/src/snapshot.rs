@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 
 use crate::target::Scope;
 
-/// One namespace.
+/// The objects of a namespace as the API server listed them.
 #[derive(Clone, Debug)]
 pub(crate) struct NamespaceSnapshot {
     /// The four kinds.

@@ -3,7 +3,7 @@
 use super::parameter::{Arity, Parameter};
 use crate::console::contract::{Function, View};
 
-/// One command.
+/// Parsing, completion and help of a command follow from this.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::console) struct CommandSpec {
     /// As it is typed.
