@@ -17,8 +17,8 @@ pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
         namespace.nodes.get_mut("node-1").unwrap().spec.image = Some("node:2".to_owned());
     });
     let upgrade = edge.plan(&upgraded, "trade", now()).disruptions;
-    let wish = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([wish]);
+    let eviction = (node("node-1"), DisruptionReason::MachineDrained);
+    edge.observed.evictions.extend([eviction]);
     let drain = edge.plan(all, "trade", now()).disruptions;
     edge.observed.evictions.clear();
     for found in [upgrade, drain] {
@@ -75,8 +75,8 @@ fn drain_goes_on_when_a_refused_group_has_a_running_number() {
             }
             namespace.groups.insert(GroupName::new("group-8").unwrap(), copy);
         });
-        let wish = (node("node-4"), DisruptionReason::MachineDrained);
-        edge.observed.evictions.extend([wish]);
+        let eviction = (node("node-4"), DisruptionReason::MachineDrained);
+        edge.observed.evictions.extend([eviction]);
         let plan = edge.plan(&wrong, "trade", now());
         assert!(plan.desired.processes.iter().any(|it| it.node == node("node-4")));
         let drain = plan.disruptions.iter().find(|it| it.node == node("node-4"));
@@ -94,8 +94,8 @@ fn pause_holds_when_a_refused_group_has_the_same_number() {
         let pause = serde_json::json!({"pauseUntil": "2026-06-01T13:00:00Z"});
         namespace.groups.get_mut("group-2").unwrap().spec.local = Some(serde_json::from_value(pause).unwrap());
     });
-    let wish = (node("node-4"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([wish]);
+    let eviction = (node("node-4"), DisruptionReason::MachineDrained);
+    edge.observed.evictions.extend([eviction]);
     let drain = edge.plan(&copied, "trade", now()).disruptions.remove(0);
     assert_eq!(drain.verdict, Verdict::Allowed);
 }
@@ -105,8 +105,8 @@ fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
     let (all, mut edge) = running_in_cluster();
     let broken = with_image(&all, "node:broken");
     stop_as_wanted(&broken, &mut edge, "node-5");
-    let wish = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([wish]);
+    let eviction = (node("node-1"), DisruptionReason::MachineDrained);
+    edge.observed.evictions.extend([eviction]);
     let mut disruptions = edge.plan(&broken, "trade", now()).disruptions.into_iter();
     let drain = disruptions.find(|it| it.reason == DisruptionReason::MachineDrained);
     let verdict = drain.unwrap().verdict;

@@ -232,7 +232,7 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.members[0].outdated = false;
     let (_, taken) = world.turn(0, 0, 9);
     assert!(
-        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::AskLease(wish) if wish.reason == RETURNING)),
+        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::AskLease(request) if request.reason == RETURNING)),
         "{taken:?}"
     );
     world.block(5_000, |_| true);
@@ -269,14 +269,14 @@ fn what_a_person_took_by_hand_is_neither_used_nor_given_back() {
     let (now, id) = (block.view.now, world_id());
     let until = now.unix_ms + LEASE_MS_MAX;
     let chain = &mut block.view.governance;
-    let wish = LeaseRequest {
+    let request = LeaseRequest {
         node: id,
         reason: "a new disk".to_owned(),
         until_ms: until,
         pause: false,
         asked_in: 0,
     };
-    chain.ask_lease(now, account(0), &wish).unwrap();
+    chain.ask_lease(now, account(0), &request).unwrap();
     assert_eq!(world.turn(0, 0, 9).1, LeasePlan::default());
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
@@ -299,10 +299,10 @@ fn lease_is_limited_to_pause_when_group_tolerates_no_fault() {
     world.groups[0].pause_until = Some(minutes(7));
     let (_, taken) = world.turn(0, 0, 9);
     let [act] = &taken.acts[..] else { panic!("{taken:?}") };
-    let Call::AskLease(wish) = &act.call else {
+    let Call::AskLease(request) = &act.call else {
         panic!("{act}")
     };
-    assert_eq!((wish.until_ms, wish.pause), (FIRST_MS + 7 * 60_000, true));
+    assert_eq!((request.until_ms, request.pause), (FIRST_MS + 7 * 60_000, true));
     world.blocks();
     world.blocks();
     let (decided, taken) = world.turn(0, 0, 9);

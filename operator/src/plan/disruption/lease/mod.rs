@@ -222,7 +222,7 @@ impl<'a> ChainLeases<'a> {
             )));
         }
         let requester = requester.unwrap_or(shared.voter);
-        let wish = LeaseRequest {
+        let request = LeaseRequest {
             node: own.id,
             reason: why.id().to_owned(),
             until_ms: terms.until_ms,
@@ -231,13 +231,13 @@ impl<'a> ChainLeases<'a> {
         };
         // Simulate the call first, so that one the chain would refuse is reported instead of sent.
         let mut simulated = view.governance.clone();
-        match simulated.ask_lease(view.now, requester.account, &wish) {
+        match simulated.ask_lease(view.now, requester.account, &request) {
             Err(refusal) => return Err(LeaseWait::blocked(messages::refused(shared.name, &refusal.to_string()))),
             Ok(GovernanceOutcome::Recorded | GovernanceOutcome::Passed) => {}
         }
         let act = self
             .context
-            .act(shared.name, shared.chain, requester, node, Call::AskLease(wish));
+            .act(shared.name, shared.chain, requester, node, Call::AskLease(request));
         self.acts.insert(shared.name.clone(), act);
         Err(LeaseWait::blocked(messages::requested(
             shared.name,
