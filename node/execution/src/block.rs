@@ -11,7 +11,7 @@ use crate::evm::{Machine, Purpose, TransactError, machine, transact};
 use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, receipt};
-use crate::state::{Ancestors, StateCache};
+use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{check_group, environment, reason};
 use crate::{BlockContext, InvalidReason, Limit, Rules};
 
@@ -77,7 +77,7 @@ struct Execution<'a> {
 }
 
 /// Why a transaction did not join the block under way, which is as it was before.
-enum Refused {
+enum PushRefusal {
     Invalid(InvalidReason),
     Gas { used: u64 },
     Code { bytes: u64 },
@@ -92,7 +92,7 @@ impl<'a> Execution<'a> {
         block: &BlockContext,
         cancel: &'a AtomicBool,
     ) -> Self {
-        let cache = StateCache::new(state, Ancestors::MustExist);
+        let cache = StateCache::new(state, AncestorPolicy::MustExist);
         Self {
             rules: rules.clone(),
             block: block.clone(),
@@ -112,26 +112,26 @@ impl<'a> Execution<'a> {
     }
 
     /// The one way of a transaction into a block. The outer error ends the block.
-    fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), Refused>, ExecutionError> {
+    fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
         let transaction = environment(recovered, &self.block.limits);
         let transaction_type = transaction.tx_type;
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
             Some(fisco) => match self.check_fisco(fisco, recovered) {
                 Ok(random_id) => (Purpose::WithoutNonce, Some(random_id)),
-                Err(reason) => return Ok(Err(Refused::Invalid(reason))),
+                Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
             },
         };
         let gas_left = self.gas_left();
-        self.machine.precompiles.leads = self.receipts.is_empty();
+        self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
-        let ended = transact(&mut self.machine, transaction, purpose, gas_left);
-        if ended.is_err() {
+        let outcome = transact(&mut self.machine, transaction, purpose, gas_left);
+        if outcome.is_err() {
             // The voters never run it, so its code must not be free for the next transaction.
             let journal = &mut self.machine.ctx.journaled_state;
             journal.database.unload_code(loaded, &mut journal.inner.state);
         }
-        match ended {
+        match outcome {
             Ok(result) => {
                 self.random_ids.extend(random_id);
                 let receipt = receipt(transaction_type, result, self.gas_used, &mut self.bloom_hashes);
@@ -144,7 +144,7 @@ impl<'a> Execution<'a> {
             }
             Err(TransactError::Invalid(error)) => {
                 let (gas, chain_id) = (self.block.limits.gas, self.block.ids.evm);
-                Ok(Err(Refused::Invalid(reason(
+                Ok(Err(PushRefusal::Invalid(reason(
                     error,
                     &self.machine.ctx.tx,
                     &self.rules,
@@ -152,9 +152,9 @@ impl<'a> Execution<'a> {
                     chain_id,
                 ))))
             }
-            Err(TransactError::BlockGas { used }) => Ok(Err(Refused::Gas { used })),
-            Err(TransactError::BlockCode { bytes }) => Ok(Err(Refused::Code { bytes })),
-            Err(TransactError::Cancelled) => Ok(Err(Refused::Cancelled)),
+            Err(TransactError::BlockGas { used }) => Ok(Err(PushRefusal::Gas { used })),
+            Err(TransactError::BlockCode { bytes }) => Ok(Err(PushRefusal::Code { bytes })),
+            Err(TransactError::Cancelled) => Ok(Err(PushRefusal::Cancelled)),
             Err(TransactError::State(error)) => Err(error.into()),
             Err(TransactError::Internal(why)) => Err(ExecutionError::Internal(why)),
         }
@@ -215,16 +215,16 @@ pub fn execute_block(
     for (index, recovered) in transactions.iter().enumerate() {
         match execution.push(recovered)? {
             Ok(()) => {}
-            Err(Refused::Invalid(reason)) => return Err(ExecutionError::InvalidTransaction { index, reason }),
-            Err(Refused::Gas { used }) => {
+            Err(PushRefusal::Invalid(reason)) => return Err(ExecutionError::InvalidTransaction { index, reason }),
+            Err(PushRefusal::Gas { used }) => {
                 return over(
                     Limit::Gas,
                     execution.gas_used.saturating_add(used),
                     limits.block_gas_max(),
                 );
             }
-            Err(Refused::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
-            Err(Refused::Cancelled) => return Err(ExecutionError::Cancelled),
+            Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
+            Err(PushRefusal::Cancelled) => return Err(ExecutionError::Cancelled),
         }
     }
     Ok(execution.finish())
@@ -306,10 +306,10 @@ impl<'a> BlockBuilder<'a> {
                     gas_used: self.execution.gas_used - gas_before,
                 }
             }
-            Err(Refused::Invalid(reason)) => PushOutcome::Skipped(reason),
-            Err(Refused::Gas { .. }) => PushOutcome::Full(Limit::Gas),
-            Err(Refused::Code { .. }) => PushOutcome::Full(Limit::Code),
-            Err(Refused::Cancelled) => PushOutcome::Full(Limit::Time),
+            Err(PushRefusal::Invalid(reason)) => PushOutcome::Skipped(reason),
+            Err(PushRefusal::Gas { .. }) => PushOutcome::Full(Limit::Gas),
+            Err(PushRefusal::Code { .. }) => PushOutcome::Full(Limit::Code),
+            Err(PushRefusal::Cancelled) => PushOutcome::Full(Limit::Time),
         })
     }
 

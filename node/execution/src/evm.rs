@@ -3,9 +3,9 @@
 //! Five things differ from Ethereum's own handler:
 //! - nothing is charged, refunded or paid, whatever price was offered (spec/ledger.md 5);
 //! - a block's gas is what its transactions *used*, so a transaction is undone when it turns out not to fit;
-//! - the work can be stopped: the flag is looked at before a transaction, on every call frame and on every `JUMPDEST`.
+//! - the work can be stopped: the flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
 //!   Code without either is bounded by its length, a precompiled contract by its gas;
-//! - who acts must have the right to it: a transaction, a call frame and an `SSTORE` are asked (`rights`);
+//! - permissions are checked for each transaction, call frame and `SSTORE` (`rights`);
 //! - what it hashes, it hashes as genesis says (`evmHash`): the opcode, addresses of contracts, hashes of their code.
 
 use std::sync::Arc;
@@ -15,9 +15,7 @@ use althing_types::{Bytes, StateError, U256};
 use revm::context::result::{
     ExecutionResult, FromStringError, HaltReason, InvalidHeader, InvalidTransaction, ResultGas,
 };
-use revm::context::{
-    BlockEnv, CfgEnv, Context, ContextError, ContextTr, Evm, Journal, JournalTr, LocalContextTr, TxEnv,
-};
+use revm::context::{BlockEnv, CfgEnv, Context, ContextError, ContextTr, Evm, JournalTr, LocalContextTr, TxEnv};
 use revm::context_interface::context::take_error;
 use revm::context_interface::journaled_state::account::JournaledAccountTr;
 use revm::context_interface::{Cfg as _, Transaction as _};
@@ -27,16 +25,15 @@ use revm::interpreter::interpreter::EthInterpreter;
 use revm::interpreter::interpreter_action::{FrameInit, FrameInput};
 use revm::interpreter::{CreateInputs, CreateScheme, InitialAndFloorGas, InstructionResult};
 
-use crate::evm_hash::{code_hash, created, created2};
+use crate::denial::DenialReason;
+use crate::evm_hash::{code_hash, create_address, create2_address};
+use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
 use crate::prices::{CODE_BYTES_MAX, CODE_BYTES_OF_ONE};
-use crate::receipt::status;
-use crate::rights::{Chain, Denied};
+use crate::receipt::{TransactionResult, status};
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
 use crate::{BlockContext, Rules, rights, system};
-
-pub(crate) type Host<'a> = Context<BlockEnv, TxEnv, CfgEnv, StateCache<'a>, Journal<StateCache<'a>>, Chain<'a>>;
 
 /// The machine. Its journal spans the transactions of a block: later ones see what earlier ones wrote.
 pub(crate) type Machine<'a> =
@@ -54,7 +51,12 @@ pub(crate) fn machine<'a>(
     let context = context
         .with_cfg(rules.cfg(block.ids.evm))
         .with_block(block_env)
-        .with_chain(Chain::new(cancel, rules.evm_hash(), rules.version()));
+        .with_chain(HostContext::new(
+            cancel,
+            rules.evm_hash(),
+            rules.version(),
+            system::system_addresses(rules.version()).collect(),
+        ));
     let contracts = Contracts::new(
         rules.version(),
         rules.spec(),
@@ -63,9 +65,6 @@ pub(crate) fn machine<'a>(
     );
     Evm::new(context, instructions(rules.spec()), contracts)
 }
-
-/// How the EVM carries the stop out of an instruction; [`TransactError::Cancelled`] everywhere else.
-pub(crate) const STOPPED: &str = "stopped";
 
 /// Why a transaction left no trace.
 #[derive(Debug)]
@@ -119,7 +118,7 @@ impl From<ContextError<ReadError>> for TransactError {
 
 impl FromStringError for TransactError {
     fn from_string(text: String) -> Self {
-        if text == STOPPED {
+        if text == CANCELLED {
             Self::Cancelled
         } else {
             Self::Internal(text)
@@ -134,15 +133,8 @@ pub(crate) enum Purpose {
     Transaction,
     /// A signed transaction of a block in a format without account nonces.
     WithoutNonce,
-    /// A question: nonce and sender's code are not looked at.
+    /// A read-only call: nonce and sender's code are not checked.
     Call,
-}
-
-/// How a transaction ended.
-pub(crate) struct Ended {
-    pub(crate) result: ExecutionResult,
-    /// FISCO's status number, where it reverted.
-    pub(crate) revert_status: u32,
 }
 
 /// Runs one transaction. On success its effects are in the machine's journal; on an error it left none.
@@ -151,7 +143,7 @@ pub(crate) fn transact(
     transaction: TxEnv,
     purpose: Purpose,
     gas_left: u64,
-) -> Result<Ended, TransactError> {
+) -> Result<TransactionResult, TransactError> {
     if machine.ctx.chain.cancel.load(Ordering::Relaxed) {
         return Err(TransactError::Cancelled);
     }
@@ -161,13 +153,9 @@ pub(crate) fn transact(
     state.code_bytes_max = code_bytes_max;
     let run = |machine: &mut Machine<'_>, is_out_of_gas| {
         machine.ctx.error = Ok(());
-        machine.ctx.chain = Chain::new(
-            machine.ctx.chain.cancel,
-            machine.ctx.chain.hash,
-            machine.ctx.chain.version,
-        );
+        machine.ctx.chain.reset();
         machine.ctx.chain.has_write_rules = system::any_write_rules(&mut machine.ctx).map_err(TransactError::State)?;
-        Feeless {
+        FeelessHandler {
             purpose,
             gas_left,
             is_out_of_gas,
@@ -182,18 +170,18 @@ pub(crate) fn transact(
         _ => run(machine, true),
     })?;
     let denied = machine.ctx.chain.denied;
-    Ok(Ended {
+    Ok(TransactionResult {
         result,
-        revert_status: denied.map_or(status::REVERT, Denied::status),
+        revert_status: denied.map_or(status::REVERT, DenialReason::status),
     })
 }
 
-/// Begins a call or a creation, unless somebody lacks the right to it.
-fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
+/// Begins a call or a creation, unless a permission is missing.
+fn begin_frame(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResult>, TransactError> {
     let is_first = frame.depth == 0;
-    let Some(denied) = rights::lacking(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
+    let Some(denied) = rights::check_frame(&mut evm.ctx, &frame).map_err(TransactError::State)? else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
-            place(&mut evm.ctx, inputs)?;
+            set_create_address(&mut evm.ctx, inputs)?;
         }
         return Ok(match evm.frame_init(frame)? {
             ItemOrResult::Result(result) => Some(result),
@@ -204,7 +192,7 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
         evm.ctx.chain.denied = Some(denied);
         count_creation(evm)?;
     }
-    Ok(Some(rights::refused(
+    Ok(Some(rights::refusal_result(
         frame,
         InstructionResult::Revert,
         evm.ctx.chain.output_of(denied),
@@ -220,13 +208,13 @@ fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     Ok(())
 }
 
-/// Says where a contract comes to be. The EVM would hash with Keccak-256 whatever genesis says.
-fn place(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
+/// Sets the address of a new contract. The EVM would hash with Keccak-256 whatever genesis says.
+fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
     let (hash, creator) = (host.chain.hash, creation.caller());
     let address = match creation.scheme() {
         // The nonce is not counted yet, also that of a transaction's sender.
-        CreateScheme::Create => created(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
-        CreateScheme::Create2 { salt } => created2(hash, &creator, &salt.into(), creation.init_code()),
+        CreateScheme::Create => create_address(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
+        CreateScheme::Create2 { salt } => create2_address(hash, &creator, &salt.into(), creation.init_code()),
         CreateScheme::Custom { address } => address,
     };
     creation.set_scheme(CreateScheme::Custom { address });
@@ -234,7 +222,7 @@ fn place(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), Transac
 }
 
 /// A creation that went well leaves a contract with a manager, whose code is known by its hash.
-fn record(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
+fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactError> {
     let FrameResult::Create(created) = result else {
         return Ok(());
     };
@@ -251,7 +239,7 @@ fn record(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), TransactErr
 }
 
 /// Ethereum's handler without money.
-struct Feeless<'a> {
+struct FeelessHandler<'a> {
     purpose: Purpose,
     gas_left: u64,
     /// Whether the transaction fails before its first instruction.
@@ -259,7 +247,7 @@ struct Feeless<'a> {
     machine: std::marker::PhantomData<Machine<'a>>,
 }
 
-impl<'a> Handler for Feeless<'a> {
+impl<'a> Handler for FeelessHandler<'a> {
     type Evm = Machine<'a>;
     type Error = TransactError;
     type HaltReason = HaltReason;
@@ -280,9 +268,9 @@ impl<'a> Handler for Feeless<'a> {
     fn run_exec_loop(&mut self, evm: &mut Self::Evm, first: FrameInit) -> Result<FrameResult, TransactError> {
         if self.is_out_of_gas {
             count_creation(evm)?;
-            return Ok(rights::refused(first, InstructionResult::OutOfGas, Bytes::new()));
+            return Ok(rights::refusal_result(first, InstructionResult::OutOfGas, Bytes::new()));
         }
-        if let Some(result) = begin(evm, first)? {
+        if let Some(result) = begin_frame(evm, first)? {
             return Ok(result);
         }
         loop {
@@ -291,10 +279,10 @@ impl<'a> Handler for Feeless<'a> {
             }
             let result = match evm.frame_run()? {
                 ItemOrResult::Result(result) => {
-                    record(evm, &result)?;
+                    finish_creation(evm, &result)?;
                     result
                 }
-                ItemOrResult::Item(inner) => match begin(evm, inner)? {
+                ItemOrResult::Item(inner) => match begin_frame(evm, inner)? {
                     None => continue,
                     Some(result) => result,
                 },
@@ -337,7 +325,7 @@ impl<'a> Handler for Feeless<'a> {
 fn admit_call(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let (_, transaction, _, journal, _, _) = evm.ctx.all_mut();
     let mut caller = journal.load_account_with_code_mut(transaction.caller())?.data;
-    affords(transaction, *caller.balance())?;
+    check_balance(transaction, *caller.balance())?;
     if transaction.kind().is_call() {
         caller.bump_nonce();
     }
@@ -352,11 +340,11 @@ fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let info = &caller.account().info;
     let nonce_is_checked = false;
     pre_execution::validate_account_nonce_and_code(info, 0, cfg.is_eip3607_disabled(), !nonce_is_checked)?;
-    affords(transaction, info.balance)
+    check_balance(transaction, info.balance)
 }
 
 /// Whether a balance pays the value that is sent. Fees are no part of it.
-fn affords(transaction: &TxEnv, balance: U256) -> Result<(), TransactError> {
+fn check_balance(transaction: &TxEnv, balance: U256) -> Result<(), TransactError> {
     let value = transaction.value();
     if value > balance {
         let (fee, balance) = (Box::new(value), Box::new(balance));

@@ -22,7 +22,7 @@ pub(crate) fn code_hash(hash: HashFn, code: &[u8]) -> B256 {
 }
 
 /// The address of what an account creates when this is its nonce (`CREATE`, and a transaction to nobody).
-pub(crate) fn created(hash: HashFn, creator: &Address, nonce: u64) -> Address {
+pub(crate) fn create_address(hash: HashFn, creator: &Address, nonce: u64) -> Address {
     let payload_length = creator.length() + nonce.length();
     let mut bytes = Vec::with_capacity(payload_length + 1);
     Header {
@@ -36,10 +36,16 @@ pub(crate) fn created(hash: HashFn, creator: &Address, nonce: u64) -> Address {
 }
 
 /// The address of what a contract creates by `CREATE2` (EIP-1014): of its initialisation code, and of no nonce.
-pub(crate) fn created2(hash: HashFn, creator: &Address, salt: &B256, init_code: &[u8]) -> Address {
+pub(crate) fn create2_address(hash: HashFn, creator: &Address, salt: &B256, init_code: &[u8]) -> Address {
     let code_hash = hash(init_code);
     let parts = [&[0xff], creator.as_slice(), salt.as_slice(), code_hash.as_slice()];
     Address::from_word(hash(&parts.concat()))
+}
+
+/// The selector that a hash gives.
+pub(crate) fn selector(hash: HashFn, signature: &str) -> [u8; 4] {
+    let [a, b, c, d, ..] = hash(signature.as_bytes()).0;
+    [a, b, c, d]
 }
 
 #[cfg(test)]
@@ -55,10 +61,10 @@ mod tests {
             let hash: HashFn = |bytes| keccak256(bytes);
             let creator = Address::new(creator);
             for nonce in [0, 1, 0x7f, 0x80, nonce] {
-                prop_assert_eq!(created(hash, &creator, nonce), creator.create(nonce));
+                prop_assert_eq!(create_address(hash, &creator, nonce), creator.create(nonce));
             }
             let expected = creator.create2_from_code(salt, &code);
-            prop_assert_eq!(created2(hash, &creator, &salt.into(), &code), expected);
+            prop_assert_eq!(create2_address(hash, &creator, &salt.into(), &code), expected);
         }
     }
 }

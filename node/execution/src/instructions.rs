@@ -17,7 +17,7 @@ use revm::interpreter::{
 };
 use revm::primitives::hardfork::SpecId;
 
-use crate::evm::{Host, STOPPED};
+use crate::host::{CANCELLED, Host};
 use crate::{prices, rights};
 
 /// Gas of `JUMPDEST`, as Ethereum charges it.
@@ -54,7 +54,7 @@ pub(crate) fn instructions<'a>(spec: SpecId) -> EthInstructions<EthInterpreter, 
 /// `JUMPDEST`, where every loop passes: stops when the flag is up.
 fn jumpdest<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     if context.host.chain.cancel.load(Ordering::Relaxed) {
-        context.host.error = Err(ContextError::Custom(STOPPED.to_owned()));
+        context.host.error = Err(ContextError::Custom(CANCELLED.to_owned()));
         return Err(InstructionResult::FatalExternalError);
     }
     Ok(())
@@ -65,7 +65,7 @@ fn sstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
     let (interpreter, host) = (context.interpreter, context.host);
     count_write(host)?;
     let contract = interpreter.input.target_address();
-    match rights::lacking_to_write(host, contract) {
+    match rights::check_write(host, contract) {
         Ok(None) => ethereum::host::sstore(InstructionContext { interpreter, host }),
         Ok(Some(denied)) => {
             if interpreter.input.depth() == 0 {
@@ -102,7 +102,7 @@ fn count_write(host: &mut Host<'_>) -> InstructionExecResult {
 fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecResult {
     // Below its offset.
     let bytes = context.interpreter.stack.peek(1).unwrap_or_default();
-    let extra = prices::of_large_event(usize::try_from(bytes).unwrap_or(usize::MAX));
+    let extra = prices::large_event_gas(usize::try_from(bytes).unwrap_or(usize::MAX));
     match context.interpreter.gas.record_regular_cost(extra) {
         true => ethereum::host::log::<TOPICS, _>(context),
         false => Err(InstructionResult::OutOfGas),

@@ -13,16 +13,18 @@
 //!   transactions, and on nothing else: not on threads, time, hash-map order, or who asks. The leader's builder and the
 //!   voters' verifier run the same code.
 //! - A [`StateError`](althing_types::StateError) ends the work; it never turns into a default value.
-//! - Nothing here knows a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
+//! - Nothing here uses a clock, a disk, a socket or a runtime. Stopping early is the caller's, through a flag that is
 //!   looked at before every transaction, call frame and jump.
 //! - Fees do not exist: no balance changes but by value (spec/ledger.md 5).
 
 mod block;
 mod call;
 mod context;
+mod denial;
 mod evm;
 mod evm_hash;
 mod genesis;
+mod host;
 mod instructions;
 pub mod memory;
 mod prices;
@@ -31,7 +33,6 @@ mod random_ids;
 mod receipt;
 mod revert;
 mod rights;
-mod selectors;
 mod sender;
 mod state;
 mod system;

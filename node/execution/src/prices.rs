@@ -63,17 +63,17 @@ pub(crate) fn table(spec: SpecId) -> GasParams {
 }
 
 /// The surcharge on Ethereum's price for an event with `bytes` bytes of data.
-pub(crate) const fn of_large_event(bytes: usize) -> u64 {
+pub(crate) const fn large_event_gas(bytes: usize) -> u64 {
     (bytes.saturating_sub(EVENT_BYTES) as u64).saturating_mul(EVENT_BYTE_GAS)
 }
 
 /// The gas of decoding so many bytes of input to a governance contract, beside [`WORD_GAS`].
-pub(crate) const fn of_long_arguments(bytes: usize) -> u64 {
+pub(crate) const fn long_arguments_gas(bytes: usize) -> u64 {
     (bytes.saturating_sub(ARGUMENT_BYTES) as u64).saturating_mul(ARGUMENT_BYTE_GAS)
 }
 
 /// By how much the price of a precompiled contract of Ethereum is multiplied.
-const fn times(contract: &Address) -> u64 {
+const fn multiplier(contract: &Address) -> u64 {
     let [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, high, low] = contract.0.0 else {
         return 1;
     };
@@ -94,16 +94,16 @@ const fn times(contract: &Address) -> u64 {
 
 /// Calls a precompiled contract of Ethereum at the price it has here. Its own price is taken before it works, so it is given that part of
 /// the gas which is left at ours.
-pub(crate) fn charged<E>(
+pub(crate) fn run_with_surcharge<E>(
     inputs: &CallInputs,
     call: impl FnOnce(&CallInputs) -> Result<Option<InterpreterResult>, E>,
 ) -> Result<Option<InterpreterResult>, E> {
-    let times = times(&inputs.bytecode_address);
-    if times == 1 {
+    let multiplier = multiplier(&inputs.bytecode_address);
+    if multiplier == 1 {
         return call(inputs);
     }
     let given = CallInputs {
-        gas_limit: inputs.gas_limit / times,
+        gas_limit: inputs.gas_limit / multiplier,
         ..inputs.clone()
     };
     let Some(mut result) = call(&given)? else {
@@ -112,7 +112,7 @@ pub(crate) fn charged<E>(
     let used = given
         .gas_limit
         .saturating_sub(result.gas.remaining())
-        .saturating_mul(times);
+        .saturating_mul(multiplier);
     result.gas = Gas::new(inputs.gas_limit);
     match result.result {
         InstructionResult::Return if result.gas.record_regular_cost(used) => {}
@@ -130,7 +130,7 @@ mod tests {
     fn prices_are_those_of_protocol_version_1() {
         let numbers = (1..=0x12_u16).chain([0x100]);
         let found: Vec<_> = numbers
-            .map(|number| times(&Address::left_padding_from(&number.to_be_bytes())))
+            .map(|number| multiplier(&Address::left_padding_from(&number.to_be_bytes())))
             .collect();
         assert_eq!(
             found,

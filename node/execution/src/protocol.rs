@@ -1,6 +1,6 @@
 //! The rules of execution, one set per protocol version (spec/ledger.md 1).
 //!
-//! A binary keeps every version it ever spoke: old blocks replay under the version of their height.
+//! A binary keeps every version it ever supported: old blocks replay under the version of their height.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ const CODE_BYTES_MAX: usize = 0x4_0000;
 /// A constant, because the sealers share no randomness before the block exists and the proposer must not choose the value.
 const PREVRANDAO: B256 = B256::ZERO;
 
-/// A protocol version this code does not speak.
+/// A protocol version this code does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("protocol version {0} is not known; this program speaks version 1, a newer program may speak more")]
 pub struct UnknownProtocolVersion(pub u32);

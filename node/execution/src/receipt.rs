@@ -1,4 +1,4 @@
-//! From what the EVM says to receipts, with FISCO's status numbers.
+//! Converts the EVM's results to receipts, with FISCO's status numbers.
 
 use std::hash::{BuildHasher, Hash};
 
@@ -7,7 +7,6 @@ use alloy_primitives::{BloomInput, keccak256};
 use althing_types::{B256, Bloom, Bytes, Log, Receipt};
 use revm::context::result::{ExecutionResult, HaltReason, Output};
 
-use crate::evm::Ended;
 use crate::prices::OUTPUT_BYTE_GAS;
 
 /// FISCO's transaction status numbers, as far as a receipt of this ledger can hold them.
@@ -40,6 +39,13 @@ pub mod status {
     pub const CONTRACT_FROZEN: u32 = 30;
     /// Its account is frozen.
     pub const ACCOUNT_FROZEN: u32 = 31;
+}
+
+/// How a transaction ended.
+pub(crate) struct TransactionResult {
+    pub(crate) result: ExecutionResult,
+    /// FISCO's status number, where it reverted.
+    pub(crate) revert_status: u32,
 }
 
 /// The status number of an exceptional halt.
@@ -81,16 +87,16 @@ impl BloomHashes {
     fn bloom(&mut self, logs: &[Log]) -> Bloom {
         let mut bloom = Bloom::ZERO;
         for log in logs {
-            bloom.accrue(BloomInput::Hash(remembered(&mut self.addresses, log.address)));
+            bloom.accrue(BloomInput::Hash(cached_hash(&mut self.addresses, log.address)));
             for topic in log.topics() {
-                bloom.accrue(BloomInput::Hash(remembered(&mut self.topics, *topic)));
+                bloom.accrue(BloomInput::Hash(cached_hash(&mut self.topics, *topic)));
             }
         }
         bloom
     }
 }
 
-fn remembered<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K, B256, S>, key: K) -> B256 {
+fn cached_hash<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K, B256, S>, key: K) -> B256 {
     if let Some(hash) = known.get(&key) {
         return *hash;
     }
@@ -106,7 +112,7 @@ fn remembered<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K,
 /// A creation's output is empty: the code is in the state under the contract's address.
 pub(crate) fn receipt(
     transaction_type: u8,
-    Ended { result, revert_status }: Ended,
+    TransactionResult { result, revert_status }: TransactionResult,
     gas_before: u64,
     hashes: &mut BloomHashes,
 ) -> Receipt {

@@ -3,10 +3,7 @@
 use alloy_sol_types::{Panic, Revert, SolError};
 use althing_types::U256;
 
-use crate::selectors::canonical;
-
-/// Signatures of the errors that can be decoded.
-pub(crate) const ERRORS: [&str; 2] = [Revert::SIGNATURE, Panic::SIGNATURE];
+use crate::system::canonical;
 
 /// The text of a revert, none where the data is neither `Error(string)` nor `Panic(uint256)` in the contract ABI, with the selector
 /// that Keccak-256 or SM3 gives.

@@ -10,7 +10,7 @@ use revm::state::{AccountInfo, EvmState};
 
 use crate::prices::CODE_BYTES_MAX;
 
-/// A [`StateError`] in the EVM's clothes.
+/// A [`StateError`] as revm's database error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(transparent)]
 pub(crate) struct ReadError(#[from] pub(crate) StateError);
@@ -19,7 +19,7 @@ impl DBErrorMarker for ReadError {}
 
 /// How to treat a missing ancestor hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Ancestors {
+pub(crate) enum AncestorPolicy {
     /// A fault of this node: with it the block would execute to something else here than elsewhere.
     MustExist,
     /// Zero: a call may pretend to be in a block far away.
@@ -30,7 +30,7 @@ pub(crate) enum Ancestors {
 /// is read once.
 pub(crate) struct StateCache<'a> {
     reader: &'a dyn StateReader,
-    ancestors: Ancestors,
+    ancestors: AncestorPolicy,
     accounts: AddressMap<Option<Account>>,
     slots: HashMap<(Address, U256), U256>,
     /// Each with `code_bytes` after it was loaded.
@@ -43,7 +43,7 @@ pub(crate) struct StateCache<'a> {
 }
 
 impl<'a> StateCache<'a> {
-    pub(crate) fn new(reader: &'a dyn StateReader, ancestors: Ancestors) -> Self {
+    pub(crate) fn new(reader: &'a dyn StateReader, ancestors: AncestorPolicy) -> Self {
         Self {
             reader,
             ancestors,
@@ -130,7 +130,7 @@ impl StateCache<'_> {
     }
 
     /// A word as the parent's state has it, read once.
-    pub(crate) fn look(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
+    pub(crate) fn parent_storage(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
         if let Some(word) = self.slots.get(&(address, slot)) {
             return Ok(*word);
         }
@@ -185,7 +185,7 @@ impl Database for StateCache<'_> {
         if let Some(known) = self.block_hashes.get(&number) {
             return Ok(*known);
         }
-        let missing = (self.ancestors == Ancestors::MayBeMissing).then_some(B256::ZERO);
+        let missing = (self.ancestors == AncestorPolicy::MayBeMissing).then_some(B256::ZERO);
         let hash = self.reader.block_hash(number)?.or(missing);
         let hash = hash.ok_or_else(|| StateError(format!("the hash of block {number}, an ancestor, is missing")))?;
         self.block_hashes.insert(number, hash);

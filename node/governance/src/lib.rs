@@ -13,6 +13,7 @@ pub mod abi;
 mod change;
 mod config;
 mod encode;
+pub mod fisco_abi;
 mod lease;
 pub mod logs;
 mod membership;

@@ -26,11 +26,11 @@ const ABOUT_EDITIONS: [(&str, &str); 10] = [
         "chooses by the genesis' evmHash, in either edition",
     ),
     (
-        "execution/src/selectors.rs",
+        "execution/src/system/selectors.rs",
         "has the selectors of both hashes, in either edition",
     ),
     (
-        "execution/src/system/crypto.rs",
+        "execution/src/system/contracts/crypto.rs",
         "is a contract that offers SM2 and SM3 to contracts of either edition",
     ),
     ("types/src/config/node.rs", "names their files"),

@@ -1,45 +1,15 @@
 //! Contract functions that are called by transaction.
 
 use alloy_primitives::I256;
-use alloy_sol_types::{SolCall, SolValue, sol};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::fisco_abi::{
+    Accounts, CHAIN_GOVERNANCE, CONSENSUS, Committee, Configuration, Consensus, FIRST_WEIGHT, LIFE_CYCLE, LifeCycle,
+    PERMISSION, Permission, SYSTEM_CONFIG,
+};
 use althing_governance::{ChangeRequest, Role};
 
-use super::{COMMITTEE, CONSENSUS, Call, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
+use super::Call;
 use crate::console::argument::Argument;
-
-sol! {
-    function setValueByKey(string key, string value) returns (int256);
-    function addSealer(string node) returns (int256);
-    function addObserver(string node) returns (int256);
-    function remove(string node) returns (int256);
-    function grantCommitteeMember(address user) returns (int256);
-    function revokeCommitteeMember(address user) returns (int256);
-    function updateCommitteeMemberWeight(address user, int256 weight) returns (int256);
-    function updateThreshold(int256 threshold) returns (int256);
-    function grantOperator(address user) returns (int256);
-    function revokeOperator(address user) returns (int256);
-    function freezeAccount(address account) returns (int256);
-    function unfreezeAccount(address account) returns (int256);
-    function freeze(address addr) returns (int256);
-    function unfreeze(address addr) returns (int256);
-    function grantManager(address target, address user) returns (int256);
-    function revokeManager(address target, address user) returns (int256);
-    function grantWrite(address target, address user) returns (int256);
-    function revokeWrite(address target, address user) returns (int256);
-}
-
-/// Of 0x1005, whose `remove` has a name that 0x1003 has as well.
-mod permission {
-    use alloy_sol_types::sol;
-
-    sol! {
-        function insert(string table, string addr) returns (int256);
-        function remove(string table, string addr) returns (int256);
-    }
-}
-
-/// The weight of a seat that is granted (FISCO BCOS 2.x, `ChainGovernancePrecompiled`).
-const FIRST_WEIGHT: u32 = 1;
 
 /// A function that changes something.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,68 +63,86 @@ impl Function {
             [Argument::Node(node)] => {
                 let node = node.to_string();
                 let input = match self {
-                    Self::AddSealer => addSealerCall { node }.abi_encode(),
-                    Self::AddObserver => addObserverCall { node }.abi_encode(),
-                    Self::RemoveNode => removeCall { node }.abi_encode(),
+                    Self::AddSealer => Consensus::addSealerCall { node }.abi_encode(),
+                    Self::AddObserver => Consensus::addObserverCall { node }.abi_encode(),
+                    Self::RemoveNode => Consensus::removeCall { node }.abi_encode(),
                     _ => return None,
                 };
                 Some(Call::new(CONSENSUS, input))
             }
             [Argument::Text(key), Argument::Text(value)] if self == Self::SetConfig => {
                 let (key, value) = (key.clone(), value.clone());
-                Some(Call::new(SYSTEM_CONFIG, setValueByKeyCall { key, value }.abi_encode()))
+                Some(Call::new(
+                    SYSTEM_CONFIG,
+                    Configuration::setValueByKeyCall { key, value }.abi_encode(),
+                ))
             }
             [Argument::Number(percent)] if self == Self::UpdateThreshold => {
                 let threshold = I256::try_from(*percent).ok()?;
-                Some(Call::new(COMMITTEE, updateThresholdCall { threshold }.abi_encode()))
+                Some(Call::new(
+                    CHAIN_GOVERNANCE,
+                    Committee::updateThresholdCall { threshold }.abi_encode(),
+                ))
             }
             [Argument::Address(user), Argument::Number(weight)] if self == Self::UpdateWeight => {
                 let (user, weight) = (*user, I256::try_from(*weight).ok()?);
-                let call = updateCommitteeMemberWeightCall { user, weight };
-                Some(Call::new(COMMITTEE, call.abi_encode()))
+                let call = Committee::updateCommitteeMemberWeightCall { user, weight };
+                Some(Call::new(CHAIN_GOVERNANCE, call.abi_encode()))
             }
-            [Argument::Address(one)] => self.of_one(*one),
-            [Argument::Address(contract), Argument::Address(user)] => self.of_two(*contract, *user),
+            [Argument::Address(address)] => self.call_with_address(*address),
+            [Argument::Address(contract), Argument::Address(user)] => self.call_with_addresses(*contract, *user),
             _ => None,
         }
     }
 
-    fn of_one(self, one: althing_types::Address) -> Option<Call> {
-        let (user, account, addr) = (one, one, one);
+    fn call_with_address(self, address: althing_types::Address) -> Option<Call> {
+        let (user, account, target) = (address, address, address);
         Some(match self {
-            Self::GrantMember => Call::new(COMMITTEE, grantCommitteeMemberCall { user }.abi_encode()),
-            Self::RevokeMember => Call::new(COMMITTEE, revokeCommitteeMemberCall { user }.abi_encode()),
-            Self::GrantOperator => Call::new(COMMITTEE, grantOperatorCall { user }.abi_encode()),
-            Self::RevokeOperator => Call::new(COMMITTEE, revokeOperatorCall { user }.abi_encode()),
-            Self::FreezeAccount => Call::new(COMMITTEE, freezeAccountCall { account }.abi_encode()),
-            Self::UnfreezeAccount => Call::new(COMMITTEE, unfreezeAccountCall { account }.abi_encode()),
-            Self::FreezeContract => Call::new(LIFE_CYCLE, freezeCall { addr }.abi_encode()),
-            Self::UnfreezeContract => Call::new(LIFE_CYCLE, unfreezeCall { addr }.abi_encode()),
+            Self::GrantMember => Call::new(
+                CHAIN_GOVERNANCE,
+                Committee::grantCommitteeMemberCall { user }.abi_encode(),
+            ),
+            Self::RevokeMember => Call::new(
+                CHAIN_GOVERNANCE,
+                Committee::revokeCommitteeMemberCall { user }.abi_encode(),
+            ),
+            Self::GrantOperator => Call::new(CHAIN_GOVERNANCE, Accounts::grantOperatorCall { user }.abi_encode()),
+            Self::RevokeOperator => Call::new(CHAIN_GOVERNANCE, Accounts::revokeOperatorCall { user }.abi_encode()),
+            Self::FreezeAccount => Call::new(CHAIN_GOVERNANCE, Accounts::freezeAccountCall { account }.abi_encode()),
+            Self::UnfreezeAccount => {
+                Call::new(CHAIN_GOVERNANCE, Accounts::unfreezeAccountCall { account }.abi_encode())
+            }
+            Self::FreezeContract => Call::new(LIFE_CYCLE, LifeCycle::freezeCall { target }.abi_encode()),
+            Self::UnfreezeContract => Call::new(LIFE_CYCLE, LifeCycle::unfreezeCall { target }.abi_encode()),
             Self::Grant(table) => {
-                let (table, addr) = (table.to_owned(), format!("{one:#x}"));
-                Call::new(PERMISSION, permission::insertCall { table, addr }.abi_encode())
+                let (table, account) = (table.to_owned(), format!("{address:#x}"));
+                Call::new(PERMISSION, Permission::insertCall { table, account }.abi_encode())
             }
             Self::Revoke(table) => {
-                let (table, addr) = (table.to_owned(), format!("{one:#x}"));
-                Call::new(PERMISSION, permission::removeCall { table, addr }.abi_encode())
+                let (table, account) = (table.to_owned(), format!("{address:#x}"));
+                Call::new(PERMISSION, Permission::removeCall { table, account }.abi_encode())
             }
             _ => return None,
         })
     }
 
-    fn of_two(self, contract: althing_types::Address, account: althing_types::Address) -> Option<Call> {
-        let (target, user) = (contract, account);
+    fn call_with_addresses(self, target: althing_types::Address, account: althing_types::Address) -> Option<Call> {
         Some(match self {
-            Self::GrantStatusManager => Call::new(LIFE_CYCLE, grantManagerCall { target, user }.abi_encode()),
-            Self::RevokeStatusManager => Call::new(LIFE_CYCLE, revokeManagerCall { target, user }.abi_encode()),
-            Self::GrantWrite => Call::new(PERMISSION, grantWriteCall { target, user }.abi_encode()),
-            Self::RevokeWrite => Call::new(PERMISSION, revokeWriteCall { target, user }.abi_encode()),
+            Self::GrantStatusManager => {
+                Call::new(LIFE_CYCLE, LifeCycle::grantManagerCall { target, account }.abi_encode())
+            }
+            Self::RevokeStatusManager => Call::new(
+                LIFE_CYCLE,
+                LifeCycle::revokeManagerCall { target, account }.abi_encode(),
+            ),
+            Self::GrantWrite => Call::new(PERMISSION, Permission::grantWriteCall { target, account }.abi_encode()),
+            Self::RevokeWrite => Call::new(PERMISSION, Permission::revokeWriteCall { target, account }.abi_encode()),
             _ => return None,
         })
     }
 
     /// The change that the function votes for; `None` if a single account decides.
-    pub(crate) fn wish(self, arguments: &[Argument]) -> Option<ChangeRequest> {
+    pub(crate) fn change_request(self, arguments: &[Argument]) -> Option<ChangeRequest> {
         Some(match (self, arguments) {
             (Self::AddSealer, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Sealer),
             (Self::AddObserver, [Argument::Node(node)]) => ChangeRequest::Role(*node, Role::Observer),
@@ -195,7 +183,7 @@ mod tests {
         let node = [Argument::Node(NodeId::new([1; 64]))];
         assert_eq!(Function::GrantMember.call(&node), None);
         assert_eq!(Function::AddSealer.call(&[]), None);
-        assert_eq!(Function::AddSealer.wish(&[]), None);
+        assert_eq!(Function::AddSealer.change_request(&[]), None);
     }
 
     #[test]
@@ -211,9 +199,9 @@ mod tests {
     #[test]
     fn what_one_account_decides_is_no_vote() {
         let account = [Argument::Address(althing_types::Address::ZERO)];
-        assert_eq!(Function::FreezeContract.wish(&account), None);
+        assert_eq!(Function::FreezeContract.change_request(&account), None);
         for voted in [Function::GrantMember, Function::GrantOperator, Function::FreezeAccount] {
-            assert!(voted.wish(&account).is_some(), "{voted:?}");
+            assert!(voted.change_request(&account).is_some(), "{voted:?}");
         }
     }
 }

@@ -4,24 +4,10 @@ mod function;
 mod view;
 
 pub(super) use function::{Function, code};
-pub(super) use view::{Grant, Seen, View};
+pub(super) use view::{Grant, View, ViewResult};
 
-use alloy_primitives::{Bytes, address};
+use alloy_primitives::Bytes;
 use althing_types::Address;
-
-/// SystemConfig.
-const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
-const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
-const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
-/// ContractLifeCycle.
-const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
-/// ChainGovernance.
-const COMMITTEE: Address = address!("0000000000000000000000000000000000001008");
-
-/// The table whose writers deploy contracts and create tables.
-pub(super) const DEPLOY: &str = "_sys_tables_";
-/// The table whose writers register names of contracts.
-pub(super) const CNS: &str = "_sys_cns_";
 
 /// A call, ready to be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]

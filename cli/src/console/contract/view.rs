@@ -1,27 +1,16 @@
 //! Read-only contract functions.
 
 use alloy_primitives::I256;
-use alloy_sol_types::{SolCall, sol};
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::{
+    Accounts, CHAIN_GOVERNANCE, Committee, LIFE_CYCLE, LifeCycle, PERMISSION, Permission,
+};
 use althing_types::Address;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::{COMMITTEE, Call, LIFE_CYCLE, PERMISSION};
+use super::Call;
 use crate::console::argument::Argument;
-
-sol! {
-    function listCommitteeMembers() view returns (string);
-    function queryCommitteeMemberWeight(address user) view returns (bool found, int256 weight);
-    function queryThreshold() view returns (int256);
-    function queryVotesOfMember(address member) view returns (string);
-    function queryVotesOfThreshold() view returns (string);
-    function listOperators() view returns (string);
-    function getAccountStatus(address account) view returns (string);
-    function getStatus(address addr) view returns (int256 code, string status);
-    function listManager(address addr) view returns (int256 code, address[] managers);
-    function queryByName(string table) view returns (string);
-    function queryPermission(address target) view returns (string);
-}
 
 /// A function that changes nothing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,20 +43,20 @@ pub(crate) enum View {
 pub(crate) struct Grant {
     /// The account.
     pub address: String,
-    /// The block from which it holds, as FISCO tells it: a number as text.
+    /// The block from which it holds, in FISCO's form: a number as text.
     pub enable_num: String,
 }
 
 /// The decoded result of a view.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) enum Seen {
+pub(crate) enum ViewResult {
     /// Accounts with what was granted to them.
     Grants(Vec<Grant>),
     Accounts(Vec<Address>),
     Number(i64),
     Text(String),
     Json(Value),
-    /// FISCO's code for why there is nothing to tell.
+    /// FISCO's code for a refusal.
     Code(i64),
 }
 
@@ -75,83 +64,93 @@ impl View {
     /// The call with these arguments; none when they are not those of its command.
     pub(crate) fn call(self, arguments: &[Argument]) -> Option<Call> {
         Some(match (self, arguments) {
-            (Self::Members, []) => Call::new(COMMITTEE, listCommitteeMembersCall {}.abi_encode()),
-            (Self::Threshold, []) => Call::new(COMMITTEE, queryThresholdCall {}.abi_encode()),
-            (Self::VotesOfThreshold, []) => Call::new(COMMITTEE, queryVotesOfThresholdCall {}.abi_encode()),
-            (Self::Operators, []) => Call::new(COMMITTEE, listOperatorsCall {}.abi_encode()),
+            (Self::Members, []) => Call::new(CHAIN_GOVERNANCE, Committee::listCommitteeMembersCall {}.abi_encode()),
+            (Self::Threshold, []) => Call::new(CHAIN_GOVERNANCE, Committee::queryThresholdCall {}.abi_encode()),
+            (Self::VotesOfThreshold, []) => {
+                Call::new(CHAIN_GOVERNANCE, Committee::queryVotesOfThresholdCall {}.abi_encode())
+            }
+            (Self::Operators, []) => Call::new(CHAIN_GOVERNANCE, Accounts::listOperatorsCall {}.abi_encode()),
             (Self::Granted(table), []) => {
                 let table = table.to_owned();
-                Call::new(PERMISSION, queryByNameCall { table }.abi_encode())
+                Call::new(PERMISSION, Permission::queryByNameCall { table }.abi_encode())
             }
-            (_, [Argument::Address(one)]) => return self.of_one(*one),
+            (_, [Argument::Address(address)]) => return self.call_with_address(*address),
             _ => return None,
         })
     }
 
-    fn of_one(self, one: Address) -> Option<Call> {
-        let (user, member, account, addr) = (one, one, one, one);
+    fn call_with_address(self, address: Address) -> Option<Call> {
+        let (user, account, target) = (address, address, address);
         Some(match self {
-            Self::MemberWeight => Call::new(COMMITTEE, queryCommitteeMemberWeightCall { user }.abi_encode()),
-            Self::VotesOfMember => Call::new(COMMITTEE, queryVotesOfMemberCall { member }.abi_encode()),
-            Self::AccountStatus => Call::new(COMMITTEE, getAccountStatusCall { account }.abi_encode()),
-            Self::ContractStatus => Call::new(LIFE_CYCLE, getStatusCall { addr }.abi_encode()),
-            Self::StatusManagers => Call::new(LIFE_CYCLE, listManagerCall { addr }.abi_encode()),
-            Self::GrantedWrite => {
-                let target = one;
-                Call::new(PERMISSION, queryPermissionCall { target }.abi_encode())
-            }
+            Self::MemberWeight => Call::new(
+                CHAIN_GOVERNANCE,
+                Committee::queryCommitteeMemberWeightCall { user }.abi_encode(),
+            ),
+            Self::VotesOfMember => Call::new(
+                CHAIN_GOVERNANCE,
+                Committee::queryVotesOfMemberCall { user }.abi_encode(),
+            ),
+            Self::AccountStatus => Call::new(
+                CHAIN_GOVERNANCE,
+                Accounts::getAccountStatusCall { account }.abi_encode(),
+            ),
+            Self::ContractStatus => Call::new(LIFE_CYCLE, LifeCycle::getStatusCall { target }.abi_encode()),
+            Self::StatusManagers => Call::new(LIFE_CYCLE, LifeCycle::listManagerCall { target }.abi_encode()),
+            Self::GrantedWrite => Call::new(PERMISSION, Permission::queryPermissionCall { target }.abi_encode()),
             _ => return None,
         })
     }
 
     /// Decodes a call's output; `None` if it is malformed, as when the contract does not exist.
-    pub(crate) fn told(self, output: &[u8]) -> Option<Seen> {
+    pub(crate) fn decode(self, output: &[u8]) -> Option<ViewResult> {
         Some(match self {
-            Self::Members => grants(&listCommitteeMembersCall::abi_decode_returns(output).ok()?)?,
-            Self::Operators => grants(&listOperatorsCall::abi_decode_returns(output).ok()?)?,
-            Self::Granted(_) => grants(&queryByNameCall::abi_decode_returns(output).ok()?)?,
-            Self::GrantedWrite => grants(&queryPermissionCall::abi_decode_returns(output).ok()?)?,
+            Self::Members => grants(&Committee::listCommitteeMembersCall::abi_decode_returns(output).ok()?)?,
+            Self::Operators => grants(&Accounts::listOperatorsCall::abi_decode_returns(output).ok()?)?,
+            Self::Granted(_) => grants(&Permission::queryByNameCall::abi_decode_returns(output).ok()?)?,
+            Self::GrantedWrite => grants(&Permission::queryPermissionCall::abi_decode_returns(output).ok()?)?,
             Self::MemberWeight => {
-                let told = queryCommitteeMemberWeightCall::abi_decode_returns(output).ok()?;
-                let number = number(told.weight)?;
-                if told.found {
-                    Seen::Number(number)
+                let returned = Committee::queryCommitteeMemberWeightCall::abi_decode_returns(output).ok()?;
+                let number = number(returned.weight)?;
+                if returned.found {
+                    ViewResult::Number(number)
                 } else {
-                    Seen::Code(number)
+                    ViewResult::Code(number)
                 }
             }
-            Self::Threshold => Seen::Number(number(queryThresholdCall::abi_decode_returns(output).ok()?)?),
-            Self::VotesOfMember => json(&queryVotesOfMemberCall::abi_decode_returns(output).ok()?)?,
-            Self::VotesOfThreshold => json(&queryVotesOfThresholdCall::abi_decode_returns(output).ok()?)?,
-            Self::AccountStatus => Seen::Text(getAccountStatusCall::abi_decode_returns(output).ok()?),
+            Self::Threshold => {
+                ViewResult::Number(number(Committee::queryThresholdCall::abi_decode_returns(output).ok()?)?)
+            }
+            Self::VotesOfMember => json(&Committee::queryVotesOfMemberCall::abi_decode_returns(output).ok()?)?,
+            Self::VotesOfThreshold => json(&Committee::queryVotesOfThresholdCall::abi_decode_returns(output).ok()?)?,
+            Self::AccountStatus => ViewResult::Text(Accounts::getAccountStatusCall::abi_decode_returns(output).ok()?),
             Self::ContractStatus => {
-                let told = getStatusCall::abi_decode_returns(output).ok()?;
-                refused(told.code)?.unwrap_or(Seen::Text(told.status))
+                let returned = LifeCycle::getStatusCall::abi_decode_returns(output).ok()?;
+                refusal_code(returned.code)?.unwrap_or(ViewResult::Text(returned.status))
             }
             Self::StatusManagers => {
-                let told = listManagerCall::abi_decode_returns(output).ok()?;
-                refused(told.code)?.unwrap_or(Seen::Accounts(told.managers))
+                let returned = LifeCycle::listManagerCall::abi_decode_returns(output).ok()?;
+                refusal_code(returned.code)?.unwrap_or(ViewResult::Accounts(returned.managers))
             }
         })
     }
 }
 
-fn number(told: I256) -> Option<i64> {
-    i64::try_from(told).ok()
+fn number(returned: I256) -> Option<i64> {
+    i64::try_from(returned).ok()
 }
 
 /// A negative code says why there is nothing.
-fn refused(code: I256) -> Option<Option<Seen>> {
+fn refusal_code(code: I256) -> Option<Option<ViewResult>> {
     let code = number(code)?;
-    Some((code < 0).then_some(Seen::Code(code)))
+    Some((code < 0).then_some(ViewResult::Code(code)))
 }
 
-fn json(text: &str) -> Option<Seen> {
-    serde_json::from_str(text).ok().map(Seen::Json)
+fn json(text: &str) -> Option<ViewResult> {
+    serde_json::from_str(text).ok().map(ViewResult::Json)
 }
 
-fn grants(text: &str) -> Option<Seen> {
-    serde_json::from_str(text).ok().map(Seen::Grants)
+fn grants(text: &str) -> Option<ViewResult> {
+    serde_json::from_str(text).ok().map(ViewResult::Grants)
 }
 
 #[cfg(test)]
@@ -165,31 +164,34 @@ mod tests {
     fn answers_are_read_as_fisco_s_contracts_give_them() {
         let text = |text: &str| text.to_owned().abi_encode();
         let list = text(r#"[{"address":"0x22","enable_num":"0","table_name":"t"}]"#);
-        let granted = Seen::Grants(vec![Grant {
+        let granted = ViewResult::Grants(vec![Grant {
             address: "0x22".to_owned(),
             enable_num: "0".to_owned(),
         }]);
         for view in [View::Members, View::Operators, View::Granted("t"), View::GrantedWrite] {
-            assert_eq!(view.told(&list), Some(granted.clone()), "{view:?}");
+            assert_eq!(view.decode(&list), Some(granted.clone()), "{view:?}");
         }
         let signed = |number: i64| I256::try_from(number).unwrap();
-        let weight = |found: bool, number| View::MemberWeight.told(&(found, signed(number)).abi_encode_params());
-        assert_eq!(weight(true, 3), Some(Seen::Number(3)));
-        assert_eq!(weight(false, -52_001), Some(Seen::Code(-52_001)));
-        assert_eq!(View::Threshold.told(&signed(50).abi_encode()), Some(Seen::Number(50)));
-        let votes = View::VotesOfThreshold.told(&text(r#"{"60":[]}"#));
-        assert_eq!(votes, Some(Seen::Json(json!({"60": []}))));
+        let weight = |found: bool, number| View::MemberWeight.decode(&(found, signed(number)).abi_encode_params());
+        assert_eq!(weight(true, 3), Some(ViewResult::Number(3)));
+        assert_eq!(weight(false, -52_001), Some(ViewResult::Code(-52_001)));
+        assert_eq!(
+            View::Threshold.decode(&signed(50).abi_encode()),
+            Some(ViewResult::Number(50))
+        );
+        let votes = View::VotesOfThreshold.decode(&text(r#"{"60":[]}"#));
+        assert_eq!(votes, Some(ViewResult::Json(json!({"60": []}))));
         let status = (signed(0), "frozen".to_owned()).abi_encode_params();
         assert_eq!(
-            View::ContractStatus.told(&status),
-            Some(Seen::Text("frozen".to_owned()))
+            View::ContractStatus.decode(&status),
+            Some(ViewResult::Text("frozen".to_owned()))
         );
         let missing = (signed(-51_904), String::new()).abi_encode_params();
-        assert_eq!(View::ContractStatus.told(&missing), Some(Seen::Code(-51_904)));
+        assert_eq!(View::ContractStatus.decode(&missing), Some(ViewResult::Code(-51_904)));
         let managers = (signed(0), vec![Address::ZERO]).abi_encode_params();
         assert_eq!(
-            View::StatusManagers.told(&managers),
-            Some(Seen::Accounts(vec![Address::ZERO]))
+            View::StatusManagers.decode(&managers),
+            Some(ViewResult::Accounts(vec![Address::ZERO]))
         );
     }
 
@@ -201,8 +203,8 @@ mod tests {
             View::ContractStatus,
             View::AccountStatus,
         ] {
-            assert_eq!(view.told(&[]), None, "{view:?}");
-            assert_eq!(view.told(&[0xff; 31]), None, "{view:?}");
+            assert_eq!(view.decode(&[]), None, "{view:?}");
+            assert_eq!(view.decode(&[0xff; 31]), None, "{view:?}");
         }
     }
 }

@@ -8,7 +8,7 @@ use super::Session;
 use crate::console::answer::Answer;
 use crate::console::argument::Argument;
 use crate::console::backend::{ConsoleBackend, RunningNode};
-use crate::console::contract::{Call, Seen, View};
+use crate::console::contract::{Call, View, ViewResult};
 use crate::console::error::Refusal;
 
 impl<P: ConsoleBackend> Session<P> {
@@ -22,7 +22,7 @@ impl<P: ConsoleBackend> Session<P> {
             .call(arguments)
             .with_context(|| format!("{command}: the arguments do not match the contract's function"))?;
         let (node, output) = self.simulate(None, &call, Address::ZERO).await?;
-        let response = output.and_then(|output| view.told(&output));
+        let response = output.and_then(|output| view.decode(&output));
         let response = response.ok_or_else(|| self.unsupported(&node, command, &call))?;
         self.to_answer(view, arguments, response)
     }
@@ -55,7 +55,7 @@ impl<P: ConsoleBackend> Session<P> {
         }
     }
 
-    fn to_answer(&self, view: View, arguments: &[Argument], response: Seen) -> Result<Answer, Refusal> {
+    fn to_answer(&self, view: View, arguments: &[Argument], response: ViewResult) -> Result<Answer, Refusal> {
         let about = match arguments {
             [Argument::Address(account)] => account.to_string(),
             _ => String::new(),
@@ -67,8 +67,8 @@ impl<P: ConsoleBackend> Session<P> {
             found.map(|(agency, _)| agency.to_string())
         };
         Ok(match (view, response) {
-            (_, Seen::Code(code)) => return Err(Refusal::Code(code)),
-            (_, Seen::Grants(grants)) => Answer::Grants(
+            (_, ViewResult::Code(code)) => return Err(Refusal::Code(code)),
+            (_, ViewResult::Grants(grants)) => Answer::Grants(
                 grants
                     .into_iter()
                     .map(|grant| {
@@ -77,16 +77,16 @@ impl<P: ConsoleBackend> Session<P> {
                     })
                     .collect(),
             ),
-            (_, Seen::Accounts(accounts)) => Answer::Json(json!(accounts)),
-            (View::MemberWeight, Seen::Number(weight)) => Answer::Text(
+            (_, ViewResult::Accounts(accounts)) => Answer::Json(json!(accounts)),
+            (View::MemberWeight, ViewResult::Number(weight)) => Answer::Text(
                 format!("account: {about}\nweight: {weight}"),
                 json!({"account": about, "weight": weight}),
             ),
-            (_, Seen::Number(percent)) => {
+            (_, ViewResult::Number(percent)) => {
                 Answer::Text(format!("threshold: {percent}%"), json!({ "threshold": percent }))
             }
-            (_, Seen::Text(text)) => Answer::Line(json!(text)),
-            (_, Seen::Json(value)) => Answer::Json(value),
+            (_, ViewResult::Text(text)) => Answer::Line(json!(text)),
+            (_, ViewResult::Json(value)) => Answer::Json(value),
         })
     }
 }

@@ -50,7 +50,7 @@ impl<P: ConsoleBackend> Session<P> {
         let hash = self.submit(&node, &call, &signer).await?;
         let output = self.output_of(&node, &hash).await?;
         let code = self.result_code(&node, command, &call, output.as_deref())?;
-        let wish = function.wish(arguments);
+        let wish = function.change_request(arguments);
         let mut sent = SentTransaction { hash, vote: None };
         let mut note = None;
         if let Some(wish) = &wish {

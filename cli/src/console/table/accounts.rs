@@ -1,8 +1,10 @@
 //! Commands for permissions and for the life cycle of accounts and contracts.
 
+use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
+
 use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, Section};
-use crate::console::contract::{CNS, DEPLOY, Function, View};
+use crate::console::contract::{Function, View};
 
 const ACCOUNT: &[Parameter] = &[Parameter::new("account", Kind::Account)];
 const ADDRESS: &[Parameter] = &[Parameter::new("address", Kind::Account)];
@@ -55,42 +57,42 @@ pub(super) const ROWS: &[CommandSpec] = &[
         PERMISSIONS,
         "grantDeployAndCreateManager",
         ADDRESS,
-        Function::Grant(DEPLOY),
+        Function::Grant(DEPLOY_TABLE),
         "Lets an account deploy contracts and create tables",
     ),
     send(
         PERMISSIONS,
         "revokeDeployAndCreateManager",
         ADDRESS,
-        Function::Revoke(DEPLOY),
+        Function::Revoke(DEPLOY_TABLE),
         "Revokes the permission to deploy contracts and create tables",
     ),
     read(
         PERMISSIONS,
         "listDeployAndCreateManager",
         &[],
-        View::Granted(DEPLOY),
+        View::Granted(DEPLOY_TABLE),
         "The accounts that may deploy contracts and create tables; none means all may",
     ),
     send(
         PERMISSIONS,
         "grantCNSManager",
         ADDRESS,
-        Function::Grant(CNS),
+        Function::Grant(CNS_TABLE),
         "Lets an account register names of contracts",
     ),
     send(
         PERMISSIONS,
         "revokeCNSManager",
         ADDRESS,
-        Function::Revoke(CNS),
+        Function::Revoke(CNS_TABLE),
         "Revokes the permission to register names",
     ),
     read(
         PERMISSIONS,
         "listCNSManager",
         &[],
-        View::Granted(CNS),
+        View::Granted(CNS_TABLE),
         "The accounts that may register names; none means all may",
     ),
     send(

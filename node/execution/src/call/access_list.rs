@@ -31,16 +31,16 @@ pub struct AccessListOutcome {
 pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> Result<AccessListOutcome, CallError> {
     let gas = allowance(context, request);
     let mut access_list = request.access_list.clone();
-    let (mut ended, mut state) = run(context, request, access_list.clone(), gas)?;
+    let (mut outcome, mut state) = run(context, request, access_list.clone(), gas)?;
     for _ in 0..ROUNDS_MAX {
         let touched = touched(context, request, &state);
         if touched == access_list {
             break;
         }
         access_list = touched;
-        (ended, state) = run(context, request, access_list.clone(), gas)?;
+        (outcome, state) = run(context, request, access_list.clone(), gas)?;
     }
-    let error = match &ended.result {
+    let error = match &outcome.result {
         ExecutionResult::Success { .. } => None,
         ExecutionResult::Revert { output, .. } => Some(match crate::decode_revert_reason(output) {
             Some(reason) => format!("execution reverted: {reason}"),
@@ -50,7 +50,7 @@ pub fn create_access_list(context: &CallContext<'_>, request: &CallRequest) -> R
     };
     Ok(AccessListOutcome {
         access_list,
-        gas_used: ended.result.tx_gas_used(),
+        gas_used: outcome.result.tx_gas_used(),
         error,
     })
 }

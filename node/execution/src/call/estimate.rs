@@ -7,8 +7,7 @@ use revm::context::result::{ExecutionResult, HaltReason};
 
 use super::{AccessList, CallContext, CallError, CallRequest, Halt, OverriddenState, allowance, run};
 use crate::InvalidReason;
-use crate::evm::Ended;
-use crate::receipt::halt_status;
+use crate::receipt::{TransactionResult, halt_status};
 use althing_types::StateReader as _;
 
 /// Gas of a plain transfer.
@@ -97,9 +96,9 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
 }
 
 /// A run with this much gas. Too little to begin with is reported as the allowance it is.
-fn attempt(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Result<Ended, CallError> {
+fn attempt(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Result<TransactionResult, CallError> {
     match run(context, request, request.access_list.clone(), gas) {
-        Ok((ended, _)) => Ok(ended),
+        Ok((outcome, _)) => Ok(outcome),
         Err(CallError::Invalid(InvalidReason::IntrinsicGas { .. })) => Err(CallError::Allowance { allowance: gas }),
         Err(error) => Err(error),
     }
@@ -107,13 +106,13 @@ fn attempt(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Result
 
 fn succeeds(context: &CallContext<'_>, request: &CallRequest, gas: u64) -> Result<bool, CallError> {
     match attempt(context, request, gas) {
-        Ok(ended) => Ok(ended.result.is_success()),
+        Ok(outcome) => Ok(outcome.result.is_success()),
         Err(CallError::Allowance { .. }) => Ok(false),
         Err(error) => Err(error),
     }
 }
 
-/// Whether only value moves: no input, no list, and nobody home at the other end.
+/// Whether only value moves: no input, no list, and no code at the recipient.
 fn is_plain_transfer(context: &CallContext<'_>, request: &CallRequest) -> Result<bool, CallError> {
     let Some(to) = request.to else { return Ok(false) };
     if !request.input.is_empty() || request.access_list != AccessList::default() || context.rules.is_precompile(&to) {

@@ -1,4 +1,4 @@
-//! Questions to the state: calls, gas estimates, access lists. Nothing they do is kept.
+//! Read-only execution: calls, gas estimates, access lists. Nothing they do is kept.
 
 mod access_list;
 mod estimate;
@@ -18,10 +18,10 @@ pub use estimate::{GasEstimate, estimate_gas};
 use overrides::OverriddenState;
 pub use overrides::{AccountOverride, BlockOverrides, StateOverrides, StorageOverride};
 
-use crate::evm::{Ended, Purpose, TransactError, machine, transact};
+use crate::evm::{Purpose, TransactError, machine, transact};
 use crate::prices::CODE_BYTES_OF_ONE;
-use crate::receipt::halt_status;
-use crate::state::{Ancestors, StateCache};
+use crate::receipt::{TransactionResult, halt_status};
+use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{intrinsic_gas_of, reason};
 use crate::{BlockContext, InvalidReason, Rules};
 
@@ -42,7 +42,7 @@ pub struct CallRequest {
     pub access_list: AccessList,
 }
 
-/// Where and how it is asked.
+/// The state, block and bounds of a call.
 #[derive(Clone, Copy)]
 pub struct CallContext<'a> {
     /// The rules of the block's protocol version.
@@ -55,7 +55,7 @@ pub struct CallContext<'a> {
     pub state_overrides: &'a StateOverrides,
     /// Block fields that are pretended to be different.
     pub block_overrides: &'a BlockOverrides,
-    /// The most gas the node spends on a question, whatever is asked for.
+    /// The most gas the node spends on a call, whatever is asked for.
     pub gas_cap: u64,
     /// Raised when the answer is no longer wanted: a deadline, a client that hung up.
     pub cancel: &'a AtomicBool,
@@ -109,7 +109,7 @@ pub struct Halt {
 /// Why there is no answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    /// The question cannot be asked like this.
+    /// The request is invalid.
     #[error(transparent)]
     Invalid(#[from] InvalidReason),
     /// It needs more gas than it may be given.
@@ -139,13 +139,13 @@ pub enum CallError {
 
 /// Answers `eth_call`: nonce, sender's code and fees are not looked at, `GASPRICE` gives 0.
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
-    let (ended, _) = run(
+    let (outcome, _) = run(
         context,
         request,
         request.access_list.clone(),
         allowance(context, request),
     )?;
-    Ok(match ended.result {
+    Ok(match outcome.result {
         ExecutionResult::Success { gas, logs, output, .. } => CallOutcome::Success {
             output: output.into_data(),
             gas_used: gas.tx_gas_used(),
@@ -154,7 +154,7 @@ pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutc
         ExecutionResult::Revert { gas, output, .. } => CallOutcome::Revert {
             output,
             gas_used: gas.tx_gas_used(),
-            status: ended.revert_status,
+            status: outcome.revert_status,
         },
         ExecutionResult::Halt { reason, gas, .. } => CallOutcome::Halt(Halt {
             status: halt_status(&reason),
@@ -184,18 +184,18 @@ fn run(
     request: &CallRequest,
     access_list: AccessList,
     gas: u64,
-) -> Result<(Ended, EvmState), CallError> {
+) -> Result<(TransactionResult, EvmState), CallError> {
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
-    let cache = StateCache::new(&state, Ancestors::MayBeMissing);
+    let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);
     let mut machine = machine(context.rules, context.block, block_env(context), cache, context.cancel);
-    let ended = transact(
+    let outcome = transact(
         &mut machine,
         environment(context, request, access_list, gas),
         Purpose::Call,
         u64::MAX,
     )
-    .map_err(|error| refused(error, context, &machine.ctx.tx))?;
-    Ok((ended, machine.ctx.journaled_state.finalize()))
+    .map_err(|error| call_error(error, context, &machine.ctx.tx))?;
+    Ok((outcome, machine.ctx.journaled_state.finalize()))
 }
 
 fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: AccessList, gas: u64) -> TxEnv {
@@ -217,7 +217,7 @@ fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: Ac
     }
 }
 
-fn refused(error: TransactError, context: &CallContext<'_>, transaction: &TxEnv) -> CallError {
+fn call_error(error: TransactError, context: &CallContext<'_>, transaction: &TxEnv) -> CallError {
     match error {
         TransactError::Invalid(
             InvalidTransaction::CallGasCostMoreThanGasLimit { .. }

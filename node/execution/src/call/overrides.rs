@@ -84,7 +84,7 @@ impl<'a> OverriddenState<'a> {
 impl StateReader for OverriddenState<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
         let account = self.base.account(address)?;
-        let Some(pretended) = self.overrides.get(address) else {
+        let Some(overridden) = self.overrides.get(address) else {
             return Ok(account);
         };
         let mut account = account.unwrap_or(Account {
@@ -92,9 +92,9 @@ impl StateReader for OverriddenState<'_> {
             balance: U256::ZERO,
             code_hash: EMPTY_CODE_HASH,
         });
-        account.balance = pretended.balance.unwrap_or(account.balance);
-        account.nonce = pretended.nonce.unwrap_or(account.nonce);
-        account.code_hash = pretended
+        account.balance = overridden.balance.unwrap_or(account.balance);
+        account.nonce = overridden.nonce.unwrap_or(account.nonce);
+        account.code_hash = overridden
             .code
             .as_ref()
             .map_or(account.code_hash, |code| code_hash(self.hash, code));
@@ -102,7 +102,7 @@ impl StateReader for OverriddenState<'_> {
     }
 
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        match self.overrides.get(address).map(|pretended| &pretended.storage) {
+        match self.overrides.get(address).map(|overridden| &overridden.storage) {
             Some(StorageOverride::Replace(slots)) => Ok(slots.get(slot).copied().unwrap_or_default()),
             Some(StorageOverride::Patch(slots)) => match slots.get(slot) {
                 Some(value) => Ok(*value),

@@ -2,17 +2,8 @@
 
 use alloy_primitives::{Address, address};
 use althing_governance::abi;
+pub use althing_governance::fisco_abi::{CHAIN_GOVERNANCE, CONSENSUS, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 
-/// FISCO's system configuration.
-pub const SYSTEM_CONFIG: Address = address!("0000000000000000000000000000000000001000");
-/// FISCO's list of sealers and observers.
-pub const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
-/// FISCO's lists of who may write where.
-pub const PERMISSION: Address = address!("0000000000000000000000000000000000001005");
-/// FISCO's managers of contracts, and what they froze.
-pub const LIFE_CYCLE: Address = address!("0000000000000000000000000000000000001007");
-/// FISCO's committee.
-pub const CHAIN_GOVERNANCE: Address = address!("0000000000000000000000000000000000001008");
 /// FISCO's hashes and signatures of the SM edition.
 pub const CRYPTO: Address = address!("0000000000000000000000000000000000005006");
 /// The contract of our own, whose storage holds the governance of the group.

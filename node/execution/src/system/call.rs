@@ -7,8 +7,8 @@ use revm::context::{Block, ContextTr, Transaction};
 use revm::interpreter::Gas;
 
 use super::addresses::GOVERNANCE;
-use super::words::{AddressKind, Failure, Storage, address_kind, charge};
-use crate::evm::Host;
+use super::storage::{AddressKind, ContractError, Storage, address_kind, charge};
+use crate::host::Host;
 
 pub(super) struct Contract {
     pub address: Address,
@@ -17,7 +17,7 @@ pub(super) struct Contract {
     /// The gas that is charged for an input before `run`, beside that for copying it.
     pub gas: fn(&[u8]) -> u64,
     /// The input begins with the Keccak-256 selector in both editions.
-    pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, Failure>,
+    pub run: fn(&mut Call<'_, '_>, &[u8]) -> Result<Reply, ContractError>,
 }
 
 pub(super) enum Reply {
@@ -41,7 +41,7 @@ pub(super) struct Call<'b, 'a> {
 
 impl<'a> Call<'_, 'a> {
     /// To be called before the work that it pays for.
-    pub(super) fn charge(&mut self, cost: u64) -> Result<(), Failure> {
+    pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         charge(self.gas, cost)
     }
 
@@ -63,7 +63,7 @@ impl<'a> Call<'_, 'a> {
     }
 
     /// The signer of the transaction, also when a contract calls, as in FISCO.
-    pub(super) fn account(&self) -> Address {
+    pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }
 
@@ -82,7 +82,7 @@ impl<'a> Call<'_, 'a> {
     }
 
     /// Whether the first transaction of the block calls the governance contract directly.
-    pub(super) fn leads(&self) -> bool {
+    pub(super) fn is_first_call_of_block(&self) -> bool {
         // A system contract makes no calls, so a transaction to it has no other frame.
         self.is_first_transaction && self.context.tx().kind().to() == Some(&GOVERNANCE)
     }

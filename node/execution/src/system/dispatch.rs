@@ -11,11 +11,11 @@ use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
 
 use super::call::{Call, Contract, Reply};
-use super::list;
-use super::words::{Failure, charge};
-use crate::evm::Host;
+use super::contracts;
+use super::selectors::canonical;
+use super::storage::{ContractError, charge};
+use crate::host::Host;
 use crate::prices;
-use crate::selectors::canonical;
 
 /// Ethereum's precompiled contracts and ours.
 pub(crate) struct Contracts {
@@ -24,20 +24,20 @@ pub(crate) struct Contracts {
     suite: Arc<dyn Suite>,
     in_force: SystemConfig,
     /// Whether the first transaction of a block is running.
-    pub(crate) leads: bool,
+    pub(crate) is_first_transaction: bool,
 }
 
 impl Contracts {
     pub(crate) fn new(version: u32, spec: SpecId, suite: Arc<dyn Suite>, in_force: SystemConfig) -> Self {
         let ethereum = EthPrecompiles::new(spec);
         let mut addresses = ethereum.warm_addresses().clone();
-        addresses.extend(list::contracts(version).map(|contract| contract.address));
+        addresses.extend(contracts::contracts(version).map(|contract| contract.address));
         Self {
             ethereum,
             addresses,
             suite,
             in_force,
-            leads: false,
+            is_first_transaction: false,
         }
     }
 
@@ -47,10 +47,10 @@ impl Contracts {
         context: &mut Host<'_>,
         inputs: &CallInputs,
         gas: &mut Gas,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ContractError> {
         // DELEGATECALL and CALLCODE would run it on the storage of the caller.
         if inputs.target_address != inputs.bytecode_address {
-            return Err(Failure::Halt(InstructionResult::PrecompileError));
+            return Err(ContractError::Halt(InstructionResult::PrecompileError));
         }
         // Before the copy: a call without gas must not make a node copy megabytes.
         charge(
@@ -66,11 +66,11 @@ impl Contracts {
             is_static: inputs.is_static,
             suite: &*self.suite,
             in_force: &self.in_force,
-            is_first_transaction: self.leads,
+            is_first_transaction: self.is_first_transaction,
         };
         match (contract.run)(&mut call, input)? {
             Reply::View(output) | Reply::Changed(output) => Ok(output),
-            Reply::Unknown => Err(Failure::Halt(InstructionResult::PrecompileError)),
+            Reply::Unknown => Err(ContractError::Halt(InstructionResult::PrecompileError)),
         }
     }
 }
@@ -83,18 +83,18 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
     }
 
     fn run(&mut self, context: &mut Host<'a>, inputs: &CallInputs) -> Result<Option<InterpreterResult>, String> {
-        let Some(contract) = list::find(context.chain.version, &inputs.bytecode_address) else {
-            return prices::charged(inputs, |inputs| self.ethereum.run(context, inputs));
+        let Some(contract) = contracts::find(context.chain.version, &inputs.bytecode_address) else {
+            return prices::run_with_surcharge(inputs, |inputs| self.ethereum.run(context, inputs));
         };
         let mut gas = Gas::new(inputs.gas_limit);
         let outcome = self.call(contract, context, inputs, &mut gas);
         let (result, output) = match outcome {
             Ok(output) => (InstructionResult::Return, output.into()),
-            Err(Failure::Halt(result)) => {
+            Err(ContractError::Halt(result)) => {
                 gas.spend_all();
                 (result, Bytes::new())
             }
-            Err(Failure::State(error)) => return Err(error.to_string()),
+            Err(ContractError::State(error)) => return Err(error.to_string()),
         };
         Ok(Some(InterpreterResult::new(result, output, gas)))
     }

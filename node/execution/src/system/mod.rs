@@ -2,46 +2,43 @@
 //! them (spec/governance.md 1). They run over the transaction's journal, so a revert takes them back.
 //!
 //! ```text
-//! revm ─▶ dispatch ─▶ list ─▶ a contract's `run` ─▶ call: block, signer, storage words
-//!                                                └▶ governed: the governance value
+//! revm ─▶ dispatch ─▶ contracts/ ─▶ call: block, signer, storage words
+//!                                └▶ governance_state: the governance value
+//! rights ─▶ checks ─▶ single words that those contracts wrote
 //! ```
 //!
 //! A refused call changes nothing and returns FISCO's code. A call of an unknown function ends as an exception.
 
-mod accounts;
+mod access_table;
+mod account_index;
 mod addresses;
 mod call;
-mod committee;
-mod configuration;
-mod consensus;
-mod crypto;
+mod checks;
+mod codes;
+mod contracts;
 mod dispatch;
 mod events;
-#[cfg(test)]
-mod example;
-mod governed;
-mod lifecycle;
-mod list;
-mod look;
-mod own;
-mod permission;
+mod governance_layout;
+mod governance_state;
 mod recovery;
-mod rows;
-mod store;
+mod recovery_transaction;
+mod selectors;
+mod storage;
 #[cfg(test)]
 mod tests;
-mod words;
 
-pub(crate) use dispatch::Contracts;
-pub(crate) use governed::genesis_storage;
-pub(crate) use list::{functions, is_contract};
-pub(crate) use look::{
-    SlotCache, any_write_rules, is_account_frozen, is_contract_frozen, may_deploy, may_write, record_creation,
-    speaks_for_itself,
+pub(crate) use checks::{
+    any_write_rules, is_account_frozen, is_authorised_by_content, is_contract_frozen, may_deploy, may_write,
+    record_creation,
 };
+pub(crate) use contracts::is_contract;
+pub(crate) use dispatch::Contracts;
+pub(crate) use governance_state::genesis_storage;
+pub(crate) use selectors::canonical;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
-pub use list::system_addresses;
-pub use own::{alive_call, alive_digest};
-pub use recovery::{calls_recover, carried_recovery, check_recovery, recover_call, recovery_signers};
-pub use store::{changed_governance, governance};
+pub use contracts::governance::{alive_call, alive_digest};
+pub use contracts::system_addresses;
+pub use governance_layout::{changed_governance, governance};
+pub use recovery::{check_recovery, recovery_signers};
+pub use recovery_transaction::{calls_recover, carried_recovery, recover_call};

@@ -10,10 +10,10 @@ use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_governance::{SystemConfig, abi};
 use althing_types::{Address, B256, Bytes, Genesis, GroupId, NodeId, SealerSet, U256};
 
-use super::example::{CONTRACT, Example};
-use super::list::contracts;
+use super::contracts::contracts;
+use super::contracts::example::{CONTRACT, Example};
+use crate::evm_hash::selector;
 use crate::memory::MemoryState;
-use crate::selectors::selector;
 use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, genesis_changes};
 
 const LATER: u32 = u32::MAX;

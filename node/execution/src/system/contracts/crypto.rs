@@ -7,9 +7,9 @@ use althing_crypto::{AccountSignature, Signer, SmSuite, Suite};
 use althing_types::{Address, U256};
 use revm::interpreter::InstructionResult;
 
-use super::addresses::CRYPTO;
-use super::call::{Call, Contract, Reply, selector};
-use super::words::Failure;
+use crate::system::addresses::CRYPTO;
+use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::storage::ContractError;
 
 sol! {
     interface Crypto {
@@ -36,8 +36,8 @@ const CALL_GAS: u64 = 100;
 /// Gas of a verification, which takes 55 µs.
 const SM2_VERIFY_GAS: u64 = 50_000;
 
-fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failure> {
-    let unknown = |_| Failure::Halt(InstructionResult::PrecompileError);
+fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, ContractError> {
+    let unknown = |_| ContractError::Halt(InstructionResult::PrecompileError);
     match selector(input) {
         Some(sm3Call::SELECTOR) => {
             let data = sm3Call::abi_decode(input).map_err(unknown)?.data;
@@ -57,7 +57,7 @@ fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, Failure> {
             let account = signer(&call);
             Ok((account.is_some(), account.unwrap_or_default()).abi_encode_params())
         }
-        _ => Err(Failure::Halt(InstructionResult::PrecompileError)),
+        _ => Err(ContractError::Halt(InstructionResult::PrecompileError)),
     }
 }
 

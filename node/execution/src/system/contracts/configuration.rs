@@ -2,28 +2,20 @@
 //! call records its vote and returns 0, or passes the change and returns 1.
 
 use alloy_primitives::I256;
-use alloy_sol_types::{SolCall, SolValue, sol};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::fisco_abi::Configuration::*;
 use althing_governance::{ChangeRequest, Governance, SystemConfig};
 
-use super::addresses::SYSTEM_CONFIG;
-use super::call::{Call, Contract, Reply, selector};
-use super::consensus::{reply, vote};
-use super::governed;
-
-sol! {
-    interface Configuration {
-        function setValueByKey(string key, string value) returns (int256);
-        function getValueByKey(string key) view returns (string, int256);
-    }
-}
-
-use Configuration::*;
+use crate::system::addresses::SYSTEM_CONFIG;
+use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::codes::reply;
+use crate::system::governance_state::{self, vote};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: SYSTEM_CONFIG,
     interfaces: &[ConfigurationCalls::SIGNATURES],
-    gas: governed::gas,
-    run: |call, input| governed::update(call, |governance, call| Ok(run(governance, call, input))),
+    gas: governance_state::gas,
+    run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
 };
 
 /// FISCO's code for a key there is not, or a value that the key does not take.

@@ -1,45 +1,30 @@
 //! 0x1005: FISCO's lists of who may write where (FISCO BCOS 2.x, `PermissionPrecompiled`): who may deploy contracts, who may write to
 //! the name service, and who may write to a contract. Where a list is empty, everybody may.
 
-use alloy_sol_types::{SolCall, SolValue, sol};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::fisco_abi::Permission::*;
+use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
 use althing_governance::{Governance, GovernanceLimits};
 use althing_types::Address;
 
-use super::addresses::PERMISSION;
-use super::call::{Contract, Reply, selector};
-use super::consensus::number;
-use super::rows::{Row, Table};
-use super::words::{AddressKind, Failure, Storage};
-use super::{governed, lifecycle};
-
-sol! {
-    interface Permission {
-        function insert(string table, string account) returns (int256);
-        function remove(string table, string account) returns (int256);
-        function queryByName(string table) view returns (string);
-        function grantWrite(address target, address account) returns (int256);
-        function revokeWrite(address target, address account) returns (int256);
-        function queryPermission(address target) view returns (string);
-    }
-}
-
-use Permission::*;
+use super::lifecycle;
+use crate::system::access_table::{Row, Table};
+use crate::system::addresses::PERMISSION;
+use crate::system::call::{Contract, Reply, selector};
+use crate::system::codes::{DONE, NO_PERMISSION, encode_code};
+use crate::system::governance_state;
+use crate::system::storage::{AddressKind, ContractError, Storage};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PERMISSION,
     interfaces: &[PermissionCalls::SIGNATURES],
-    gas: governed::gas,
-    run: |call, input| run(&governed::load(call)?, &mut call.storage(), input),
+    gas: governance_state::gas,
+    run: |call, input| run(&governance_state::load(call)?, &mut call.storage(), input),
 };
 
-/// The table of accounts that may deploy contracts.
-pub(super) const DEPLOY: &str = "_sys_tables_";
-/// The table of accounts that may write to the name service.
-pub(super) const NAMES: &str = "_sys_cns_";
 /// Tables for matters that only votes decide.
 const VOTED: [&str; 3] = ["_sys_table_access_", "_sys_consensus_", "_sys_config_"];
 
-const NO_PERMISSION: i32 = -50_000;
 const NO_TABLE: i32 = -50_100;
 const NO_ADDRESS: i32 = -50_102;
 const ROW_EXISTS: i32 = -51_000;
@@ -48,8 +33,6 @@ const NAME_TOO_LONG: i32 = -51_002;
 const NO_CONTRACT: i32 = -51_003;
 const ONLY_BY_VOTE: i32 = -51_004;
 const SEAT_IS_NO_OPERATOR: i32 = -52_005;
-/// One row was written.
-const DONE: i32 = 1;
 
 /// The longest name of a table, with the prefix that FISCO gives a user's.
 const NAME_BYTES: usize = 64;
@@ -59,32 +42,32 @@ const ROWS_BY_SEATS: u64 = 768;
 /// Rows of a contract.
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
-fn run(governance: &Governance, words: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
-    let code = |code| Ok(Reply::View(number(code)));
+fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    let code = |code| Ok(Reply::View(encode_code(code)));
     match selector(input) {
         Some(insertCall::SELECTOR) => match insertCall::abi_decode(input) {
-            Ok(call) => code(insert(governance, words, &call.table, &call.account)?),
+            Ok(call) => code(insert(governance, storage, &call.table, &call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(removeCall::SELECTOR) => match removeCall::abi_decode(input) {
-            Ok(call) => code(remove(governance, words, &call.table, &call.account)?),
+            Ok(call) => code(remove(governance, storage, &call.table, &call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryByNameCall::SELECTOR) => match queryByNameCall::abi_decode(input) {
-            Ok(call) => Ok(Reply::View(by_name(governance, words, &call.table)?.abi_encode())),
+            Ok(call) => Ok(Reply::View(by_name(governance, storage, &call.table)?.abi_encode())),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(grantWriteCall::SELECTOR) => match grantWriteCall::abi_decode(input) {
-            Ok(call) => code(grant_write(words, call.target, call.account)?),
+            Ok(call) => code(grant_write(storage, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(revokeWriteCall::SELECTOR) => match revokeWriteCall::abi_decode(input) {
-            Ok(call) => code(revoke_write(words, call.target, call.account)?),
+            Ok(call) => code(revoke_write(storage, call.target, call.account)?),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryPermissionCall::SELECTOR) => match queryPermissionCall::abi_decode(input) {
             Ok(call) => {
-                let rows = Table::contract(call.target).rows(words)?;
+                let rows = Table::contract(call.target).rows(storage)?;
                 Ok(Reply::View(json(&format!("c_{:x}", call.target), &rows).abi_encode()))
             }
             Err(_) => Ok(Reply::Unknown),
@@ -94,11 +77,11 @@ fn run(governance: &Governance, words: &mut Storage<'_, '_>, input: &[u8]) -> Re
 }
 
 /// A table that a seat alone gives rows of, and the account; or FISCO's code for why there is none.
-fn named(table: &str, account: &str) -> Result<(Table, Address), i32> {
+fn parse_row(table: &str, account: &str) -> Result<(Table, Address), i32> {
     if VOTED.contains(&table) {
         return Err(ONLY_BY_VOTE);
     }
-    if ![DEPLOY, NAMES].contains(&table) {
+    if ![DEPLOY_TABLE, CNS_TABLE].contains(&table) {
         // This ledger has no tables of users, and keeps no rows for what is not there.
         let is_too_long = USER_PREFIX.len() + table.len() > NAME_BYTES;
         return Err(if is_too_long { NAME_TOO_LONG } else { NO_TABLE });
@@ -107,46 +90,56 @@ fn named(table: &str, account: &str) -> Result<(Table, Address), i32> {
     Ok((Table::system(table), account))
 }
 
-fn insert(governance: &Governance, words: &mut Storage<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
-    let (table, account) = match named(table, account) {
-        Ok(named) => named,
+fn insert(
+    governance: &Governance,
+    storage: &mut Storage<'_, '_>,
+    table: &str,
+    account: &str,
+) -> Result<i32, ContractError> {
+    let (table, account) = match parse_row(table, account) {
+        Ok(row) => row,
         Err(code) => return Ok(code),
     };
     if governance.seats().contains_key(&account) {
         return Ok(SEAT_IS_NO_OPERATOR);
     }
-    if table.has(words, account)? {
+    if table.has(storage, account)? {
         return Ok(ROW_EXISTS);
     }
-    let is_full = table.len(words)? >= ROWS_BY_SEATS;
-    if !governance.may_decide(&words.account()) || is_full {
+    let is_full = table.len(storage)? >= ROWS_BY_SEATS;
+    if !governance.may_decide(&storage.signer()) || is_full {
         return Ok(NO_PERMISSION);
     }
-    table.insert(words, account)?;
+    table.insert(storage, account)?;
     Ok(DONE)
 }
 
-fn remove(governance: &Governance, words: &mut Storage<'_, '_>, table: &str, account: &str) -> Result<i32, Failure> {
-    let (table, account) = match named(table, account) {
-        Ok(named) => named,
+fn remove(
+    governance: &Governance,
+    storage: &mut Storage<'_, '_>,
+    table: &str,
+    account: &str,
+) -> Result<i32, ContractError> {
+    let (table, account) = match parse_row(table, account) {
+        Ok(row) => row,
         Err(NO_TABLE | NAME_TOO_LONG) => return Ok(ROW_MISSING),
         Err(code) => return Ok(code),
     };
-    if !table.has(words, account)? {
+    if !table.has(storage, account)? {
         return Ok(ROW_MISSING);
     }
-    if !governance.may_decide(&words.account()) {
+    if !governance.may_decide(&storage.signer()) {
         return Ok(NO_PERMISSION);
     }
     // A single seat cannot undo the result of a vote.
     if governance.operators().contains_key(&account) {
         return Ok(ONLY_BY_VOTE);
     }
-    table.remove(words, account)?;
+    table.remove(storage, account)?;
     Ok(DONE)
 }
 
-fn by_name(governance: &Governance, words: &mut Storage<'_, '_>, name: &str) -> Result<String, Failure> {
+fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -> Result<String, ContractError> {
     if VOTED.contains(&name) {
         let seats = governance.seats().keys();
         let rows: Vec<Row> = seats
@@ -157,52 +150,40 @@ fn by_name(governance: &Governance, words: &mut Storage<'_, '_>, name: &str) -> 
             .collect();
         return Ok(json(name, &rows));
     }
-    match [DEPLOY, NAMES].contains(&name) {
-        true => Ok(json(name, &Table::system(name).rows(words)?)),
+    match [DEPLOY_TABLE, CNS_TABLE].contains(&name) {
+        true => Ok(json(name, &Table::system(name).rows(storage)?)),
         false => Ok(json("", &[])),
     }
 }
 
-fn grant_write(words: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
+fn grant_write(storage: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
     let table = Table::contract(contract);
-    if table.has(words, account)? {
+    if table.has(storage, account)? {
         return Ok(ROW_EXISTS);
     }
-    if words.address_kind(contract)? != AddressKind::Contract {
+    if storage.address_kind(contract)? != AddressKind::Contract {
         return Ok(NO_CONTRACT);
     }
-    let is_full = table.len(words)? >= ROWS_OF_A_CONTRACT;
-    let signer = words.account();
-    if !lifecycle::is_manager(words, contract, signer)? || is_full {
+    let is_full = table.len(storage)? >= ROWS_OF_A_CONTRACT;
+    let signer = storage.signer();
+    if !lifecycle::is_manager(storage, contract, signer)? || is_full {
         return Ok(NO_PERMISSION);
     }
-    table.insert(words, account)?;
+    table.insert(storage, account)?;
     Ok(DONE)
 }
 
-fn revoke_write(words: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, Failure> {
+fn revoke_write(storage: &mut Storage<'_, '_>, contract: Address, account: Address) -> Result<i32, ContractError> {
     let table = Table::contract(contract);
-    if !table.has(words, account)? {
+    if !table.has(storage, account)? {
         return Ok(ROW_MISSING);
     }
-    let signer = words.account();
-    if !lifecycle::is_manager(words, contract, signer)? {
+    let signer = storage.signer();
+    if !lifecycle::is_manager(storage, contract, signer)? {
         return Ok(NO_PERMISSION);
     }
-    table.remove(words, account)?;
+    table.remove(storage, account)?;
     Ok(DONE)
-}
-
-/// Applies a vote on operators to FISCO's tables: an operator has a row of both.
-pub(super) fn follow(words: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), Failure> {
-    for table in [DEPLOY, NAMES].map(Table::system) {
-        match (table.has(words, account)?, is_operator) {
-            (false, true) => table.insert(words, account)?,
-            (true, false) => table.remove(words, account)?,
-            (true, true) | (false, false) => {}
-        }
-    }
-    Ok(())
 }
 
 /// FISCO's JSON.

@@ -4,38 +4,25 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::I256;
-use alloy_sol_types::{SolCall, SolValue, sol};
+use alloy_sol_types::{SolCall, SolValue};
+use althing_governance::fisco_abi::Committee::*;
+use althing_governance::fisco_abi::{Accounts, FIRST_WEIGHT};
 use althing_governance::{
     ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, VOTE_BLOCKS, Value,
 };
 use althing_types::{Address, StateError};
 
-use super::addresses::CHAIN_GOVERNANCE;
-use super::call::{Call, Contract, Reply, selector};
-use super::consensus::{number, reply, vote};
-use super::{accounts, governed};
-
-sol! {
-    interface Committee {
-        function grantCommitteeMember(address user) returns (int256);
-        function revokeCommitteeMember(address user) returns (int256);
-        function updateCommitteeMemberWeight(address user, int256 weight) returns (int256);
-        function updateThreshold(int256 threshold) returns (int256);
-        function listCommitteeMembers() view returns (string);
-        function queryCommitteeMemberWeight(address user) view returns (bool, int256);
-        function queryThreshold() view returns (int256);
-        function queryVotesOfMember(address user) view returns (string);
-        function queryVotesOfThreshold() view returns (string);
-    }
-}
-
-use Committee::*;
+use super::accounts;
+use crate::system::addresses::CHAIN_GOVERNANCE;
+use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::codes::{encode_code, reply};
+use crate::system::governance_state::{self, vote};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: CHAIN_GOVERNANCE,
-    interfaces: &[CommitteeCalls::SIGNATURES, accounts::FUNCTIONS],
-    gas: governed::gas,
-    run: |call, input| governed::update(call, |governance, call| run(governance, call, input)),
+    interfaces: &[CommitteeCalls::SIGNATURES, Accounts::AccountsCalls::SIGNATURES],
+    gas: governance_state::gas,
+    run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
 /// FISCO's codes that no rule of ours has.
@@ -43,14 +30,12 @@ const MEMBER_EXISTS: i32 = -52_000;
 const MEMBER_MISSING: i32 = -52_001;
 const NOT_OF_THE_COMMITTEE: i32 = -52_002;
 const OUT_OF_RANGE: i32 = -52_003;
-/// The weight of a seat that is granted.
-const FIRST_WEIGHT: u32 = 1;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     Ok(match selector(input) {
-        Some(accounts::listOperatorsCall::SELECTOR) => Reply::View(accounts::operators(governance).abi_encode()),
-        Some(accounts::getAccountStatusCall::SELECTOR) => {
-            let Ok(call) = accounts::getAccountStatusCall::abi_decode(input) else {
+        Some(Accounts::listOperatorsCall::SELECTOR) => Reply::View(accounts::operators(governance).abi_encode()),
+        Some(Accounts::getAccountStatusCall::SELECTOR) => {
+            let Ok(call) = Accounts::getAccountStatusCall::abi_decode(input) else {
                 return Ok(Reply::Unknown);
             };
             let status = accounts::status(governance, env, call.account)?;
@@ -76,20 +61,20 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
 }
 
 fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
-    let request = match request(governance, input) {
-        Err(Reply::Unknown) => accounts::request(governance, env, input)?,
+    let request = match decode_request(governance, input) {
+        Err(Reply::Unknown) => accounts::decode_request(governance, env, input)?,
         request => request,
     };
     Ok(match request {
-        Ok(request) => answer(&request, &vote(governance, env, request.clone())),
+        Ok(request) => vote_reply(&request, &vote(governance, env, request.clone())),
         Err(reply) => reply,
     })
 }
 
 /// Decodes a call into the requested change, or returns the reply to an invalid request.
-fn request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply> {
+fn decode_request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply> {
     let unknown = |_| Reply::Unknown;
-    let refuse = |code| Reply::View(number(code));
+    let refuse = |code| Reply::View(encode_code(code));
     let is_seat = |user: &Address| governance.seats().contains_key(user);
     match selector(input) {
         Some(grantCommitteeMemberCall::SELECTOR) => {
@@ -131,11 +116,13 @@ fn request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply
     }
 }
 
-fn answer(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
+fn vote_reply(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
     match outcome {
-        Err(GovernanceRefusal::NoSeat(_) | GovernanceRefusal::NoCommittee) => Reply::View(number(NOT_OF_THE_COMMITTEE)),
+        Err(GovernanceRefusal::NoSeat(_) | GovernanceRefusal::NoCommittee) => {
+            Reply::View(encode_code(NOT_OF_THE_COMMITTEE))
+        }
         Err(refusal) => match accounts::code(request, refusal) {
-            Some(code) => Reply::View(number(code)),
+            Some(code) => Reply::View(encode_code(code)),
             None => reply(outcome),
         },
         Ok(_) => reply(outcome),
@@ -169,9 +156,9 @@ fn votes_of_member(governance: &Governance, user: Address) -> String {
     let (mut grant, mut revoke, mut update) = (vec![], vec![], vec![]);
     for (voter, weight, limit) in open_votes(governance, &Subject::Seat(user)) {
         match weight {
-            0 => revoke.push(ballot(voter, limit, None)),
-            _ if !is_member => grant.push(ballot(voter, limit, None)),
-            _ => update.push(ballot(voter, limit, Some(weight))),
+            0 => revoke.push(vote_json(voter, limit, None)),
+            _ if !is_member => grant.push(vote_json(voter, limit, None)),
+            _ => update.push(vote_json(voter, limit, Some(weight))),
         }
     }
     let [grant, revoke, update] = [grant, revoke, update].map(|list| list.join(","));
@@ -182,7 +169,7 @@ fn votes_of_member(governance: &Governance, user: Address) -> String {
 fn votes_of_threshold(governance: &Governance) -> String {
     let mut by_value = BTreeMap::<u32, Vec<String>>::new();
     for (voter, percent, limit) in open_votes(governance, &Subject::Threshold) {
-        by_value.entry(percent).or_default().push(ballot(voter, limit, None));
+        by_value.entry(percent).or_default().push(vote_json(voter, limit, None));
     }
     let lists = by_value
         .iter()
@@ -190,7 +177,7 @@ fn votes_of_threshold(governance: &Governance) -> String {
     format!("{{{}}}", lists.collect::<Vec<_>>().join(","))
 }
 
-fn ballot(voter: Address, limit: u64, target: Option<u32>) -> String {
+fn vote_json(voter: Address, limit: u64, target: Option<u32>) -> String {
     let target = target
         .map(|target| format!(r#","target":"{target}""#))
         .unwrap_or_default();

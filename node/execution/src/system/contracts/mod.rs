@@ -1,5 +1,16 @@
 //! The system contracts of each protocol version. Dispatch, warm addresses, selectors and the stubs of block 0 follow from this one list.
 
+mod accounts;
+mod committee;
+mod configuration;
+mod consensus;
+mod crypto;
+#[cfg(test)]
+pub(super) mod example;
+pub(super) mod governance;
+pub(super) mod lifecycle;
+mod permission;
+
 use althing_types::Address;
 
 use super::addresses::RESERVED;
@@ -7,15 +18,15 @@ use super::call::Contract;
 
 /// Each with the first protocol version that has it. A row in a released version would change the blocks of existing groups.
 const CONTRACTS: &[(u32, Contract)] = &[
-    (1, super::configuration::CONTRACT),
-    (1, super::consensus::CONTRACT),
-    (1, super::permission::CONTRACT),
-    (1, super::lifecycle::CONTRACT),
-    (1, super::committee::CONTRACT),
-    (1, super::crypto::CONTRACT),
-    (1, super::own::CONTRACT),
+    (1, configuration::CONTRACT),
+    (1, consensus::CONTRACT),
+    (1, permission::CONTRACT),
+    (1, lifecycle::CONTRACT),
+    (1, committee::CONTRACT),
+    (1, crypto::CONTRACT),
+    (1, governance::CONTRACT),
     #[cfg(test)]
-    (u32::MAX, super::example::CONTRACT),
+    (u32::MAX, example::CONTRACT),
 ];
 
 pub(super) fn contracts(version: u32) -> impl Iterator<Item = &'static Contract> {
@@ -41,7 +52,7 @@ pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
 }
 
 /// The signatures of all versions.
-pub(crate) fn functions() -> impl Iterator<Item = &'static str> {
+pub(super) fn functions() -> impl Iterator<Item = &'static str> {
     contracts(u32::MAX)
         .flat_map(|contract| contract.interfaces)
         .copied()

@@ -5,29 +5,24 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use alloy_sol_types::{Panic, Revert, SolError};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_types::HashFn;
 
-use crate::{revert, system};
+use super::contracts;
+use crate::evm_hash::selector;
 
 /// Of SM3 to Keccak-256, of everything that this ledger serves or reads.
 static BY_SM3: LazyLock<BTreeMap<[u8; 4], [u8; 4]>> = LazyLock::new(|| {
     let [sm3, keccak] = [SmSuite.hash_fn(), StandardSuite.hash_fn()];
-    let known = known();
+    let known = known_signatures();
     known
         .map(|signature| (selector(sm3, signature), selector(keccak, signature)))
         .collect()
 });
 
-/// The signatures.
-fn known() -> impl Iterator<Item = &'static str> {
-    system::functions().chain(revert::ERRORS)
-}
-
-/// The selector that a hash gives.
-pub(crate) fn selector(hash: HashFn, signature: &str) -> [u8; 4] {
-    let [a, b, c, d, ..] = hash(signature.as_bytes()).0;
-    [a, b, c, d]
+/// Of all system contracts, and of the errors that are decoded.
+fn known_signatures() -> impl Iterator<Item = &'static str> {
+    contracts::functions().chain([Revert::SIGNATURE, Panic::SIGNATURE])
 }
 
 /// The selector by Keccak-256 of what is called or reverted with; none where there is none.
@@ -52,12 +47,13 @@ mod tests {
     use std::collections::BTreeSet;
 
     use alloy_primitives::hex;
+    use althing_types::HashFn;
 
     use super::*;
 
     #[test]
     fn selectors_are_unique_across_functions_and_hashes() {
-        let signatures: BTreeSet<&str> = known().collect();
+        let signatures: BTreeSet<&str> = known_signatures().collect();
         let of = |hash: HashFn| signatures.iter().map(move |signature| selector(hash, signature));
         let all: BTreeSet<_> = of(SmSuite.hash_fn()).chain(of(StandardSuite.hash_fn())).collect();
         assert_eq!(all.len(), 2 * signatures.len());

@@ -13,19 +13,18 @@ use althing_governance::{
 };
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
-use super::accounts::NO_ACCOUNT;
-use super::addresses::GOVERNANCE;
-use super::call::{Call, Contract, Reply, selector};
-use super::consensus::{BAD_NODE_ID, code};
-use super::governed;
-use super::recovery::{check_recovery, recovery_in};
-use super::words::AddressKind;
+use crate::system::addresses::GOVERNANCE;
+use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::codes::{BAD_NODE_ID, NO_ACCOUNT, NO_PERMISSION, code};
+use crate::system::governance_state;
+use crate::system::recovery::{check_recovery, decode_recovery};
+use crate::system::storage::AddressKind;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: GOVERNANCE,
     interfaces: &[althing_governance::abi::FUNCTIONS],
     gas,
-    run: |call, input| governed::update(call, |governance, call| run(governance, call, input)),
+    run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
 /// Gas of a byte of a recovery: a signature of 65 bytes costs as much as `ecRecover`.
@@ -37,15 +36,13 @@ const PROOF_GAS: u64 = 55_000;
 const ALIVE: &[u8] = b"althing/alive/v1";
 /// The code and message for a malformed nodeID.
 const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "no nodeID: 128 hex digits are accepted");
-/// FISCO's code for what it has no other one for.
-const NO_PERMISSION: i32 = -50_000;
 
 /// The digest that a node signs to prove that it holds a block of a group.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256) -> B256 {
     hash(&alive_bytes(genesis, node, height, block))
 }
 
-/// The call that brings such a proof to [`super::GOVERNANCE`].
+/// The call that brings such a proof to [`GOVERNANCE`].
 pub fn alive_call(node: &NodeId, height: u64, block: B256, signature: &[u8]) -> Bytes {
     let call = aliveCall {
         node: node.to_string(),
@@ -68,39 +65,43 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256) -> Vec<
 }
 
 /// The outer error is the code and message for arguments rejected before any governance rule is applied.
-type Asked = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
+type CallResult = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     if selector(input) == Some(stateCall::SELECTOR) {
         return Ok(Reply::View(governance.encode().abi_encode()));
     }
-    let asked = match selector(input) {
+    let result = match selector(input) {
         Some(aliveCall::SELECTOR) => match aliveCall::abi_decode(input) {
             Ok(call) => Some(alive(governance, env, &call)?),
             Err(_) => None,
         },
         Some(recoverCall::SELECTOR) => Some(Ok(recover(governance, env, input)?)),
         Some(voteAccountCall::SELECTOR) => match voteAccountCall::abi_decode(input) {
-            Ok(call) => Some(account(governance, env, &call)?),
+            Ok(call) => Some(vote_account(governance, env, &call)?),
             Err(_) => None,
         },
-        _ => decide(governance, env, input).ok(),
+        _ => run_seat_function(governance, env, input).ok(),
     };
-    Ok(match asked {
+    Ok(match result {
         None => Reply::Unknown,
-        Some(Ok(outcome @ Ok(_))) => Reply::Changed(told(code(&outcome), "")),
-        Some(Ok(Err(refusal))) => Reply::View(told(refusal.code(), &refusal.to_string())),
-        Some(Err((code, reason))) => Reply::View(told(code, reason)),
+        Some(Ok(outcome @ Ok(_))) => Reply::Changed(encode_result(code(&outcome), "")),
+        Some(Ok(Err(refusal))) => Reply::View(encode_result(refusal.code(), &refusal.to_string())),
+        Some(Err((code, reason))) => Reply::View(encode_result(code, reason)),
     })
 }
 
-fn told(code: i32, reason: &str) -> Vec<u8> {
+fn encode_result(code: i32, reason: &str) -> Vec<u8> {
     (I256::try_from(code).unwrap_or_default(), reason.to_owned()).abi_encode_params()
 }
 
 /// Everything that a seat does. The outer error is a call that no function of the contract is.
-fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Result<Asked, alloy_sol_types::Error> {
-    let (now, account) = (env.now(), env.account());
+fn run_seat_function(
+    governance: &mut Governance,
+    env: &Call<'_, '_>,
+    input: &[u8],
+) -> Result<CallResult, alloy_sol_types::Error> {
+    let (now, account) = (env.now(), env.signer());
     let mut vote = |request, number, force, seen| {
         let ballot = Ballot { request, number, force };
         Ok(governance.vote(now, account, &ballot, seen))
@@ -148,7 +149,7 @@ fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Resu
         Some(advanceCall::SELECTOR) => Ok(governance.advance(now, account, advanceCall::abi_decode(input)?.id)),
         Some(askLeaseCall::SELECTOR) => {
             let call = askLeaseCall::abi_decode(input)?;
-            named(&call.node, |node| {
+            with_node(&call.node, |node| {
                 let request = LeaseRequest {
                     node,
                     reason: call.reason,
@@ -161,7 +162,7 @@ fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Resu
         }
         Some(returnLeaseCall::SELECTOR) => {
             let call = returnLeaseCall::abi_decode(input)?;
-            named(&call.node, |node| {
+            with_node(&call.node, |node| {
                 governance.return_lease(now, account, node, call.askedIn)
             })
         }
@@ -169,13 +170,17 @@ fn decide(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Resu
     })
 }
 
-fn withdraw(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Result<Asked, alloy_sol_types::Error> {
-    let (now, account) = (env.now(), env.account());
+fn withdraw(
+    governance: &mut Governance,
+    env: &Call<'_, '_>,
+    input: &[u8],
+) -> Result<CallResult, alloy_sol_types::Error> {
+    let (now, account) = (env.now(), env.signer());
     let mut withdraw = |subject: &Subject, voted_in| Ok(governance.withdraw(now, account, subject, voted_in));
     Ok(match selector(input) {
         Some(withdrawRoleCall::SELECTOR) => {
             let call = withdrawRoleCall::abi_decode(input)?;
-            named(&call.node, |node| {
+            with_node(&call.node, |node| {
                 governance.withdraw(now, account, &Subject::Node(node), call.votedIn)
             })
         }
@@ -203,7 +208,7 @@ fn withdraw(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Re
     })
 }
 
-fn named(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, GovernanceRefusal>) -> Asked {
+fn with_node(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, GovernanceRefusal>) -> CallResult {
     match node.parse() {
         Ok(node) => Ok(act(node)),
         Err(_) => Err(NO_NODE_ID),
@@ -211,10 +216,14 @@ fn named(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, Gover
 }
 
 /// Other than FISCO's interface, this one takes an account that the state does not know: a stolen key can be frozen before it is used.
-fn account(governance: &mut Governance, env: &mut Call<'_, '_>, call: &voteAccountCall) -> Result<Asked, StateError> {
+fn vote_account(
+    governance: &mut Governance,
+    env: &mut Call<'_, '_>,
+    call: &voteAccountCall,
+) -> Result<CallResult, StateError> {
     if matches!(
         env.address_kind(call.account)?,
-        AddressKind::Contract | AddressKind::Ledger
+        AddressKind::Contract | AddressKind::System
     ) {
         return Ok(Err((NO_ACCOUNT, "no account: managers freeze contracts, at 0x1007")));
     }
@@ -223,11 +232,11 @@ fn account(governance: &mut Governance, env: &mut Call<'_, '_>, call: &voteAccou
         number: call.number,
         force: false,
     };
-    Ok(Ok(governance.vote(env.now(), env.account(), &ballot, call.seen)))
+    Ok(Ok(governance.vote(env.now(), env.signer(), &ballot, call.seen)))
 }
 
 /// A proof is checked here against the chain and the node's key; the rules are asked afterwards.
-fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<Asked, StateError> {
+fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, StateError> {
     let Ok(node) = call.node.parse::<NodeId>() else {
         return Ok(Err(NO_NODE_ID));
     };
@@ -263,7 +272,7 @@ fn gas(input: &[u8]) -> u64 {
         Some(aliveCall::SELECTOR) => PROOF_GAS,
         _ => 0,
     };
-    governed::gas(input) + signatures
+    governance_state::gas(input) + signatures
 }
 
 /// The outer error is a state that cannot be read.
@@ -274,11 +283,11 @@ fn recover(
 ) -> Result<Result<GovernanceOutcome, GovernanceRefusal>, StateError> {
     let now = env.now();
     let parent = now.height.saturating_sub(1);
-    // The place comes first: elsewhere no signature is looked at.
-    if !env.leads() {
+    // Consensus reads the recovered sealers from the first transaction only, so a call elsewhere must have no effect.
+    if !env.is_first_call_of_block() {
         return Ok(Err(RecoveryRefusal::Place.into()));
     }
-    let recovery = match recovery_in(input) {
+    let recovery = match decode_recovery(input) {
         Ok(recovery) => recovery,
         Err(fault) => return Ok(Err(fault.into())),
     };

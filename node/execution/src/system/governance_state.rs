@@ -1,16 +1,16 @@
 //! The governance value inside a call. Only the contracts that need it read it, and pay for each of its words.
 
-use althing_governance::{Governance, GovernanceLimits};
+use althing_governance::{Ballot, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
 use althing_types::{Address, StateError, U256};
 use revm::context::{ContextTr, JournalTr};
 use revm::interpreter::{Gas, InstructionResult};
 
-use super::accounts::Accounts;
+use super::account_index::AccountSnapshot;
 use super::addresses::GOVERNANCE;
 use super::call::{Call, Reply};
-use super::words::{Failure, READ_GAS, charge};
-use super::{events, store};
-use crate::evm::Host;
+use super::storage::{ContractError, READ_GAS, charge};
+use super::{events, governance_layout};
+use crate::host::Host;
 use crate::prices;
 
 const CALL_GAS: u64 = 3_000;
@@ -19,10 +19,10 @@ const WRITE_GAS: u64 = 5_000;
 
 /// The base price of these contracts.
 pub(super) fn gas(input: &[u8]) -> u64 {
-    CALL_GAS + prices::of_long_arguments(input.len())
+    CALL_GAS + prices::long_arguments_gas(input.len())
 }
 
-pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, Failure> {
+pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, ContractError> {
     Ok(read(call.context, call.gas)?.0)
 }
 
@@ -30,41 +30,41 @@ pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, Failure> {
 pub(super) fn update(
     call: &mut Call<'_, '_>,
     change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
-) -> Result<Reply, Failure> {
+) -> Result<Reply, ContractError> {
     let (mut governance, before) = read(call.context, call.gas)?;
-    let accounts = Accounts::of(&governance);
+    let accounts = AccountSnapshot::of(&governance);
     let reply = change(&mut governance, call)?;
     if let Reply::Changed(_) = reply {
         if call.is_static {
-            return Err(Failure::Halt(InstructionResult::StateChangeDuringStaticCall));
+            return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
         }
         write(call.context, &mut governance, &before, call.gas)?;
-        accounts.follow(&mut call.storage(), &governance)?;
+        accounts.write_changes(&mut call.storage(), &governance)?;
     }
     Ok(reply)
 }
 
 /// The words of the value in block 0.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
-    let words = store::words(governance).into_iter();
+    let words = governance_layout::words(governance).into_iter();
     words
         .filter(|(_, word)| !word.is_zero())
         .map(|(slot, word)| ((GOVERNANCE, slot), word))
 }
 
 /// The governance value, with the words that it is in.
-fn read(context: &mut Host<'_>, gas: &mut Gas) -> Result<(Governance, Vec<(U256, U256)>), Failure> {
+fn read(context: &mut Host<'_>, gas: &mut Gas) -> Result<(Governance, Vec<(U256, U256)>), ContractError> {
     let mut before = vec![];
     let journal = context.journal_mut();
     journal.load_account(GOVERNANCE).map_err(|error| error.0)?;
-    let found = store::load(|slot| {
+    let found = governance_layout::load(|slot| {
         // Before each read: a call with little gas must not make a node read much.
         charge(gas, READ_GAS)?;
         let value = journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data;
         before.push((slot, value));
-        Ok::<_, Failure>(value)
+        Ok::<_, ContractError>(value)
     })?;
-    let found = found.ok_or(Failure::Halt(InstructionResult::PrecompileError))?;
+    let found = found.ok_or(ContractError::Halt(InstructionResult::PrecompileError))?;
     Ok((found, before))
 }
 
@@ -74,12 +74,12 @@ fn write(
     governance: &mut Governance,
     before: &[(U256, U256)],
     gas: &mut Gas,
-) -> Result<(), Failure> {
+) -> Result<(), ContractError> {
     let events = governance.take_events();
-    let after = store::words(governance);
+    let after = governance_layout::words(governance);
     // A state that could not be read again is never written.
     if after.len() > GovernanceLimits::BYTES / 32 {
-        return Err(Failure::Halt(InstructionResult::PrecompileError));
+        return Err(ContractError::Halt(InstructionResult::PrecompileError));
     }
     // Both list the same slots in the same order, as far as the shorter one goes.
     let gone = before.iter().skip(after.len()).map(|(slot, _)| (*slot, U256::ZERO));
@@ -96,4 +96,19 @@ fn write(
         journal.log(events::log(&event, hash));
     }
     Ok(())
+}
+
+/// FISCO's interfaces name no number and no block: a call is about the next change, and is decided when it is carried out.
+pub(super) fn vote(
+    governance: &mut Governance,
+    env: &Call<'_, '_>,
+    request: ChangeRequest,
+) -> Result<GovernanceOutcome, GovernanceRefusal> {
+    let ballot = Ballot {
+        number: governance.next_number(&request.subject()),
+        request,
+        force: false,
+    };
+    let now = env.now();
+    governance.vote(now, env.signer(), &ballot, now.height)
 }

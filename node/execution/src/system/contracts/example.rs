@@ -3,8 +3,8 @@
 use alloy_primitives::{Address, address};
 use alloy_sol_types::{SolInterface, SolValue, sol};
 
-use super::call::{Call, Contract, Reply};
-use super::words::{Failure, Words, slot_of};
+use crate::system::call::{Call, Contract, Reply};
+use crate::system::storage::{ContractError, StorageReader, slot_of};
 
 sol! {
     interface Example {
@@ -17,22 +17,22 @@ use Example::ExampleCalls;
 
 const ADDRESS: Address = address!("0000000000000000000000000000000000005001");
 
-pub(super) const CONTRACT: Contract = Contract {
+pub(in crate::system) const CONTRACT: Contract = Contract {
     address: ADDRESS,
     interfaces: &[ExampleCalls::SIGNATURES],
     gas: |_| 500,
     run,
 };
 
-fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, Failure> {
+fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let slot = |account: Address| slot_of(&[account.as_slice()]);
     let output = match ExampleCalls::abi_decode(input) {
         Ok(ExampleCalls::set(set)) => {
-            let signer = call.account();
+            let signer = call.signer();
             call.storage().write(ADDRESS, slot(signer), set.value)?;
             vec![]
         }
-        Ok(ExampleCalls::get(get)) => call.storage().word(ADDRESS, slot(get.account))?.abi_encode(),
+        Ok(ExampleCalls::get(get)) => call.storage().read(ADDRESS, slot(get.account))?.abi_encode(),
         Err(_) => return Ok(Reply::Unknown),
     };
     Ok(Reply::View(output))

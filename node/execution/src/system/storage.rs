@@ -1,11 +1,11 @@
-//! Words in the storage of the ledger's own contracts: how a call reads and writes them, and how everybody else looks at them.
+//! The storage of system contracts: metered for calls, unmetered for permission checks.
 
 use alloy_primitives::keccak256;
 use althing_types::{Address, StateError, U256};
 use revm::context::{Block, ContextTr, JournalTr, Transaction};
 use revm::interpreter::{Gas, InstructionResult};
 
-use crate::evm::Host;
+use crate::host::Host;
 use crate::prices::OVERWRITE_GAS;
 
 /// Gas of a word that was zero: what Ethereum takes for one, so that no contract of the ledger grows more cheaply than any other.
@@ -17,23 +17,23 @@ const COLD_READ_GAS: u64 = 1_900;
 pub(super) const READ_GAS: u64 = 200;
 
 /// Why a call has no answer.
-pub(super) enum Failure {
+pub(super) enum ContractError {
     /// Its frame ends as an exception.
     Halt(InstructionResult),
     /// The state cannot be read: this node's fault.
     State(StateError),
 }
 
-impl From<StateError> for Failure {
+impl From<StateError> for ContractError {
     fn from(error: StateError) -> Self {
         Self::State(error)
     }
 }
 
-pub(super) fn charge(gas: &mut Gas, cost: u64) -> Result<(), Failure> {
+pub(super) fn charge(gas: &mut Gas, cost: u64) -> Result<(), ContractError> {
     match gas.record_regular_cost(cost) {
         true => Ok(()),
-        false => Err(Failure::Halt(InstructionResult::PrecompileOOG)),
+        false => Err(ContractError::Halt(InstructionResult::PrecompileOOG)),
     }
 }
 
@@ -45,12 +45,12 @@ pub(super) enum AddressKind {
     /// Deployed by a transaction or by genesis.
     Contract,
     /// A system contract, or an address that is reserved for one.
-    Ledger,
+    System,
 }
 
 pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<AddressKind, StateError> {
-    if super::list::system_addresses(context.chain.version).any(|it| it == address) {
-        return Ok(AddressKind::Ledger);
+    if context.chain.system_addresses.contains(&address) {
+        return Ok(AddressKind::System);
     }
     let account = context.journal_mut().load_account(address).map_err(|error| error.0)?;
     Ok(match (account.info.is_empty(), account.info.is_empty_code_hash()) {
@@ -60,13 +60,11 @@ pub(super) fn address_kind(context: &mut Host<'_>, address: Address) -> Result<A
     })
 }
 
-/// Words that can be read.
-pub(super) trait Words {
-    /// Why one cannot.
+pub(super) trait StorageReader {
     type Error: From<StateError>;
 
     /// The word in a slot of a contract.
-    fn word(&mut self, contract: Address, slot: U256) -> Result<U256, Self::Error>;
+    fn read(&mut self, contract: Address, slot: U256) -> Result<U256, Self::Error>;
 }
 
 /// The slot that names these bytes. Keccak-256 in both editions, as the layout of Solidity has it.
@@ -80,20 +78,20 @@ pub(super) fn account_in(word: U256) -> Address {
 }
 
 /// The number in 8 bytes of a word, counted from its low end in such numbers.
-pub(super) fn number_in(word: U256, place: usize) -> u64 {
-    word.as_limbs().get(place).copied().unwrap_or_default()
+pub(super) fn number_in(word: U256, limb: usize) -> u64 {
+    word.as_limbs().get(limb).copied().unwrap_or_default()
 }
 
 /// A call under way: words cost gas, and what is written is taken back with the call's frame.
 pub(super) struct Storage<'b, 'a> {
     pub(super) context: &'b mut Host<'a>,
-    /// None where nobody pays: what is written is a part of something that was paid for.
+    /// None for writes whose price is part of another operation.
     pub(super) gas: Option<&'b mut Gas>,
     pub(super) is_static: bool,
 }
 
 impl Storage<'_, '_> {
-    fn charge(&mut self, cost: u64) -> Result<(), Failure> {
+    fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
         match &mut self.gas {
             Some(gas) => charge(gas, cost),
             None => Ok(()),
@@ -101,11 +99,11 @@ impl Storage<'_, '_> {
     }
 
     /// Writes a word.
-    pub(super) fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), Failure> {
+    pub(super) fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), ContractError> {
         if self.is_static {
-            return Err(Failure::Halt(InstructionResult::StateChangeDuringStaticCall));
+            return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
         }
-        let old = self.word(contract, slot)?;
+        let old = self.read(contract, slot)?;
         if old == word {
             return Ok(());
         }
@@ -122,20 +120,20 @@ impl Storage<'_, '_> {
     }
 
     /// The transaction's signer.
-    pub(super) fn account(&self) -> Address {
+    pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }
 
-    pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, Failure> {
+    pub(super) fn address_kind(&mut self, address: Address) -> Result<AddressKind, ContractError> {
         self.charge(READ_GAS)?;
         Ok(address_kind(self.context, address)?)
     }
 }
 
-impl Words for Storage<'_, '_> {
-    type Error = Failure;
+impl StorageReader for Storage<'_, '_> {
+    type Error = ContractError;
 
-    fn word(&mut self, contract: Address, slot: U256) -> Result<U256, Failure> {
+    fn read(&mut self, contract: Address, slot: U256) -> Result<U256, ContractError> {
         self.charge(READ_GAS)?;
         let journal = self.context.journal_mut();
         journal.load_account(contract).map_err(|error| error.0)?;
@@ -147,18 +145,18 @@ impl Words for Storage<'_, '_> {
     }
 }
 
-/// A look at what is so now, which leaves no trace: nothing is charged, and nothing is warm because of it.
-pub(super) struct Look<'b, 'a>(pub(super) &'b mut Host<'a>);
+/// Reads current values without charging gas or warming slots.
+pub(super) struct UnmeteredReader<'b, 'a>(pub(super) &'b mut Host<'a>);
 
-impl Words for Look<'_, '_> {
+impl StorageReader for UnmeteredReader<'_, '_> {
     type Error = StateError;
 
-    fn word(&mut self, contract: Address, slot: U256) -> Result<U256, StateError> {
+    fn read(&mut self, contract: Address, slot: U256) -> Result<U256, StateError> {
         let journal = &mut self.0.journaled_state;
         let written = journal.inner.state.get(&contract);
         match written.and_then(|account| account.storage.get(&slot)) {
             Some(word) => Ok(word.present_value),
-            None => journal.database.look(contract, slot),
+            None => journal.database.parent_storage(contract, slot),
         }
     }
 }

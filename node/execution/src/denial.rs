@@ -1,0 +1,54 @@
+//! The reasons for which a permission check refuses a transaction or a call frame.
+
+use alloy_sol_types::{Revert, SolError};
+use althing_types::{Address, Bytes, HashFn};
+
+use crate::evm_hash::selector;
+use crate::receipt::status;
+
+/// A missing permission. Contracts can read the message as revert data, so its wording is part of the protocol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, thiserror::Error)]
+pub(crate) enum DenialReason {
+    /// The account is frozen.
+    #[error("account {0:#x} is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)")]
+    Account(Address),
+    /// The contract is frozen.
+    #[error(
+        "contract {0:#x} is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)"
+    )]
+    Contract(Address),
+    /// Not everybody may deploy.
+    #[error(
+        "account {0:#x} may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of \
+         _sys_tables_ at 0x1005) can let it"
+    )]
+    Deployment(Address),
+    /// Not everybody may write there.
+    #[error(
+        "account {account:#x} may not write to contract {contract:#x}; one of its managers can let it (grantWrite of 0x1005)"
+    )]
+    Write {
+        /// The transaction's signer.
+        account: Address,
+        /// The owner of the storage.
+        contract: Address,
+    },
+}
+
+impl DenialReason {
+    /// FISCO's status number.
+    pub(crate) const fn status(self) -> u32 {
+        match self {
+            Self::Account(_) => status::ACCOUNT_FROZEN,
+            Self::Contract(_) => status::CONTRACT_FROZEN,
+            Self::Deployment(_) | Self::Write { .. } => status::PERMISSION_DENIED,
+        }
+    }
+
+    /// The sentence as Solidity's `Error(string)`, which clients of both kinds read, with the selector that this hash gives.
+    pub(crate) fn output(self, hash: HashFn) -> Bytes {
+        let mut output = Revert::from(self.to_string()).abi_encode();
+        output.splice(..4, selector(hash, Revert::SIGNATURE));
+        output.into()
+    }
+}

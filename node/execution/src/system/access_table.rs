@@ -1,0 +1,182 @@
+//! The rows of FISCO's table `_sys_table_access_`: which accounts may write to a table. They lie in the storage of 0x1005.
+//!
+//! ```text
+//! H = hash of the table's name        H         how many rows, first block in which they count
+//!                                     H + 1 + n the n-th row: its account, first block in which it counts
+//!                                     hash(H, account) the place of the account's row, from 1, and that block again
+//! ```
+//!
+//! A check reads two words, whatever the length of the list.
+
+use althing_types::{Address, U256};
+
+use super::addresses::PERMISSION;
+use super::storage::{ContractError, Storage, StorageReader, account_in, number_in, slot_of};
+
+/// The slot with the number of contracts that have rows. While it is zero, a check reads nothing else.
+const CONTRACTS: U256 = U256::ZERO;
+
+/// A table, by where its rows are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Table {
+    pub(super) head: U256,
+    is_contract: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Row {
+    pub(super) account: Address,
+    /// The first block in which it counts.
+    pub(super) since: u64,
+}
+
+struct Head {
+    rows: u64,
+    since: u64,
+}
+
+impl Table {
+    /// One of FISCO's own.
+    pub(super) fn system(name: &str) -> Self {
+        Self {
+            head: slot_of(&[name.as_bytes()]),
+            is_contract: false,
+        }
+    }
+
+    /// The table of accounts that may write to a contract.
+    pub(super) fn contract(address: Address) -> Self {
+        Self::contract_at(slot_of(&[b"c_", address.as_slice()]))
+    }
+
+    /// The same from a cached `head`.
+    pub(super) const fn contract_at(head: U256) -> Self {
+        Self {
+            head,
+            is_contract: true,
+        }
+    }
+
+    fn row(self, index: u64) -> U256 {
+        self.head.wrapping_add(U256::from(index)).wrapping_add(U256::from(1))
+    }
+
+    /// The slot that says where an account's row is.
+    pub(super) fn index_slot(self, account: Address) -> U256 {
+        slot_of(&[&self.head.to_be_bytes::<32>(), account.as_slice()])
+    }
+
+    fn head<W: StorageReader>(self, storage: &mut W) -> Result<Head, W::Error> {
+        let word = storage.read(PERMISSION, self.head)?;
+        Ok(Head {
+            rows: number_in(word, 0),
+            since: number_in(word, 1),
+        })
+    }
+
+    /// Whether an account may write: it has a row, or the table is empty. A row counts from the block after the one that made it.
+    pub(super) fn admits<W: StorageReader>(
+        self,
+        storage: &mut W,
+        account: Address,
+        height: u64,
+    ) -> Result<bool, W::Error> {
+        self.admits_at(storage, self.index_slot(account), height)
+    }
+
+    /// The same for the account with this [`Self::index_slot`].
+    pub(super) fn admits_at<W: StorageReader>(
+        self,
+        storage: &mut W,
+        place: U256,
+        height: u64,
+    ) -> Result<bool, W::Error> {
+        let head = self.head(storage)?;
+        if head.rows == 0 || head.since > height {
+            return Ok(true);
+        }
+        let place = storage.read(PERMISSION, place)?;
+        Ok(!place.is_zero() && number_in(place, 1) <= height)
+    }
+
+    /// Whether an account has a row.
+    pub(super) fn has<W: StorageReader>(self, storage: &mut W, account: Address) -> Result<bool, W::Error> {
+        Ok(!storage.read(PERMISSION, self.index_slot(account))?.is_zero())
+    }
+
+    /// How many rows there are.
+    pub(super) fn len<W: StorageReader>(self, storage: &mut W) -> Result<u64, W::Error> {
+        Ok(self.head(storage)?.rows)
+    }
+
+    pub(super) fn rows<W: StorageReader>(self, storage: &mut W) -> Result<Vec<Row>, W::Error> {
+        let mut rows = vec![];
+        for index in 0..self.len(storage)? {
+            let word = storage.read(PERMISSION, self.row(index))?;
+            rows.push(row_in(word));
+        }
+        Ok(rows)
+    }
+
+    /// Gives an account a row that has none.
+    pub(super) fn insert(self, storage: &mut Storage<'_, '_>, account: Address) -> Result<(), ContractError> {
+        let head = self.head(storage)?;
+        let since = storage.height().saturating_add(1);
+        if head.rows == 0 && self.is_contract {
+            let contracts = storage.read(PERMISSION, CONTRACTS)?;
+            storage.write(PERMISSION, CONTRACTS, contracts.saturating_add(U256::from(1)))?;
+        }
+        let first = if head.rows == 0 { since } else { head.since };
+        storage.write(PERMISSION, self.head, numbers(head.rows + 1, first))?;
+        let row = Row { account, since };
+        storage.write(PERMISSION, self.row(head.rows), word_of(row))?;
+        storage.write(PERMISSION, self.index_slot(account), numbers(head.rows + 1, since))
+    }
+
+    /// Takes the row of an account that has one, at once. The last row moves into its place.
+    pub(super) fn remove(self, storage: &mut Storage<'_, '_>, account: Address) -> Result<(), ContractError> {
+        let head = self.head(storage)?;
+        let place = number_in(storage.read(PERMISSION, self.index_slot(account))?, 0);
+        let (Some(index), Some(last)) = (place.checked_sub(1), head.rows.checked_sub(1)) else {
+            return Ok(());
+        };
+        if index != last {
+            let moved = storage.read(PERMISSION, self.row(last))?;
+            storage.write(PERMISSION, self.row(index), moved)?;
+            let moved = row_in(moved);
+            storage.write(PERMISSION, self.index_slot(moved.account), numbers(place, moved.since))?;
+        }
+        storage.write(PERMISSION, self.row(last), U256::ZERO)?;
+        storage.write(PERMISSION, self.index_slot(account), U256::ZERO)?;
+        if last > 0 {
+            return storage.write(PERMISSION, self.head, numbers(last, head.since));
+        }
+        storage.write(PERMISSION, self.head, U256::ZERO)?;
+        if self.is_contract {
+            let contracts = storage.read(PERMISSION, CONTRACTS)?;
+            storage.write(PERMISSION, CONTRACTS, contracts.saturating_sub(U256::from(1)))?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether any contract has rows.
+pub(super) fn any_contract<W: StorageReader>(storage: &mut W) -> Result<bool, W::Error> {
+    Ok(!storage.read(PERMISSION, CONTRACTS)?.is_zero())
+}
+
+/// Two numbers in a word.
+fn numbers(low: u64, next: u64) -> U256 {
+    U256::from_limbs([low, next, 0, 0])
+}
+
+fn word_of(row: Row) -> U256 {
+    U256::from_be_bytes(row.account.into_word().0) | (U256::from(row.since) << 192)
+}
+
+fn row_in(word: U256) -> Row {
+    Row {
+        account: account_in(word),
+        since: number_in(word, 3),
+    }
+}

@@ -1,0 +1,74 @@
+//! A copy of the operators and frozen accounts in single storage words, so that a transaction checks its sender without decoding the
+//! governance value.
+
+use std::collections::BTreeSet;
+
+use althing_governance::Governance;
+use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
+use althing_types::{Address, U256};
+
+use super::access_table::Table;
+use super::addresses::CHAIN_GOVERNANCE;
+use super::storage::{ContractError, Storage, StorageReader, slot_of};
+
+/// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
+const FROZEN_COUNT: U256 = U256::ZERO;
+
+/// Operators and frozen accounts before a call.
+pub(super) struct AccountSnapshot {
+    operators: BTreeSet<Address>,
+    frozen: BTreeSet<Address>,
+}
+
+impl AccountSnapshot {
+    pub(super) fn of(governance: &Governance) -> Self {
+        Self {
+            operators: governance.operators().keys().copied().collect(),
+            frozen: governance.frozen().clone(),
+        }
+    }
+
+    /// Updates the index with the differences between this snapshot and `governance`.
+    pub(super) fn write_changes(
+        &self,
+        storage: &mut Storage<'_, '_>,
+        governance: &Governance,
+    ) -> Result<(), ContractError> {
+        let now = Self::of(governance);
+        for account in now.operators.symmetric_difference(&self.operators) {
+            write_operator(storage, *account, now.operators.contains(account))?;
+        }
+        if now.frozen == self.frozen {
+            return Ok(());
+        }
+        for account in now.frozen.symmetric_difference(&self.frozen) {
+            let is_frozen = now.frozen.contains(account);
+            storage.write(CHAIN_GOVERNANCE, frozen_slot(*account), U256::from(is_frozen))?;
+        }
+        storage.write(CHAIN_GOVERNANCE, FROZEN_COUNT, U256::from(now.frozen.len()))
+    }
+}
+
+fn frozen_slot(account: Address) -> U256 {
+    slot_of(&[account.as_slice()])
+}
+
+/// Whether transactions of an account do nothing.
+pub(super) fn is_frozen<W: StorageReader>(storage: &mut W, account: Address) -> Result<bool, W::Error> {
+    if storage.read(CHAIN_GOVERNANCE, FROZEN_COUNT)?.is_zero() {
+        return Ok(false);
+    }
+    Ok(!storage.read(CHAIN_GOVERNANCE, frozen_slot(account))?.is_zero())
+}
+
+/// Applies a vote on operators to FISCO's tables: an operator has a row of both.
+fn write_operator(storage: &mut Storage<'_, '_>, account: Address, is_operator: bool) -> Result<(), ContractError> {
+    for table in [DEPLOY_TABLE, CNS_TABLE].map(Table::system) {
+        match (table.has(storage, account)?, is_operator) {
+            (false, true) => table.insert(storage, account)?,
+            (true, false) => table.remove(storage, account)?,
+            (true, true) | (false, false) => {}
+        }
+    }
+    Ok(())
+}

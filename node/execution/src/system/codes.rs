@@ -1,0 +1,35 @@
+//! FISCO's result codes that several contracts share, and their encoding.
+
+use alloy_primitives::I256;
+use alloy_sol_types::SolValue;
+use althing_governance::{GovernanceOutcome, GovernanceRefusal};
+
+use super::call::Reply;
+
+/// FISCO returns the number of rows written.
+pub(super) const DONE: i32 = 1;
+/// Also for refusals that FISCO has no code for.
+pub(super) const NO_PERMISSION: i32 = -50_000;
+pub(super) const BAD_NODE_ID: i32 = -51_100;
+pub(super) const NO_ACCOUNT: i32 = -52_009;
+
+pub(super) fn reply(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
+    match outcome {
+        Ok(_) => Reply::Changed(encode_code(code(outcome))),
+        Err(_) => Reply::View(encode_code(code(outcome))),
+    }
+}
+
+/// As FISCO returns it: a signed number of 32 bytes.
+pub(super) fn encode_code(code: i32) -> Vec<u8> {
+    I256::try_from(code).unwrap_or_default().abi_encode()
+}
+
+/// FISCO's number for the result of a call.
+pub(super) fn code(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> i32 {
+    match outcome {
+        Ok(GovernanceOutcome::Recorded) => 0,
+        Ok(GovernanceOutcome::Passed) => 1,
+        Err(refusal) => refusal.code(),
+    }
+}

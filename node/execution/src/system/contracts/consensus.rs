@@ -1,0 +1,44 @@
+//! 0x1003: FISCO's way to ask for a role (FISCO BCOS 2.x, `ConsensusPrecompiled`). A seat's call records its vote and returns 0, or
+//! passes the change and returns 1.
+
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::Consensus::*;
+use althing_governance::{ChangeRequest, Governance, GovernanceRefusal, Role};
+use althing_types::NodeId;
+
+use crate::system::addresses::CONSENSUS;
+use crate::system::call::{Call, Contract, Reply, selector};
+use crate::system::codes::{BAD_NODE_ID, encode_code, reply};
+use crate::system::governance_state::{self, vote};
+
+pub(super) const CONTRACT: Contract = Contract {
+    address: CONSENSUS,
+    interfaces: &[ConsensusCalls::SIGNATURES],
+    gas: governance_state::gas,
+    run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
+};
+
+/// FISCO's codes that no rule of ours has.
+const NOT_IN_GROUP: i32 = -51_103;
+const SEALER_ALREADY: i32 = -51_104;
+const OBSERVER_ALREADY: i32 = -51_105;
+
+fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
+    let (node, role) = match selector(input) {
+        Some(addSealerCall::SELECTOR) => (addSealerCall::abi_decode(input).map(|call| call.node), Role::Sealer),
+        Some(addObserverCall::SELECTOR) => (addObserverCall::abi_decode(input).map(|call| call.node), Role::Observer),
+        Some(removeCall::SELECTOR) => (removeCall::abi_decode(input).map(|call| call.node), Role::Free),
+        _ => return Reply::Unknown,
+    };
+    let Ok(node) = node else { return Reply::Unknown };
+    let Ok(node) = node.parse::<NodeId>() else {
+        return Reply::View(encode_code(BAD_NODE_ID));
+    };
+    let outcome = vote(governance, env, ChangeRequest::Role(node, role));
+    match (&outcome, role) {
+        (Err(GovernanceRefusal::NoChange), Role::Sealer) => Reply::View(encode_code(SEALER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Observer) => Reply::View(encode_code(OBSERVER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Free) => Reply::View(encode_code(NOT_IN_GROUP)),
+        _ => reply(&outcome),
+    }
+}
