@@ -1,4 +1,4 @@
-//! The interface of the contract at 0x1100, for whoever serves it and whoever calls it.
+//! The interface of the contract at 0x1100, shared by the node and its clients.
 
 use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, sol};
@@ -38,7 +38,7 @@ sol! {
         function withdrawOperator(address account, uint64 votedIn) returns (int256 code, string reason);
         /// Takes a vote on whether an account is frozen back.
         function withdrawAccount(address account, uint64 votedIn) returns (int256 code, string reason);
-        /// Has an approved change looked at again that gave way to others.
+        /// Retries an approved change that was deferred.
         function advance(bytes32 id) returns (int256 code, string reason);
         /// Proves that a node lives and holds a block.
         function alive(string node, uint64 height, bytes32 blockHash, bytes signature) returns (int256 code, string reason);
@@ -50,7 +50,7 @@ sol! {
         /// Goes on after the quorum was lost for ever, as a [`althing_types::Recovery`] says. Only the first transaction of a block may
         /// call it, and it is the node that makes the block that does.
         function recover(bytes document) returns (int256 code, string reason);
-        /// The whole of it, as [`crate::Governance::encode`] has it.
+        /// The governance state, as [`crate::Governance::encode`] has it.
         function state() view returns (bytes);
     }
 }
@@ -60,7 +60,7 @@ pub use Interface::*;
 /// The signatures of its functions.
 pub const FUNCTIONS: &[&str] = InterfaceCalls::SIGNATURES;
 
-/// The call that puts a vote in the box which was decided after this block.
+/// Encodes a vote. `seen` is the newest height that the voter had read.
 pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
     let number = ballot.number;
     let call = match &ballot.request {
@@ -110,7 +110,7 @@ pub fn vote(ballot: &Ballot, seen: u64) -> Bytes {
     call.into()
 }
 
-/// The call that takes the one of this block back.
+/// Encodes the withdrawal of the vote that was cast at height `voted_in`.
 pub fn withdraw(subject: &Subject, voted_in: u64) -> Bytes {
     let call = match subject {
         Subject::Node(node) => withdrawRoleCall {
@@ -143,7 +143,7 @@ pub fn withdraw(subject: &Subject, voted_in: u64) -> Bytes {
     call.into()
 }
 
-/// The call that has a change looked at again.
+/// Encodes the retry of a deferred change.
 pub fn advance(id: ChangeId) -> Bytes {
     advanceCall { id }.abi_encode().into()
 }
@@ -160,7 +160,7 @@ pub fn ask_lease(request: &LeaseRequest) -> Bytes {
     call.abi_encode().into()
 }
 
-/// The call that gives the right back that was asked for in this block.
+/// Encodes the return of the lease that was requested at height `asked_in`.
 pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
     let call = returnLeaseCall {
         node: node.to_string(),
@@ -169,7 +169,7 @@ pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
     call.abi_encode().into()
 }
 
-/// The call that asks for the whole of it, and what its answer holds.
+/// Encodes the query for the whole governance state.
 pub fn state() -> Bytes {
     stateCall {}.abi_encode().into()
 }

@@ -6,7 +6,7 @@ use althing_types::{Address, B256, NodeId};
 
 use crate::Role;
 
-/// The hash that names a change wherever it is spoken of.
+/// The hash that identifies a change.
 pub type ChangeId = B256;
 
 /// Keeps the hash apart from every other one.
@@ -147,7 +147,7 @@ impl ChangeRequest {
     }
 }
 
-/// A change in all that makes it this one and no other.
+/// The fields that identify a change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The subject and its requested value.
@@ -161,7 +161,7 @@ pub struct Change {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-struct Hashed {
+struct ChangeIdPayload {
     domain: String,
     genesis: B256,
     epoch: u64,
@@ -181,7 +181,7 @@ impl Change {
         let (subject_kind, subject) = self.request.subject().parts();
         let (from_kind, from) = self.from.parts();
         let (to_kind, to) = self.request.to().parts();
-        let hashed = Hashed {
+        let hashed = ChangeIdPayload {
             domain: DOMAIN.to_owned(),
             genesis,
             epoch,

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use althing_types::Genesis;
 use althing_types::ini_file::thousandths_text;
 
-use crate::{Governance, GovernanceRefusal};
+use crate::{Governance, GovernanceRefusal, Setting};
 
 /// Transactions that a block may hold.
 const TX_COUNT_LIMIT: &str = "tx_count_limit";
@@ -77,15 +77,6 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
 /// Truncates user input for an error message.
 fn shortened(text: &str) -> String {
     text.chars().take(64).collect()
-}
-
-/// A value that was voted on.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Setting {
-    /// As it was voted on.
-    pub value: String,
-    /// The first block that is held to it.
-    pub since: u64,
 }
 
 /// The limits on a block: the genesis values, unless changed by a vote.

@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_types::{Address, B256, NodeId};
 
-use crate::lease::Lease;
-use crate::membership::{Approved, BlockedReason, Lapsed};
-use crate::vote::Vote;
+use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The first byte; another layout has another one.
@@ -116,11 +114,11 @@ struct ApprovedRow {
     node: [u8; 64],
     to: u8,
     force: bool,
-    first: u64,
+    first_number: u64,
     height: u64,
     unix_ms: u64,
     /// None or one.
-    tried_ms: Vec<u64>,
+    waiting_since_ms: Vec<u64>,
     /// None, or a kind with its parts.
     blocked: Vec<u64>,
     blocked_node: Vec<u8>,
@@ -131,7 +129,7 @@ struct LapsedRow {
     node: [u8; 64],
     to: u8,
     force: bool,
-    first: u64,
+    first_number: u64,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -201,6 +199,7 @@ impl Governance {
             });
         };
         let found = Document::decode(&mut rest)?.value()?;
+        // Encoding again refuses unsorted and repeated rows, which the maps would silently accept.
         match rest.is_empty() && found.encode() == bytes {
             true => Ok(found),
             false => Err(DecodeError::Form("it is written in another way than by this program")),
@@ -350,12 +349,12 @@ fn ended(row: EndedRow) -> Result<((Subject, Address), u64), DecodeError> {
     Ok(((subject(row.kind, &row.subject)?, row.account), row.height))
 }
 
-fn approved_row(found: &Approved) -> ApprovedRow {
+fn approved_row(found: &ApprovedChange) -> ApprovedRow {
     let (blocked, blocked_node) = match found.blocked {
         None => (vec![], vec![]),
         Some(BlockedReason::NotLive(node)) => (vec![0], node.as_bytes().to_vec()),
         Some(BlockedReason::Quorum { live, needed }) => (vec![1, live as u64, needed as u64], vec![]),
-        Some(BlockedReason::OnceABlock) => (vec![2], vec![]),
+        Some(BlockedReason::SealersAlreadyChanged) => (vec![2], vec![]),
         Some(BlockedReason::LastSealer) => (vec![3], vec![]),
     };
     ApprovedRow {
@@ -363,60 +362,60 @@ fn approved_row(found: &Approved) -> ApprovedRow {
         node: *found.node.as_bytes(),
         to: found.to as u8,
         force: found.force,
-        first: found.first,
+        first_number: found.first_number,
         height: found.at.height,
         unix_ms: found.at.unix_ms,
-        tried_ms: found.tried_ms.into_iter().collect(),
+        waiting_since_ms: found.waiting_since_ms.into_iter().collect(),
         blocked,
         blocked_node,
     }
 }
 
-fn approved(row: ApprovedRow) -> Result<Approved, DecodeError> {
-    let spoilt = DecodeError::Form("what blocks a change");
+fn approved(row: ApprovedRow) -> Result<ApprovedChange, DecodeError> {
+    let corrupt = DecodeError::Form("what blocks a change");
     let blocked = match (row.blocked.as_slice(), row.blocked_node.as_slice()) {
         ([], []) => None,
         ([0], node) => {
-            let node = node.try_into().map_err(|_| spoilt)?;
+            let node = node.try_into().map_err(|_| corrupt)?;
             Some(BlockedReason::NotLive(NodeId::new(node)))
         }
         ([1, live, needed], []) => Some(BlockedReason::Quorum {
-            live: usize::try_from(*live).map_err(|_| spoilt.clone())?,
-            needed: usize::try_from(*needed).map_err(|_| spoilt)?,
+            live: usize::try_from(*live).map_err(|_| corrupt.clone())?,
+            needed: usize::try_from(*needed).map_err(|_| corrupt)?,
         }),
-        ([2], []) => Some(BlockedReason::OnceABlock),
+        ([2], []) => Some(BlockedReason::SealersAlreadyChanged),
         ([3], []) => Some(BlockedReason::LastSealer),
-        _ => return Err(spoilt),
+        _ => return Err(corrupt),
     };
-    Ok(Approved {
+    Ok(ApprovedChange {
         id: row.id,
         node: NodeId::new(row.node),
         to: role(row.to)?,
         force: row.force,
-        first: row.first,
+        first_number: row.first_number,
         at: BlockTime {
             height: row.height,
             unix_ms: row.unix_ms,
         },
-        tried_ms: row.tried_ms.first().copied(),
+        waiting_since_ms: row.waiting_since_ms.first().copied(),
         blocked,
     })
 }
 
-fn lapsed_row((node, found): (&NodeId, &Lapsed)) -> LapsedRow {
+fn lapsed_row((node, found): (&NodeId, &LapsedChange)) -> LapsedRow {
     LapsedRow {
         node: *node.as_bytes(),
         to: found.to as u8,
         force: found.force,
-        first: found.first,
+        first_number: found.first_number,
     }
 }
 
-fn lapsed(row: LapsedRow) -> Result<(NodeId, Lapsed), DecodeError> {
-    let found = Lapsed {
+fn lapsed(row: LapsedRow) -> Result<(NodeId, LapsedChange), DecodeError> {
+    let found = LapsedChange {
         to: role(row.to)?,
         force: row.force,
-        first: row.first,
+        first_number: row.first_number,
     };
     Ok((NodeId::new(row.node), found))
 }

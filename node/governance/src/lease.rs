@@ -1,30 +1,13 @@
-//! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others carry it (spec/governance.md 2).
+//! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others form a quorum (spec/governance.md 2).
 
 use althing_types::{Address, NodeId};
 
-use crate::membership::WAIT_MS_MAX;
-use crate::{BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Role};
+use crate::{
+    BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Lease, Role, WAIT_MS_MAX,
+};
 
 /// For how long at most a node may be disturbed, milliseconds of block time.
 pub const LEASE_MS_MAX: u64 = 3_600_000;
-
-/// The right to disturb a node, or the wish for it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Lease {
-    pub node: NodeId,
-    /// The account that requested the lease and may return it.
-    pub holder: Address,
-    /// Why, for people.
-    pub reason: String,
-    /// When it ends by itself, milliseconds since 1970.
-    pub until_ms: u64,
-    /// Whether the group may stand still meanwhile.
-    pub pause: bool,
-    /// Whether the node may be disturbed; until then it is a wish that waits for proofs of life.
-    pub granted: bool,
-    /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
-    pub asked: BlockTime,
-}
 
 /// A request for a lease to disrupt a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,7 +19,7 @@ pub struct LeaseRequest {
     pub until_ms: u64,
     /// Whether the group may stand still meanwhile.
     pub pause: bool,
-    /// The block in which the lease was asked for that this is instead of; 0 where there is to be none.
+    /// The height at which the lease that this one replaces was requested; 0 if there must be none.
     pub asked_in: u64,
 }
 
@@ -55,7 +38,7 @@ impl Governance {
         let &LeaseRequest {
             node, until_ms, pause, ..
         } = request;
-        self.admit(&holder)?;
+        self.check_seat(&holder)?;
         self.expire(now);
         let role = self.role(&node);
         if role == Role::Free {
@@ -85,10 +68,11 @@ impl Governance {
                 until_ms: held.until_ms,
             });
         }
-        self.is_lease_of(request.asked_in)?;
+        self.check_lease_version(request.asked_in)?;
         if role == Role::Sealer && self.sealers().faults_tolerable() == 0 && !pause {
-            return Err(GovernanceRefusal::PauseOnly(node));
+            return Err(GovernanceRefusal::PauseRequired(node));
         }
+        // A renewal stays granted: the node may be down already.
         let granted = self.lease.as_ref().is_some_and(|held| held.granted);
         self.lease = Some(Lease {
             node,
@@ -99,7 +83,7 @@ impl Governance {
             granted,
             asked: now,
         });
-        self.look_at_lease(now);
+        self.try_grant_lease(now);
         match self.lease.as_ref().is_some_and(|lease| lease.granted) {
             true => Ok(GovernanceOutcome::Passed),
             false => Ok(GovernanceOutcome::Recorded),
@@ -118,21 +102,22 @@ impl Governance {
         asked_in: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
-        let is_it = |held: &Lease| held.node == node && held.holder == holder;
-        if !self.lease.as_ref().is_some_and(is_it) {
+        let matches = |held: &Lease| held.node == node && held.holder == holder;
+        if !self.lease.as_ref().is_some_and(matches) {
             return Err(GovernanceRefusal::Unknown("lease"));
         }
-        self.is_lease_of(asked_in)?;
+        self.check_lease_version(asked_in)?;
         self.end_lease();
-        self.look(now);
+        // The queue has no timer: a step that has waited too long is deferred only during a call.
+        self.apply_approved(now);
         Ok(GovernanceOutcome::Passed)
     }
 
-    /// Whether the lease that is there was asked for in this block; 0 stands for none.
-    fn is_lease_of(&self, seen: u64) -> Result<(), GovernanceRefusal> {
+    /// Compare-and-set, so that a late or repeated call cannot affect a newer lease (ADR 0027). 0 stands for no lease.
+    fn check_lease_version(&self, seen: u64) -> Result<(), GovernanceRefusal> {
         match self.lease.as_ref().map_or(0, |lease| lease.asked.height) {
             found if found == seen => Ok(()),
-            found => Err(GovernanceRefusal::Changed {
+            found => Err(GovernanceRefusal::VersionMismatch {
                 what: "lease",
                 seen,
                 found,
@@ -140,19 +125,20 @@ impl Governance {
         }
     }
 
-    /// Grants what was asked for once the sealers that remain are proven to reach quorum.
-    pub(crate) fn look_at_lease(&mut self, now: BlockTime) {
+    /// Grants the requested lease once the sealers that remain are proven to reach quorum.
+    pub(crate) fn try_grant_lease(&mut self, now: BlockTime) {
         let Some(lease) = self.lease.as_ref().filter(|lease| !lease.granted) else {
             return;
         };
         let (node, until_ms, sealers) = (lease.node, lease.until_ms, self.sealers());
         let mut live = self.live(now);
-        let may_stand_still = lease.pause && sealers.faults_tolerable() == 0;
-        if !may_stand_still {
+        // A group that tolerates no fault has no quorum without the node. For a pause the node itself counts, so all must be live.
+        let may_pause = lease.pause && sealers.faults_tolerable() == 0;
+        if !may_pause {
             live.remove(&node);
         }
-        let carried = live.iter().filter(|live| sealers.contains(live)).count() >= sealers.quorum();
-        if carried || !sealers.contains(&node) {
+        let has_quorum = live.iter().filter(|live| sealers.contains(live)).count() >= sealers.quorum();
+        if has_quorum || !sealers.contains(&node) {
             if let Some(lease) = &mut self.lease {
                 lease.granted = true;
             }
@@ -160,7 +146,7 @@ impl Governance {
         }
     }
 
-    /// Ends what has ended: a lease at its end, a wish that nothing came of.
+    /// Ends a lease at its deadline. A request ends sooner, because it blocks all other requests while it waits.
     pub(crate) fn expire_lease(&mut self, now: BlockTime) {
         let is_over = |lease: &Lease| {
             now.unix_ms >= lease.until_ms
@@ -171,7 +157,6 @@ impl Governance {
         }
     }
 
-    /// The lease of a node that is no member any more, too.
     pub(crate) fn end_lease(&mut self) {
         if let Some(lease) = self.lease.take() {
             // A proof from before the disruption does not show that the node is live now.

@@ -1,4 +1,4 @@
-//! Liveness is proved, not guessed (spec/ledger.md 4).
+//! Proofs of life (spec/ledger.md 4).
 
 use std::collections::BTreeSet;
 
@@ -23,7 +23,7 @@ pub struct Proof {
 }
 
 impl Governance {
-    /// A node has shown that it lives; what waited for that is looked at again. Anybody may bring the proof.
+    /// Records a proof of life, and retries the changes and the lease that wait for one. Any account may submit it.
     ///
     /// # Errors
     /// A node in no list of the group, and a block that is too old or not there yet.
@@ -39,10 +39,11 @@ impl Governance {
                 accepted: PROOF_BLOCKS,
             });
         }
+        // The time of the signed block counts, not that of arrival: a replayed proof neither extends nor shortens liveness.
         let newest = self.proofs.entry(proof.node).or_default();
         *newest = proof.unix_ms.max(*newest);
-        self.look(now);
-        self.look_at_lease(now);
+        self.apply_approved(now);
+        self.try_grant_lease(now);
         Ok(GovernanceOutcome::Passed)
     }
 

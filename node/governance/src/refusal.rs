@@ -1,8 +1,8 @@
 //! Why a call is refused, with FISCO's code where FISCO has one.
+//!
+//! 0x1100 returns the messages to calling contracts, so their wording is part of the protocol version.
 
-use althing_types::{Address, NodeId};
-
-use crate::RecoveryRefusal;
+use althing_types::{Address, B256, NodeId};
 
 /// Why a call left everything as it was.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -50,9 +50,9 @@ pub enum GovernanceRefusal {
     /// There is no such vote, change or lease.
     #[error("there is no such {0}")]
     Unknown(&'static str),
-    /// It rests on what is not so any more.
+    /// The call names a vote or lease that was replaced since (ADR 0027).
     #[error("the {what} is of block {found}, and not of block {seen} any more: what this rested on has changed since")]
-    Changed {
+    VersionMismatch {
         /// The kind of record that changed.
         what: &'static str,
         /// The block that was named.
@@ -64,7 +64,7 @@ pub enum GovernanceRefusal {
     #[error(
         "it was decided after block {seen}, and {what} in block {height}: what was signed before that is void; vote anew, on the newest block"
     )]
-    Late {
+    StaleVote {
         /// The newest block that was known when it was decided.
         seen: u64,
         /// The block since.
@@ -72,11 +72,11 @@ pub enum GovernanceRefusal {
         /// The event in that block that voids the vote.
         what: &'static str,
     },
-    /// It was decided longer ago than is remembered what makes it void.
+    /// The vote is older than the records that could show it to be stale.
     #[error(
         "it was decided after block {seen}, more than {accepted} blocks before block {height}; vote anew, on the newest block"
     )]
-    LongAgo {
+    VoteTooOld {
         /// The newest block that was known when it was decided.
         seen: u64,
         /// The block that is made.
@@ -84,7 +84,7 @@ pub enum GovernanceRefusal {
         /// How many before it.
         accepted: u64,
     },
-    /// There is as much as may be.
+    /// A limit is reached.
     #[error("there are {found} {what}, at most {accepted} are accepted")]
     Full {
         /// The kind of item counted.
@@ -104,7 +104,7 @@ pub enum GovernanceRefusal {
         /// How many before it.
         accepted: u64,
     },
-    /// Somebody's proof who is in no list of this group.
+    /// A proof or a lease for a free node.
     #[error("node {} is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
     /// Another node is disturbed, or waits to be.
@@ -114,21 +114,21 @@ pub enum GovernanceRefusal {
         /// Until when at most, milliseconds since 1970.
         until_ms: u64,
     },
-    /// The group stands still without the node, and nobody said that it may.
+    /// The group stands still without the node, and no pause is announced.
     #[error("the group tolerates no fault: without node {} it stands still, which only an announced pause allows", .0.short())]
-    PauseOnly(NodeId),
-    /// A seat decides who are operators, and is none.
+    PauseRequired(NodeId),
+    /// An account with a seat cannot be an operator.
     #[error("{0} has a seat in the committee; an operator has none")]
-    SeatIsNoOperator(Address),
-    /// An operator would decide who are operators.
+    SeatCannotBeOperator(Address),
+    /// An operator cannot be given a seat.
     #[error("{0} is an operator; it can have a seat once it is none any more")]
-    OperatorHasNoSeat(Address),
+    OperatorCannotHaveSeat(Address),
     /// An account with a seat cannot be frozen.
     #[error("{0} has a seat in the committee, which cannot be frozen; its seat can be taken first")]
-    SeatIsNotFrozen(Address),
+    SeatCannotBeFrozen(Address),
     /// A frozen account cannot be given a seat.
     #[error("{0} is frozen; it can have a seat once it is not any more")]
-    FrozenHasNoSeat(Address),
+    FrozenCannotHaveSeat(Address),
     /// A recovery that does nothing.
     #[error(transparent)]
     Recovery(#[from] RecoveryRefusal),
@@ -143,22 +143,69 @@ impl GovernanceRefusal {
             Self::Config { .. } => -51_300,
             Self::LastSeat => -52_001,
             Self::Range { .. } => -52_003,
-            Self::OperatorHasNoSeat(_) => -52_004,
-            Self::SeatIsNoOperator(_) => -52_005,
-            Self::FrozenHasNoSeat(_) => -52_011,
+            Self::OperatorCannotHaveSeat(_) => -52_004,
+            Self::SeatCannotBeOperator(_) => -52_005,
+            Self::FrozenCannotHaveSeat(_) => -52_011,
             Self::NoChange => -52_012,
             Self::Number { .. }
             | Self::Unknown(_)
-            | Self::Changed { .. }
-            | Self::Late { .. }
-            | Self::LongAgo { .. }
+            | Self::VersionMismatch { .. }
+            | Self::StaleVote { .. }
+            | Self::VoteTooOld { .. }
             | Self::Full { .. }
             | Self::ProofHeight { .. }
             | Self::NotAMember(_)
             | Self::LeaseHeld { .. }
-            | Self::PauseOnly(_)
-            | Self::SeatIsNotFrozen(_)
+            | Self::PauseRequired(_)
+            | Self::SeatCannotBeFrozen(_)
             | Self::Recovery(_) => -50_000,
         }
     }
+}
+
+/// Why a recovery does nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RecoveryRefusal {
+    /// Not the first call of a block.
+    #[error("a recovery counts only as the first transaction of a block, called directly")]
+    NotFirstCall,
+    /// Not the document it should be.
+    #[error("{0}")]
+    Document(String),
+    /// Of another ledger.
+    #[error("it is for the ledger of genesis hash {found}; this one's is {accepted}")]
+    Genesis {
+        /// The hash in the recovery.
+        found: B256,
+        /// The hash in this ledger.
+        accepted: B256,
+    },
+    /// For another place in the chain.
+    #[error("it goes on from block {found_height} {found}; here that is block {height} {hash}")]
+    Block {
+        /// The height it names.
+        found_height: u64,
+        /// The hash it names.
+        found: B256,
+        /// The newest block.
+        height: u64,
+        hash: B256,
+    },
+    /// The group has no committee to sign a recovery.
+    #[error("this group was made without a committee, so nobody can sign for it; rebuild it from its data")]
+    NoCommittee,
+    /// A new sealer that does not follow the group.
+    #[error("it names node {}, which is neither sealer nor observer of this group", .0.short())]
+    NotAMember(NodeId),
+    /// A signature that no account can have made.
+    #[error("signature {0} of it does not hold")]
+    Signature(usize),
+    /// Too few signed.
+    #[error("seats of weight {found} signed it, {needed} are needed")]
+    Weight {
+        /// The weight of those who did.
+        found: u64,
+        /// The weight it takes.
+        needed: u64,
+    },
 }

@@ -1,50 +1,13 @@
-//! The value that all of it is about.
+//! The governance state of a group, its limits and its expiry.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use althing_types::{Address, B256, Genesis, NodeId, SealerSet};
 
-use crate::lease::Lease;
-use crate::membership::{Approved, Lapsed};
-use crate::moment::{BlockTime, Event, LapseReason};
-use crate::vote::Vote;
-use crate::{Ballot, GovernanceRefusal, Setting, Subject, Value};
+use crate::records::{ApprovedChange, LapsedChange, Lease, Vote};
+use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
 
-/// A node's role in a group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-#[repr(u8)]
-pub enum Role {
-    /// Connected, in no list of the group; gets nothing of it.
-    Free = 0,
-    /// Follows, does not vote.
-    Observer = 1,
-    /// Votes on blocks.
-    Sealer = 2,
-}
-
-impl Role {
-    /// The role of this number.
-    pub const fn from_number(number: u8) -> Option<Self> {
-        match number {
-            0 => Some(Self::Free),
-            1 => Some(Self::Observer),
-            2 => Some(Self::Sealer),
-            _ => None,
-        }
-    }
-
-    /// The next role on the way to another one: one step at a time.
-    pub const fn towards(self, to: Self) -> Self {
-        match (self, to) {
-            (Self::Free, Self::Free) => Self::Free,
-            (Self::Sealer, Self::Sealer) => Self::Sealer,
-            (Self::Observer, to) => to,
-            (Self::Free | Self::Sealer, _) => Self::Observer,
-        }
-    }
-}
-
-/// How much there may be of everything, so that no account can make the state large.
+/// Bounds on the state, so that no account can make the state large.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GovernanceLimits;
 
@@ -85,9 +48,9 @@ pub struct Governance {
     /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject.
     pub(crate) ended: BTreeMap<(Subject, Address), u64>,
     /// In the order in which they passed.
-    pub(crate) approved: VecDeque<Approved>,
+    pub(crate) approved: VecDeque<ApprovedChange>,
     /// The latest decision on each node, if it lapsed.
-    pub(crate) lapsed: BTreeMap<NodeId, Lapsed>,
+    pub(crate) lapsed: BTreeMap<NodeId, LapsedChange>,
     /// The time of the newest block that each node has shown to hold, milliseconds since 1970.
     pub(crate) proofs: BTreeMap<NodeId, u64>,
     pub(crate) lease: Option<Lease>,
@@ -162,7 +125,7 @@ impl Governance {
         &self.seats
     }
 
-    /// Whether an account may take part in decisions: it has a seat, or nobody has one.
+    /// Whether an account may take part in decisions: it has a seat, or there is no committee.
     pub fn may_decide(&self, account: &Address) -> bool {
         self.seats.is_empty() || self.seats.contains_key(account)
     }
@@ -202,7 +165,7 @@ impl Governance {
         &self.votes
     }
 
-    /// As it is at this moment: what is too old by then is not in it. Votes lie in the state until a call finds them too old.
+    /// The state without the records that have expired at `now`. Readers need this, because only a call removes them from storage.
     #[must_use]
     pub fn as_of(mut self, now: BlockTime) -> Self {
         self.expire(now);
@@ -221,8 +184,8 @@ impl Governance {
         vote.is_some_and(|vote| vote.to == ballot.request.to() && vote.force == ballot.force)
     }
 
-    /// The weight that a change needs: the smallest that is strictly above the threshold; 0 where one vote is enough because nobody
-    /// has a seat.
+    /// The weight that a change needs: the smallest that is strictly above the threshold; 0 where one vote is enough because there is
+    /// no committee.
     pub fn required_weight(&self) -> u64 {
         match self.seats.values().map(|weight| u64::from(*weight)).sum::<u64>() {
             0 => 0,
@@ -267,29 +230,30 @@ impl Governance {
     }
 
     /// Checks that the account has a seat. Without a committee every account is admitted, as in FISCO.
-    pub(crate) fn admit(&self, account: &Address) -> Result<(), GovernanceRefusal> {
+    pub(crate) fn check_seat(&self, account: &Address) -> Result<(), GovernanceRefusal> {
         match self.may_decide(account) {
             true => Ok(()),
             false => Err(GovernanceRefusal::NoSeat(*account)),
         }
     }
 
-    /// Forgets what is too old. Every call begins with it, so that what is too old never counts.
+    /// Removes expired records. Nothing runs at the end of a block, so every call does this first.
     pub(crate) fn expire(&mut self, now: BlockTime) {
         for (subject, votes) in &mut self.votes {
-            for (account, vote) in votes.extract_if(.., |_, vote| !vote.holds(now)) {
+            for (account, vote) in votes.extract_if(.., |_, vote| vote.at.is_expired(now)) {
                 self.ended.insert((subject.clone(), account), vote.at.height);
             }
         }
         self.votes.retain(|_, votes| !votes.is_empty());
-        self.forget_ended(now);
-        let (kept, old): (VecDeque<_>, VecDeque<_>) = self.approved.drain(..).partition(|found| found.holds(now));
+        self.prune_ended(now);
+        let (kept, old): (VecDeque<_>, VecDeque<_>) =
+            self.approved.drain(..).partition(|found| !found.at.is_expired(now));
         self.approved = kept;
         for found in old {
-            let lapsed = Lapsed {
+            let lapsed = LapsedChange {
                 to: found.to,
                 force: found.force,
-                first: found.first,
+                first_number: found.first_number,
             };
             self.lapsed.insert(found.node, lapsed);
             self.events.push(Event::Lapsed {

@@ -2,53 +2,16 @@
 
 use althing_types::{Address, BLOCK_LIMIT_BLOCKS};
 
-use crate::membership::Approved;
+use crate::records::{ApprovedChange, Ballot, Vote};
 use crate::{
     BlockTime, Change, ChangeId, ChangeRequest, Event, Governance, GovernanceLimits, GovernanceOutcome,
     GovernanceRefusal, LapseReason, Role, Setting, Subject, Value,
 };
 
-/// Blocks after which a vote, or an approval that is not carried out, is too old.
-pub const VOTE_BLOCKS: u64 = 10_000;
-/// Block time after which it is, milliseconds: seven days.
-pub const VOTE_MS: u64 = 7 * 24 * 3_600 * 1_000;
 /// The percentages above which a change may pass.
 const THRESHOLDS: std::ops::RangeInclusive<u32> = 50..=99;
 /// The weights of a seat.
 const WEIGHTS: std::ops::RangeInclusive<u32> = 1..=1_000_000;
-
-/// The content of a vote.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ballot {
-    /// The subject and its requested value.
-    pub request: ChangeRequest,
-    /// The number of the change. FISCO's interfaces know none: for them it is the next one.
-    pub number: u64,
-    /// Whether it is to be carried out without proofs of life, for emergencies.
-    pub force: bool,
-}
-
-/// A vote that counts.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Vote {
-    /// The requested value.
-    pub to: Value,
-    /// Whether without proofs of life.
-    pub force: bool,
-    /// When it was given.
-    pub at: BlockTime,
-}
-
-impl Vote {
-    pub(crate) const fn holds(&self, now: BlockTime) -> bool {
-        holds(self.at, now)
-    }
-}
-
-/// Whether something of then is not too old now.
-pub(crate) const fn holds(at: BlockTime, now: BlockTime) -> bool {
-    now.height.saturating_sub(at.height) < VOTE_BLOCKS && now.unix_ms.saturating_sub(at.unix_ms) < VOTE_MS
-}
 
 impl Governance {
     /// Casts a vote; only a seat's newest vote on a subject counts. `seen` is the newest height that the voter had read, so that a vote
@@ -63,20 +26,22 @@ impl Governance {
         ballot: &Ballot,
         seen: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
-        self.admit(&account)?;
+        self.check_seat(&account)?;
         self.expire(now);
         let subject = ballot.request.subject();
         let next = self.next_number(&subject);
+        // The number makes a replayed vote, or one from a reverted manifest, harmless.
         if ballot.number != next {
             return Err(GovernanceRefusal::Number {
                 found: ballot.number,
                 next,
             });
         }
-        self.is_in_time(now, &account, &subject, seen)?;
-        self.check(&ballot.request)?;
-        self.has_room(&account, &subject)?;
-        self.has_number(&subject)?;
+        self.check_not_stale(now, &account, &subject, seen)?;
+        // Checked at every vote: the state may have changed since the first one.
+        self.check_request(&ballot.request)?;
+        self.check_capacity(&account, &subject)?;
+        self.check_counter_limit(&subject)?;
         let vote = Vote {
             to: ballot.request.to(),
             force: ballot.force,
@@ -105,12 +70,12 @@ impl Governance {
         subject: &Subject,
         voted_in: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
-        self.admit(&account)?;
+        self.check_seat(&account)?;
         self.expire(now);
         let votes = self.votes.get_mut(subject).ok_or(GovernanceRefusal::Unknown("vote"))?;
         let found = votes.get(&account).ok_or(GovernanceRefusal::Unknown("vote"))?.at.height;
         if found != voted_in {
-            return Err(GovernanceRefusal::Changed {
+            return Err(GovernanceRefusal::VersionMismatch {
                 what: "vote",
                 seen: voted_in,
                 found,
@@ -120,6 +85,7 @@ impl Governance {
         if votes.is_empty() {
             self.votes.remove(subject);
         }
+        // Without this record, a signed copy of the vote could still arrive and cast it again (ADR 0030).
         self.ended.insert((subject.clone(), account), now.height);
         self.events.push(Event::Withdrawn {
             account,
@@ -128,14 +94,15 @@ impl Governance {
         Ok(GovernanceOutcome::Recorded)
     }
 
-    /// Whether nothing was decided since that makes a vote void, as far back as that is remembered.
-    fn is_in_time(
+    /// Refuses a vote that was signed before the account's last action on the subject, or before the current epoch.
+    fn check_not_stale(
         &self,
         now: BlockTime,
         account: &Address,
         subject: &Subject,
         seen: u64,
     ) -> Result<(), GovernanceRefusal> {
+        // A future height would pass every comparison below.
         if seen > now.height {
             return Err(GovernanceRefusal::Range {
                 what: "the newest block that was known",
@@ -154,10 +121,11 @@ impl Governance {
             .into_iter()
             .find_map(|(height, what)| Some((height.filter(|height| *height > seen)?, what)));
         if let Some((height, what)) = late {
-            return Err(GovernanceRefusal::Late { seen, height, what });
+            return Err(GovernanceRefusal::StaleVote { seen, height, what });
         }
+        // `ended` reaches back only this far, so an older vote cannot be checked.
         if now.height - seen > BLOCK_LIMIT_BLOCKS {
-            return Err(GovernanceRefusal::LongAgo {
+            return Err(GovernanceRefusal::VoteTooOld {
                 seen,
                 height: now.height,
                 accepted: BLOCK_LIMIT_BLOCKS,
@@ -166,8 +134,8 @@ impl Governance {
         Ok(())
     }
 
-    /// Forgets what is older than every vote that is still taken.
-    pub(crate) fn forget_ended(&mut self, now: BlockTime) {
+    /// Drops the records of ended votes once a replay would be refused for its age alone.
+    pub(crate) fn prune_ended(&mut self, now: BlockTime) {
         self.ended
             .retain(|_, height| now.height.saturating_sub(*height) <= BLOCK_LIMIT_BLOCKS);
     }
@@ -180,7 +148,7 @@ impl Governance {
         self.ended.clear();
     }
 
-    /// The change that a wish would be now.
+    /// The change that a vote for this request would be about.
     pub fn change(&self, request: &ChangeRequest, force: bool) -> Change {
         let subject = request.subject();
         Change {
@@ -191,7 +159,7 @@ impl Governance {
         }
     }
 
-    /// The identity of a change under the committee of now.
+    /// The identity of a change under the current committee.
     pub fn id_of(&self, change: &Change) -> ChangeId {
         change.id(self.genesis, self.epoch)
     }
@@ -199,24 +167,26 @@ impl Governance {
     /// The weight of the votes for a value, and that of all seats.
     pub fn tally(&self, subject: &Subject, to: &Value, force: bool) -> (u64, u64) {
         let votes = self.votes.get(subject).into_iter().flatten();
+        // `force` skips the liveness checks, so an ordinary vote must not count for a forced change.
         let agreed = votes.filter(|(_, vote)| vote.to == *to && vote.force == force);
         let weight = |account: &Address| u64::from(self.seats.get(account).copied().unwrap_or(0));
         let all = self.seats.values().map(|weight| u64::from(*weight)).sum();
         (agreed.map(|(account, _)| weight(account)).sum(), all)
     }
 
-    /// Strictly above the threshold of the weight; where nobody has a seat, one vote is enough.
+    /// Strictly above the threshold of the weight; without a committee, one vote is enough.
     fn has_passed(&self, subject: &Subject, to: &Value, force: bool) -> bool {
         let (agreed, all) = self.tally(subject, to, force);
         all == 0 || agreed * 100 > u64::from(self.threshold) * all
     }
 
     /// Checks that the requested change is allowed.
-    fn check(&self, request: &ChangeRequest) -> Result<(), GovernanceRefusal> {
-        // Before anything is compared: what was never set is no value that there is already.
+    fn check_request(&self, request: &ChangeRequest) -> Result<(), GovernanceRefusal> {
+        // First, because an unset key reads as "": an empty value must be refused as invalid, not as unchanged.
         if let ChangeRequest::Config(key, value) = request {
             crate::config::check_setting(key, value)?;
         }
+        // Against the target, not the current role: a vote for the current role cancels a pending change.
         if self.target_value(&request.subject()) == request.to() {
             return Err(GovernanceRefusal::NoChange);
         }
@@ -233,7 +203,7 @@ impl Governance {
             ChangeRequest::Config(..) => Ok(()),
             ChangeRequest::Operator(account, operator) => self.check_operator(account, *operator),
             ChangeRequest::Frozen(account, true) if self.seats.contains_key(account) => {
-                Err(GovernanceRefusal::SeatIsNotFrozen(*account))
+                Err(GovernanceRefusal::SeatCannotBeFrozen(*account))
             }
             ChangeRequest::Frozen(..) => Ok(()),
         }
@@ -244,7 +214,7 @@ impl Governance {
             return Ok(());
         }
         if self.seats.contains_key(account) {
-            return Err(GovernanceRefusal::SeatIsNoOperator(*account));
+            return Err(GovernanceRefusal::SeatCannotBeOperator(*account));
         }
         match self.operators.len() < GovernanceLimits::OPERATORS {
             true => Ok(()),
@@ -272,7 +242,7 @@ impl Governance {
     }
 
     fn check_weight(&self, account: &Address, weight: u32) -> Result<(), GovernanceRefusal> {
-        // The race for the first seat is closed by genesis.
+        // Without a committee any one vote passes, so the first account to grant itself a seat would own the group.
         if self.seats.is_empty() {
             return Err(GovernanceRefusal::NoCommittee);
         }
@@ -280,10 +250,10 @@ impl Governance {
             return Err(GovernanceRefusal::LastSeat);
         }
         if weight != 0 && self.operators.contains_key(account) {
-            return Err(GovernanceRefusal::OperatorHasNoSeat(*account));
+            return Err(GovernanceRefusal::OperatorCannotHaveSeat(*account));
         }
         if weight != 0 && self.frozen.contains(account) {
-            return Err(GovernanceRefusal::FrozenHasNoSeat(*account));
+            return Err(GovernanceRefusal::FrozenCannotHaveSeat(*account));
         }
         if weight != 0 && !WEIGHTS.contains(&weight) {
             return Err(GovernanceRefusal::Range {
@@ -302,9 +272,10 @@ impl Governance {
         Ok(())
     }
 
-    fn has_room(&self, account: &Address, subject: &Subject) -> Result<(), GovernanceRefusal> {
+    fn check_capacity(&self, account: &Address, subject: &Subject) -> Result<(), GovernanceRefusal> {
         let of_others = self.votes.iter().filter(|(found, _)| *found != subject);
         let open = of_others.filter(|(_, votes)| votes.contains_key(account)).count();
+        // Ended votes count too, or voting and withdrawing would grow the state beyond the limit.
         let ended = self.ended.keys();
         let found = open + ended.filter(|(found, of)| found != subject && of == account).count();
         if found >= GovernanceLimits::VOTES_OF_AN_ACCOUNT {
@@ -324,8 +295,8 @@ impl Governance {
         Ok(())
     }
 
-    /// Numbers stay for good, so that of accounts there are only so many.
-    fn has_number(&self, subject: &Subject) -> Result<(), GovernanceRefusal> {
+    /// Counters are never deleted, or an old vote could be replayed. The number of accounts that have one is bounded instead.
+    fn check_counter_limit(&self, subject: &Subject) -> Result<(), GovernanceRefusal> {
         let is_account = |subject: &Subject| matches!(subject, Subject::Operator(_) | Subject::Account(_));
         if !is_account(subject) || self.counters.contains_key(subject) {
             return Ok(());
@@ -341,7 +312,7 @@ impl Governance {
         }
     }
 
-    /// The counter moves and rivals die; then it is carried out, or joins those that are.
+    /// Advances the counter and drops competing votes. A change of role is queued; any other is applied at once.
     fn pass(&mut self, now: BlockTime, change: Change, id: ChangeId) {
         let subject = change.request.subject();
         self.counters.insert(subject.clone(), change.number);
@@ -354,18 +325,19 @@ impl Governance {
         match &change.request {
             ChangeRequest::Role(node, role) => {
                 let lapsed = self.lapsed.remove(node);
+                // Keeping the first number lets the unchanged manifest vote again after a second lapse (ADR 0021).
                 let again = lapsed.filter(|lapsed| (lapsed.to, lapsed.force) == (*role, change.force));
-                self.approved.push_back(Approved {
+                self.approved.push_back(ApprovedChange {
                     id,
                     node: *node,
                     to: *role,
                     force: change.force,
-                    first: again.map_or(change.number, |lapsed| lapsed.first),
+                    first_number: again.map_or(change.number, |lapsed| lapsed.first_number),
                     at: now,
-                    tried_ms: None,
+                    waiting_since_ms: None,
                     blocked: None,
                 });
-                self.look(now);
+                self.apply_approved(now);
             }
             ChangeRequest::Weight(account, 0) => drop(self.seats.remove(account)),
             ChangeRequest::Weight(account, weight) => drop(self.seats.insert(*account, *weight)),
@@ -373,6 +345,7 @@ impl Governance {
             ChangeRequest::Config(key, value) => {
                 let setting = Setting {
                     value: value.clone(),
+                    // The current block already executes under the old limits.
                     since: now.height.saturating_add(1),
                 };
                 self.config.insert(key.clone(), setting);
@@ -394,12 +367,12 @@ impl Governance {
 
     fn drop_approved(&mut self, subject: &Subject) {
         let Subject::Node(node) = subject else { return };
-        let overtaken = self.approved.iter().filter(|found| found.node == *node);
-        let overtaken = overtaken.map(|found| Event::Lapsed {
+        let superseded = self.approved.iter().filter(|found| found.node == *node);
+        let superseded = superseded.map(|found| Event::Lapsed {
             id: found.id,
-            why: LapseReason::Overtaken,
+            why: LapseReason::Superseded,
         });
-        self.events.extend(overtaken.collect::<Vec<_>>());
+        self.events.extend(superseded.collect::<Vec<_>>());
         self.approved.retain(|found| found.node != *node);
     }
 }

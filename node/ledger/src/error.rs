@@ -163,11 +163,11 @@ impl From<LedgerError> for StateError {
 }
 
 /// Names what was being done when the engine failed.
-pub(crate) trait During<T> {
+pub(crate) trait StorageResultExt<T> {
     fn during(self, action: &'static str) -> Result<T, LedgerError>;
 }
 
-impl<T> During<T> for Result<T, StorageError> {
+impl<T> StorageResultExt<T> for Result<T, StorageError> {
     fn during(self, action: &'static str) -> Result<T, LedgerError> {
         self.map_err(|source| LedgerError::Storage { action, source })
     }

@@ -12,6 +12,7 @@
 //! is an error and never a default; only `commit` writes.
 
 mod error;
+pub mod format;
 mod keys;
 mod ledger;
 mod records;
@@ -23,9 +24,9 @@ pub mod vote_log;
 pub use error::{LedgerError, LogsError, OpenError};
 pub use ledger::{
     AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogQuery, OpenOptions, OpenedLedger, PreparedState,
-    SlotProof, StoredBlock,
+    SlotProof, StateAt, StoredBlock,
 };
 pub use records::{StoredHeader, StoredReceipt};
-pub use state::{FULL_STATE_INTERVAL, StateAt};
+pub use state::FULL_STATE_INTERVAL;
 pub use storage::{Engines, RocksDb};
 pub use vote_log::VoteLog;

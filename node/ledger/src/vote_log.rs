@@ -138,14 +138,14 @@ impl VoteLog {
 
     /// Appends a record of a height. It is durable after the next [`VoteLog::sync`].
     pub fn append(&mut self, height: u64, payload: &[u8]) -> Result<(), VoteLogError> {
-        self.usable()?;
+        self.check_usable()?;
         if payload.len() > RECORD_BYTES_MAX {
             return Err(VoteLogError::TooLong { found: payload.len() });
         }
         let mut record = Vec::with_capacity(HEADER_BYTES + payload.len());
         encode(height, payload, &mut record);
         let written = self.file.write_all(&record);
-        self.done("append to", written)?;
+        self.record_failure("append to", written)?;
         let end = self.end + record.len() as u64;
         self.live.push((height, self.end..end));
         self.end = end;
@@ -154,15 +154,15 @@ impl VoteLog {
 
     /// Makes everything appended so far durable (fdatasync).
     pub fn sync(&mut self) -> Result<(), VoteLogError> {
-        self.usable()?;
+        self.check_usable()?;
         let synced = self.file.sync_data();
-        self.done("sync", synced)
+        self.record_failure("sync", synced)
     }
 
     /// Says that records below a height are no longer needed. They leave the file when enough of them are gone, by an
     /// atomic replacement; until then they cost nothing, and a reopened log may still show them.
     pub fn reset_below(&mut self, height: u64) -> Result<(), VoteLogError> {
-        self.usable()?;
+        self.check_usable()?;
         let obsolete = &mut self.obsolete_bytes;
         self.live.retain(|(of, place)| {
             let keep = *of >= height;
@@ -173,7 +173,7 @@ impl VoteLog {
             return Ok(());
         }
         let compacted = self.compact();
-        self.done("write anew", compacted)
+        self.record_failure("write anew", compacted)
     }
 
     /// Bytes of the file.
@@ -200,7 +200,7 @@ impl VoteLog {
         Ok(())
     }
 
-    fn usable(&self) -> Result<(), VoteLogError> {
+    fn check_usable(&self) -> Result<(), VoteLogError> {
         if self.failed {
             Err(VoteLogError::Halted {
                 file: self.path.clone(),
@@ -210,7 +210,7 @@ impl VoteLog {
         }
     }
 
-    fn done(&mut self, action: &'static str, result: std::io::Result<()>) -> Result<(), VoteLogError> {
+    fn record_failure(&mut self, action: &'static str, result: std::io::Result<()>) -> Result<(), VoteLogError> {
         result.map_err(|source| {
             self.failed = true;
             VoteLogError::Io {
@@ -254,37 +254,37 @@ fn encode(height: u64, payload: &[u8], out: &mut Vec<u8>) {
 }
 
 #[derive(Default)]
-struct Parsed {
+struct ParsedLog {
     records: Vec<Record>,
     places: Vec<(u64, Range<u64>)>,
     end: u64,
 }
 
 /// Reads records up to the end or a torn tail; damage anywhere else is its offset and a sentence.
-fn parse(bytes: &[u8]) -> Result<Parsed, (u64, String)> {
+fn parse(bytes: &[u8]) -> Result<ParsedLog, (u64, String)> {
     let Some(mut rest) = bytes.strip_prefix(MAGIC) else {
         return Err((0, "it does not start as a vote log of this format does".into()));
     };
-    let mut parsed = Parsed {
+    let mut parsed = ParsedLog {
         end: MAGIC.len() as u64,
-        ..Parsed::default()
+        ..ParsedLog::default()
     };
     while !rest.is_empty() {
         match next(rest) {
-            Next::Record { record, after } => {
+            NextRecord::Record { record, after } => {
                 let end = (bytes.len() - after.len()) as u64;
                 parsed.places.push((record.height, parsed.end..end));
                 parsed.records.push(record);
                 (parsed.end, rest) = (end, after);
             }
-            Next::Torn => break,
-            Next::Damaged(why) => return Err((parsed.end, why.into())),
+            NextRecord::Torn => break,
+            NextRecord::Damaged(why) => return Err((parsed.end, why.into())),
         }
     }
     Ok(parsed)
 }
 
-enum Next<'a> {
+enum NextRecord<'a> {
     Record { record: Record, after: &'a [u8] },
     Torn,
     Damaged(&'static str),
@@ -292,9 +292,9 @@ enum Next<'a> {
 
 /// The next record. A write that a power failure tore leaves a short record, a header and zeros, or a last record that
 /// is wrong; anything else was whole once.
-fn next(bytes: &[u8]) -> Next<'_> {
+fn next(bytes: &[u8]) -> NextRecord<'_> {
     let Some((header, rest)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
-        return Next::Torn;
+        return NextRecord::Torn;
     };
     let [
         l0,
@@ -322,18 +322,18 @@ fn next(bytes: &[u8]) -> Next<'_> {
     if crc32c::crc32c(&head) != u32::from_be_bytes([c0, c1, c2, c3]) {
         let blank = rest.iter().all(|byte| *byte == 0);
         return if blank {
-            Next::Torn
+            NextRecord::Torn
         } else {
-            Next::Damaged("the header of a record does not match its checksum")
+            NextRecord::Damaged("the header of a record does not match its checksum")
         };
     }
     let length = u32::from_be_bytes([l0, l1, l2, l3]) as usize;
     let Some((payload, after)) = rest.split_at_checked(length) else {
-        return Next::Torn;
+        return NextRecord::Torn;
     };
     let height = u64::from_be_bytes([h0, h1, h2, h3, h4, h5, h6, h7]);
     if crc32c::crc32c(payload) == u32::from_be_bytes([p0, p1, p2, p3]) {
-        return Next::Record {
+        return NextRecord::Record {
             record: Record {
                 height,
                 payload: payload.to_vec(),
@@ -342,8 +342,8 @@ fn next(bytes: &[u8]) -> Next<'_> {
         };
     }
     match after.iter().all(|byte| *byte == 0) {
-        true => Next::Torn,
-        false => Next::Damaged("a record does not match its checksum"),
+        true => NextRecord::Torn,
+        false => NextRecord::Damaged("a record does not match its checksum"),
     }
 }
 

@@ -84,7 +84,7 @@ fn reason(why: &LapseReason) -> String {
     match why {
         LapseReason::Step(blocked) => blocked.to_string(),
         LapseReason::Expired => "its approval is too old; it can be voted on again".to_owned(),
-        LapseReason::Overtaken => "something else was approved for the same node".to_owned(),
+        LapseReason::Superseded => "something else was approved for the same node".to_owned(),
         LapseReason::Recovered => "the group was recovered since; it can be voted on again".to_owned(),
     }
 }

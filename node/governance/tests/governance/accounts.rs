@@ -3,7 +3,7 @@
 use althing_governance::{ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Subject};
 use althing_types::Address;
 
-use crate::scene::{Scene, account};
+use crate::fixture::{Fixture, account};
 
 fn freeze(number: u8) -> ChangeRequest {
     ChangeRequest::Frozen(account(number), true)
@@ -15,100 +15,103 @@ fn operator(number: u8) -> ChangeRequest {
 
 #[test]
 fn freezing_takes_a_majority_as_every_change_does() {
-    let mut scene = Scene::new(4, 4);
-    assert_eq!(scene.vote(9, freeze(7)), Err(GovernanceRefusal::NoSeat(account(9))));
-    scene.agree(&freeze(7));
-    assert!(scene.group.frozen().contains(&account(7)));
-    assert_eq!(scene.vote(1, freeze(7)), Err(GovernanceRefusal::NoChange));
-    scene.agree(&ChangeRequest::Frozen(account(7), false));
-    assert!(scene.group.frozen().is_empty());
-    assert_eq!(scene.group.next_number(&Subject::Account(account(7))), 3);
+    let mut fixture = Fixture::new(4, 4);
+    assert_eq!(fixture.vote(9, freeze(7)), Err(GovernanceRefusal::NoSeat(account(9))));
+    fixture.agree(&freeze(7));
+    assert!(fixture.group.frozen().contains(&account(7)));
+    assert_eq!(fixture.vote(1, freeze(7)), Err(GovernanceRefusal::NoChange));
+    fixture.agree(&ChangeRequest::Frozen(account(7), false));
+    assert!(fixture.group.frozen().is_empty());
+    assert_eq!(fixture.group.next_number(&Subject::Account(account(7))), 3);
 }
 
 #[test]
 fn who_decides_is_never_frozen_and_who_is_frozen_never_decides() {
-    let mut scene = Scene::new(4, 4);
-    let refused = scene.vote(1, freeze(2)).unwrap_err();
+    let mut fixture = Fixture::new(4, 4);
+    let refused = fixture.vote(1, freeze(2)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&GovernanceRefusal::SeatIsNotFrozen(account(2)), -50_000)
+        (&GovernanceRefusal::SeatCannotBeFrozen(account(2)), -50_000)
     );
-    scene.agree(&freeze(7));
-    let refused = scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
+    fixture.agree(&freeze(7));
+    let refused = fixture.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&GovernanceRefusal::FrozenHasNoSeat(account(7)), -52_011)
+        (&GovernanceRefusal::FrozenCannotHaveSeat(account(7)), -52_011)
     );
     // Once the seat is gone, it is an account like others.
-    scene.agree(&ChangeRequest::Weight(account(4), 0));
-    assert_eq!(scene.vote(1, freeze(4)), Ok(GovernanceOutcome::Recorded));
+    fixture.agree(&ChangeRequest::Weight(account(4), 0));
+    assert_eq!(fixture.vote(1, freeze(4)), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
 fn votes_to_freeze_an_account_are_void_when_it_gets_a_seat() {
-    let mut scene = Scene::new(4, 4);
-    scene.vote(1, freeze(7)).unwrap();
-    scene.vote(2, freeze(7)).unwrap();
-    scene.agree(&ChangeRequest::Weight(account(7), 1));
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(1, freeze(7)).unwrap();
+    fixture.vote(2, freeze(7)).unwrap();
+    fixture.agree(&ChangeRequest::Weight(account(7), 1));
     assert_eq!(
-        scene.vote(3, freeze(7)),
-        Err(GovernanceRefusal::SeatIsNotFrozen(account(7)))
+        fixture.vote(3, freeze(7)),
+        Err(GovernanceRefusal::SeatCannotBeFrozen(account(7)))
     );
-    assert!(scene.group.frozen().is_empty());
+    assert!(fixture.group.frozen().is_empty());
 }
 
 #[test]
 fn seat_vote_fails_once_account_is_operator_or_frozen() {
     for request in [freeze(7), operator(7)] {
-        let mut scene = Scene::new(4, 4);
-        scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap();
-        scene.vote(2, ChangeRequest::Weight(account(7), 1)).unwrap();
-        scene.agree(&request);
-        assert!(scene.vote(3, ChangeRequest::Weight(account(7), 1)).is_err());
-        assert_eq!(scene.group.seats().len(), 4);
+        let mut fixture = Fixture::new(4, 4);
+        fixture.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap();
+        fixture.vote(2, ChangeRequest::Weight(account(7), 1)).unwrap();
+        fixture.agree(&request);
+        assert!(fixture.vote(3, ChangeRequest::Weight(account(7), 1)).is_err());
+        assert_eq!(fixture.group.seats().len(), 4);
     }
 }
 
 #[test]
 fn an_operator_has_no_seat_and_a_seat_is_no_operator() {
-    let mut scene = Scene::new(4, 4);
-    let refused = scene.vote(1, operator(2)).unwrap_err();
+    let mut fixture = Fixture::new(4, 4);
+    let refused = fixture.vote(1, operator(2)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&GovernanceRefusal::SeatIsNoOperator(account(2)), -52_005)
+        (&GovernanceRefusal::SeatCannotBeOperator(account(2)), -52_005)
     );
-    scene.agree(&operator(7));
-    assert_eq!(scene.group.operators().get(&account(7)), Some(&(scene.now.height + 1)));
-    let refused = scene.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
+    fixture.agree(&operator(7));
+    assert_eq!(
+        fixture.group.operators().get(&account(7)),
+        Some(&(fixture.now.height + 1))
+    );
+    let refused = fixture.vote(1, ChangeRequest::Weight(account(7), 1)).unwrap_err();
     assert_eq!(
         (&refused, refused.code()),
-        (&GovernanceRefusal::OperatorHasNoSeat(account(7)), -52_004)
+        (&GovernanceRefusal::OperatorCannotHaveSeat(account(7)), -52_004)
     );
-    scene.agree(&ChangeRequest::Operator(account(7), false));
-    scene.agree(&ChangeRequest::Weight(account(7), 1));
+    fixture.agree(&ChangeRequest::Operator(account(7), false));
+    fixture.agree(&ChangeRequest::Weight(account(7), 1));
 }
 
 #[test]
 fn without_a_committee_anybody_freezes_and_thaws() {
-    let mut scene = Scene::new(4, 0);
-    assert_eq!(scene.vote(9, freeze(7)), Ok(GovernanceOutcome::Passed));
+    let mut fixture = Fixture::new(4, 0);
+    assert_eq!(fixture.vote(9, freeze(7)), Ok(GovernanceOutcome::Passed));
     assert_eq!(
-        scene.vote(8, ChangeRequest::Frozen(account(7), false)),
+        fixture.vote(8, ChangeRequest::Frozen(account(7), false)),
         Ok(GovernanceOutcome::Passed)
     );
 }
 
 #[test]
 fn what_changes_often_moves_nothing_of_the_accounts() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     for number in 20..120 {
-        scene.agree(&freeze(number));
+        fixture.agree(&freeze(number));
     }
-    let before = scene.group.encode();
-    scene.prove(1..=4);
-    scene.vote(1, operator(7)).unwrap();
-    scene.agree(&ChangeRequest::Config("tx_gas_limit".to_owned(), "20000000".to_owned()));
-    let after = scene.group.encode();
+    let before = fixture.group.encode();
+    fixture.prove(1..=4);
+    fixture.vote(1, operator(7)).unwrap();
+    fixture.agree(&ChangeRequest::Config("tx_gas_limit".to_owned(), "20000000".to_owned()));
+    let after = fixture.group.encode();
     // The length in front, the genesis hash, then 100 rows.
     let same = before
         .iter()
@@ -124,22 +127,22 @@ fn nth(number: u64) -> Address {
 
 #[test]
 fn nobody_makes_the_state_large_with_accounts() {
-    let mut scene = Scene::new(1, 0);
-    let before = scene.group.encode().len();
+    let mut fixture = Fixture::new(1, 0);
+    let before = fixture.group.encode().len();
     let is_full = |outcome| matches!(outcome, Err(GovernanceRefusal::Full { .. }));
     for number in 0..256 {
-        scene.vote(9, ChangeRequest::Operator(nth(number), true)).unwrap();
+        fixture.vote(9, ChangeRequest::Operator(nth(number), true)).unwrap();
     }
-    assert!(is_full(scene.vote(9, ChangeRequest::Operator(nth(256), true))));
+    assert!(is_full(fixture.vote(9, ChangeRequest::Operator(nth(256), true))));
     for number in 0..GovernanceLimits::ACCOUNTS as u64 - 256 {
-        scene.vote(9, ChangeRequest::Frozen(nth(number), true)).unwrap();
+        fixture.vote(9, ChangeRequest::Frozen(nth(number), true)).unwrap();
     }
-    assert!(is_full(scene.vote(9, ChangeRequest::Frozen(nth(9_999), true))));
+    assert!(is_full(fixture.vote(9, ChangeRequest::Frozen(nth(9_999), true))));
     // An account that already has a counter can still change.
-    scene.vote(9, ChangeRequest::Frozen(nth(1), false)).unwrap();
-    scene.vote(9, ChangeRequest::Operator(nth(1), false)).unwrap();
-    let bytes = scene.group.encode();
+    fixture.vote(9, ChangeRequest::Frozen(nth(1), false)).unwrap();
+    fixture.vote(9, ChangeRequest::Operator(nth(1), false)).unwrap();
+    let bytes = fixture.group.encode();
     assert!(bytes.len() - before < 128 * 1_024, "{}", bytes.len());
-    scene.group.take_events();
-    assert_eq!(Governance::decode(&bytes), Ok(scene.group));
+    fixture.group.take_events();
+    assert_eq!(Governance::decode(&bytes), Ok(fixture.group));
 }

@@ -6,50 +6,50 @@ use althing_governance::{
 use althing_types::genesis::Seat;
 use althing_types::{Address, B256, NodeId, SealerSet};
 
-use crate::scene::{MINUTE, Scene, account, genesis, node};
+use crate::fixture::{Fixture, MINUTE, account, genesis, node};
 
 #[test]
 fn a_state_with_everything_in_it_comes_back_as_it_was() {
-    let mut scene = Scene::new(4, 4);
-    scene.prove(1..=4);
-    scene.agree(&ChangeRequest::Weight(account(7), 1));
-    scene.agree(&ChangeRequest::Config("tx_count_limit".to_owned(), "10".to_owned()));
-    scene.agree(&ChangeRequest::Role(node(9), Role::Sealer));
-    scene.agree(&ChangeRequest::Role(node(4), Role::Free));
-    scene.agree(&ChangeRequest::Operator(account(8), true));
-    scene.agree(&ChangeRequest::Frozen(account(6), true));
-    scene.vote(2, ChangeRequest::Operator(account(8), false)).unwrap();
-    scene.vote(2, ChangeRequest::Frozen(account(5), true)).unwrap();
-    scene.vote(1, ChangeRequest::Threshold(70)).unwrap();
-    scene.vote(3, ChangeRequest::Threshold(70)).unwrap();
-    let voted_in = scene.now.height;
-    scene
+    let mut fixture = Fixture::new(4, 4);
+    fixture.prove(1..=4);
+    fixture.agree(&ChangeRequest::Weight(account(7), 1));
+    fixture.agree(&ChangeRequest::Config("tx_count_limit".to_owned(), "10".to_owned()));
+    fixture.agree(&ChangeRequest::Role(node(9), Role::Sealer));
+    fixture.agree(&ChangeRequest::Role(node(4), Role::Free));
+    fixture.agree(&ChangeRequest::Operator(account(8), true));
+    fixture.agree(&ChangeRequest::Frozen(account(6), true));
+    fixture.vote(2, ChangeRequest::Operator(account(8), false)).unwrap();
+    fixture.vote(2, ChangeRequest::Frozen(account(5), true)).unwrap();
+    fixture.vote(1, ChangeRequest::Threshold(70)).unwrap();
+    fixture.vote(3, ChangeRequest::Threshold(70)).unwrap();
+    let voted_in = fixture.now.height;
+    fixture
         .group
-        .withdraw(scene.now, account(3), &Subject::Threshold, voted_in)
+        .withdraw(fixture.now, account(3), &Subject::Threshold, voted_in)
         .unwrap();
     let request = LeaseRequest {
         node: node(2),
         reason: "upgrade".to_owned(),
-        until_ms: scene.now.unix_ms + MINUTE,
+        until_ms: fixture.now.unix_ms + MINUTE,
         pause: false,
         asked_in: 0,
     };
-    scene.group.ask_lease(scene.now, account(2), &request).unwrap();
-    scene.later(10 * MINUTE);
-    scene.prove([1]);
-    scene.group.take_events();
-    assert_eq!(Governance::decode(&scene.group.encode()), Ok(scene.group.clone()));
+    fixture.group.ask_lease(fixture.now, account(2), &request).unwrap();
+    fixture.next_block(10 * MINUTE);
+    fixture.prove([1]);
+    fixture.group.take_events();
+    assert_eq!(Governance::decode(&fixture.group.encode()), Ok(fixture.group.clone()));
     // A week later what was approved has lapsed.
-    scene.later(VOTE_MS);
-    scene.prove([1]);
+    fixture.next_block(VOTE_MS);
+    fixture.prove([1]);
     let sealer = Ballot {
         request: ChangeRequest::Role(node(9), Role::Sealer),
         number: 1,
         force: false,
     };
-    assert!(scene.group.has_lapsed(&sealer));
-    scene.group.take_events();
-    assert_eq!(Governance::decode(&scene.group.encode()), Ok(scene.group));
+    assert!(fixture.group.has_lapsed(&sealer));
+    fixture.group.take_events();
+    assert_eq!(Governance::decode(&fixture.group.encode()), Ok(fixture.group));
 }
 
 #[test]
@@ -92,7 +92,7 @@ fn everything_at_its_limit_fits() {
 
 #[test]
 fn other_bytes_are_refused_and_nothing_panics() {
-    let bytes = Scene::new(4, 4).group.encode();
+    let bytes = Fixture::new(4, 4).group.encode();
     assert_eq!(Governance::decode(&[]), Err(DecodeError::Layout { found: None }));
     for found in [1, 3] {
         let other = [&[found], &bytes[1..]].concat();

@@ -8,7 +8,7 @@ use althing_governance::{
 use althing_types::{Address, NodeId, SealerSet};
 use proptest::prelude::*;
 
-use crate::scene::{Scene, account, node};
+use crate::fixture::{Fixture, account, node};
 
 const NODES: u8 = 8;
 
@@ -97,7 +97,7 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
 
 /// The ground truth: the dead nodes, and the times of liveness proofs.
 struct World {
-    scene: Scene,
+    fixture: Fixture,
     dead: BTreeSet<u8>,
     /// When each node last proved that it lives.
     proved: Vec<(NodeId, u64)>,
@@ -105,7 +105,7 @@ struct World {
 
 impl World {
     fn act(&mut self, act: &Act) {
-        let (now, group) = (self.scene.now, &mut self.scene.group);
+        let (now, group) = (self.fixture.now, &mut self.fixture.group);
         // A refusal leaves everything as it was but for what was too old.
         match act {
             Act::Vote {
@@ -132,7 +132,7 @@ impl World {
                         height: now.height - 1,
                         unix_ms: now.unix_ms,
                     };
-                    if self.scene.group.alive(now, &proof).is_ok() {
+                    if self.fixture.group.alive(now, &proof).is_ok() {
                         self.proved.retain(|(node, _)| *node != proof.node);
                         self.proved.push((proof.node, now.unix_ms));
                     }
@@ -163,8 +163,8 @@ impl World {
                 }
             }
             Act::Wait { blocks, ms } => {
-                self.scene.now.height += blocks;
-                self.scene.now.unix_ms += ms;
+                self.fixture.now.height += blocks;
+                self.fixture.now.unix_ms += ms;
             }
         }
     }
@@ -205,18 +205,18 @@ proptest! {
 
     #[test]
     fn changes_need_current_majority_and_sealers_proven_quorum(acts in acts()) {
-        let mut world = World { scene: Scene::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
+        let mut world = World { fixture: Fixture::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
         let mut forced = BTreeSet::new();
         let (mut frozen, mut operators) = (BTreeSet::new(), BTreeSet::new());
-        let mut parent = (0, world.scene.group.sealers());
+        let mut parent = (0, world.fixture.group.sealers());
         for act in &acts {
-            let before = world.scene.group.clone();
-            let now = world.scene.now;
+            let before = world.fixture.group.clone();
+            let now = world.fixture.now;
             if parent.0 != now.height {
                 parent = (now.height, before.sealers());
             }
             world.act(act);
-            let after = &mut world.scene.group;
+            let after = &mut world.fixture.group;
             for event in after.take_events() {
                 use althing_governance::Event;
                 if let Event::Passed { id } = event {
@@ -232,18 +232,18 @@ proptest! {
                     prop_assert_eq!(from.towards(to), to, "a step is one step");
                     if (from == Role::Sealer || to == Role::Sealer) && !forced.contains(&id) {
                         let live = world.proved_lately(now);
-                        prop_assert!(survives(&world.scene.group.sealers(), &live), "{act:?} made {:?}", world.scene.sealers());
+                        prop_assert!(survives(&world.fixture.group.sealers(), &live), "{act:?} made {:?}", world.fixture.sealers());
                         prop_assert!(to != Role::Sealer || live.contains(&node));
                     }
                 }
             }
-            let (was, is) = (&parent.1, world.scene.group.sealers());
+            let (was, is) = (&parent.1, world.fixture.group.sealers());
             prop_assert!(!is.is_empty());
             let changed = was.as_slice().iter().filter(|node| !is.contains(node)).count()
                 + is.as_slice().iter().filter(|node| !was.contains(node)).count();
             prop_assert!(changed <= 1, "the sealers change one by one, block by block");
-            prop_assert!(!world.scene.group.seats().is_empty());
-            let group = &world.scene.group;
+            prop_assert!(!world.fixture.group.seats().is_empty());
+            let group = &world.fixture.group;
             for seat in group.seats().keys() {
                 prop_assert!(!group.frozen().contains(seat) && !group.operators().contains_key(seat), "{act:?}");
             }
@@ -263,13 +263,13 @@ proptest! {
 
     #[test]
     fn a_lease_never_leaves_a_group_without_a_proven_quorum(acts in acts()) {
-        let mut world = World { scene: Scene::new(7, 4), dead: BTreeSet::new(), proved: vec![] };
+        let mut world = World { fixture: Fixture::new(7, 4), dead: BTreeSet::new(), proved: vec![] };
         for act in &acts {
-            let now = world.scene.now;
+            let now = world.fixture.now;
             world.act(act);
-            for event in world.scene.group.take_events() {
+            for event in world.fixture.group.take_events() {
                 let althing_governance::Event::LeaseGranted { node, .. } = event else { continue };
-                let sealers = world.scene.group.sealers();
+                let sealers = world.fixture.group.sealers();
                 let mut live = world.proved_lately(now);
                 if sealers.faults_tolerable() > 0 {
                     live.remove(&node);

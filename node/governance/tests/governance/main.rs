@@ -4,9 +4,9 @@
 
 mod accounts;
 mod encoding;
+mod fixture;
 mod histories;
 mod leases;
 mod membership;
 mod recovery;
-mod scene;
 mod votes;

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use althing_governance::{Ballot, ChangeRequest, Event, GovernanceOutcome, LapseReason, RecoveryRefusal, Role};
 use althing_types::{Address, B256, GroupId, NodeId, Recovery, SealerSet};
 
-use crate::scene::*;
+use crate::fixture::*;
 
 const BLOCK: B256 = B256::repeat_byte(8);
 const ID: B256 = B256::repeat_byte(7);
 
-fn recovery(scene: &Scene, sealers: &[u8]) -> Recovery {
+fn recovery(fixture: &Fixture, sealers: &[u8]) -> Recovery {
     Recovery {
-        genesis: scene.group.genesis(),
+        genesis: fixture.group.genesis(),
         group: GroupId::try_from(1).unwrap(),
-        height: scene.now.height - 1,
+        height: fixture.now.height - 1,
         block: BLOCK,
         replaces: None,
         sealers: SealerSet::new(sealers.iter().map(|number| node(*number)).collect()),
@@ -22,42 +22,42 @@ fn recovery(scene: &Scene, sealers: &[u8]) -> Recovery {
     }
 }
 
-fn check(scene: &Scene, recovery: &Recovery, seats: &[u8]) -> Result<(), RecoveryRefusal> {
+fn check(fixture: &Fixture, recovery: &Recovery, seats: &[u8]) -> Result<(), RecoveryRefusal> {
     let signers: BTreeSet<Address> = seats.iter().map(|number| account(*number)).collect();
-    scene
+    fixture
         .group
-        .check_recovery(recovery, (scene.now.height - 1, BLOCK), &signers)
+        .check_recovery(recovery, (fixture.now.height - 1, BLOCK), &signers)
 }
 
 #[test]
 fn recovery_needs_seat_weight_strictly_above_threshold() {
-    let scene = Scene::new(4, 4);
-    let recovery = recovery(&scene, &[1, 2]);
-    assert_eq!(check(&scene, &recovery, &[1, 2, 3]), Ok(()));
+    let fixture = Fixture::new(4, 4);
+    let recovery = recovery(&fixture, &[1, 2]);
+    assert_eq!(check(&fixture, &recovery, &[1, 2, 3]), Ok(()));
     let lacking = Err(RecoveryRefusal::Weight { found: 2, needed: 3 });
-    assert_eq!(check(&scene, &recovery, &[1, 2]), lacking);
-    assert_eq!(check(&scene, &recovery, &[1, 2, 99]), lacking);
+    assert_eq!(check(&fixture, &recovery, &[1, 2]), lacking);
+    assert_eq!(check(&fixture, &recovery, &[1, 2, 99]), lacking);
 }
 
 #[test]
 fn recovery_is_refused_without_a_committee() {
-    let scene = Scene::new(4, 0);
-    let fault = check(&scene, &recovery(&scene, &[1, 2]), &[1, 2, 3]).unwrap_err();
+    let fixture = Fixture::new(4, 0);
+    let fault = check(&fixture, &recovery(&fixture, &[1, 2]), &[1, 2, 3]).unwrap_err();
     assert_eq!(fault, RecoveryRefusal::NoCommittee);
     assert!(fault.to_string().contains("rebuild it from its data"));
 }
 
 #[test]
 fn it_is_for_one_block_of_one_ledger_and_for_members_only() {
-    let scene = Scene::new(4, 4);
-    let good = recovery(&scene, &[1, 2]);
+    let fixture = Fixture::new(4, 4);
+    let good = recovery(&fixture, &[1, 2]);
     let all = [1, 2, 3, 4];
     let other_ledger = Recovery {
         genesis: B256::ZERO,
         ..good.clone()
     };
     assert!(matches!(
-        check(&scene, &other_ledger, &all),
+        check(&fixture, &other_ledger, &all),
         Err(RecoveryRefusal::Genesis { .. })
     ));
     for other in [
@@ -71,42 +71,45 @@ fn it_is_for_one_block_of_one_ledger_and_for_members_only() {
         },
     ] {
         assert!(matches!(
-            check(&scene, &other, &all),
+            check(&fixture, &other, &all),
             Err(RecoveryRefusal::Block { .. })
         ));
     }
     let stranger: NodeId = node(9);
-    let naming = recovery(&scene, &[1, 9]);
-    assert_eq!(check(&scene, &naming, &all), Err(RecoveryRefusal::NotAMember(stranger)));
+    let naming = recovery(&fixture, &[1, 9]);
+    assert_eq!(
+        check(&fixture, &naming, &all),
+        Err(RecoveryRefusal::NotAMember(stranger))
+    );
 }
 
 #[test]
 fn recovery_sets_sealers_demotes_others_and_voids_pending() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&ChangeRequest::Role(node(5), Role::Observer));
-    scene.agree(&ChangeRequest::Role(node(4), Role::Observer));
-    assert!(scene.vote(1, ChangeRequest::Role(node(3), Role::Observer)).is_ok());
-    scene.group.take_events();
-    assert!(scene.group.needs_proofs());
-    scene.later(SECOND);
-    let (epoch, recovery) = (scene.group.epoch(), recovery(&scene, &[1, 5]));
-    assert_eq!(check(&scene, &recovery, &[1, 2, 3]), Ok(()));
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Role(node(5), Role::Observer));
+    fixture.agree(&ChangeRequest::Role(node(4), Role::Observer));
+    assert!(fixture.vote(1, ChangeRequest::Role(node(3), Role::Observer)).is_ok());
+    fixture.group.take_events();
+    assert!(fixture.group.needs_proofs());
+    fixture.next_block(SECOND);
+    let (epoch, recovery) = (fixture.group.epoch(), recovery(&fixture, &[1, 5]));
+    assert_eq!(check(&fixture, &recovery, &[1, 2, 3]), Ok(()));
     assert_eq!(
-        scene.group.recover(scene.now, &recovery, ID),
+        fixture.group.recover(fixture.now, &recovery, ID),
         Ok(GovernanceOutcome::Passed)
     );
-    assert_eq!(scene.sealers(), [1, 5]);
-    assert_eq!([2, 3, 4].map(|number| scene.role(number)), [Role::Observer; 3]);
-    assert!(scene.group.votes().is_empty() && !scene.group.needs_proofs() && scene.group.lease().is_none());
-    assert!(scene.group.live(scene.now).is_empty());
+    assert_eq!(fixture.sealers(), [1, 5]);
+    assert_eq!([2, 3, 4].map(|number| fixture.role(number)), [Role::Observer; 3]);
+    assert!(fixture.group.votes().is_empty() && !fixture.group.needs_proofs() && fixture.group.lease().is_none());
+    assert!(fixture.group.live(fixture.now).is_empty());
     let void = Ballot {
         request: ChangeRequest::Role(node(4), Role::Observer),
         number: 1,
         force: false,
     };
-    assert!(!scene.group.has_lapsed(&void), "who declared it decides anew");
-    assert_eq!(scene.group.epoch(), epoch + 1);
-    let events = scene.group.take_events();
+    assert!(!fixture.group.has_lapsed(&void), "who declared it decides anew");
+    assert_eq!(fixture.group.epoch(), epoch + 1);
+    let events = fixture.group.take_events();
     let (id, height) = (ID, recovery.height);
     assert!(events.contains(&Event::Recovered { id, height }), "{events:?}");
     assert!(events.iter().any(|event| matches!(
@@ -127,17 +130,17 @@ fn recovery_sets_sealers_demotes_others_and_voids_pending() {
 
 #[test]
 fn recovery_excludes_other_sealer_changes_in_its_block() {
-    let mut scene = Scene::new(4, 1);
-    let recovery = recovery(&scene, &[1, 2]);
-    scene.group.recover(scene.now, &recovery, ID).unwrap();
+    let mut fixture = Fixture::new(4, 1);
+    let recovery = recovery(&fixture, &[1, 2]);
+    fixture.group.recover(fixture.now, &recovery, ID).unwrap();
     let request = ChangeRequest::Role(node(3), Role::Sealer);
-    assert_eq!(scene.ballot(1, request, 1, true), Ok(GovernanceOutcome::Passed));
-    assert_eq!(scene.sealers(), [1, 2], "even by force it waits for the next block");
-    scene.later(SECOND);
-    let id = scene.group.pending(scene.now)[0].id;
+    assert_eq!(fixture.ballot(1, request, 1, true), Ok(GovernanceOutcome::Passed));
+    assert_eq!(fixture.sealers(), [1, 2], "even by force it waits for the next block");
+    fixture.next_block(SECOND);
+    let id = fixture.group.pending(fixture.now)[0].id;
     assert_eq!(
-        scene.group.advance(scene.now, account(1), id),
+        fixture.group.advance(fixture.now, account(1), id),
         Ok(GovernanceOutcome::Passed)
     );
-    assert_eq!(scene.sealers(), [1, 2, 3]);
+    assert_eq!(fixture.sealers(), [1, 2, 3]);
 }

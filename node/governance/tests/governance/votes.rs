@@ -8,7 +8,7 @@ use althing_governance::{
 };
 use althing_types::B256;
 
-use crate::scene::{Scene, account, genesis, node};
+use crate::fixture::{Fixture, account, genesis, node};
 
 fn observer(number: u8) -> ChangeRequest {
     ChangeRequest::Role(node(number), Role::Observer)
@@ -16,254 +16,275 @@ fn observer(number: u8) -> ChangeRequest {
 
 #[test]
 fn a_change_passes_strictly_above_the_threshold() {
-    let mut scene = Scene::new(4, 4);
-    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
+    let mut fixture = Fixture::new(4, 4);
+    assert_eq!(fixture.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
     // Two of four are half of the weight, which is not above half.
-    assert_eq!(scene.vote(2, observer(9)), Ok(GovernanceOutcome::Recorded));
-    assert_eq!(scene.role(9), Role::Free);
-    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Passed));
-    assert_eq!(scene.role(9), Role::Observer);
+    assert_eq!(fixture.vote(2, observer(9)), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(fixture.role(9), Role::Free);
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(fixture.role(9), Role::Observer);
 }
 
 #[test]
 fn weight_counts_and_not_heads() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&ChangeRequest::Weight(account(1), 10));
-    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Weight(account(1), 10));
+    assert_eq!(fixture.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn who_has_no_seat_decides_nothing() {
-    let mut scene = Scene::new(4, 4);
-    let before = scene.group.clone();
-    assert_eq!(scene.vote(9, observer(9)), Err(GovernanceRefusal::NoSeat(account(9))));
-    assert_eq!(scene.group, before);
+    let mut fixture = Fixture::new(4, 4);
+    let before = fixture.group.clone();
+    assert_eq!(fixture.vote(9, observer(9)), Err(GovernanceRefusal::NoSeat(account(9))));
+    assert_eq!(fixture.group, before);
     assert_eq!(GovernanceRefusal::NoSeat(account(9)).code(), -50_000);
 }
 
 #[test]
 fn a_vote_of_the_same_seat_counts_once_and_the_newest_is_it() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     for _ in 0..5 {
-        assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(fixture.vote(1, observer(9)), Ok(GovernanceOutcome::Recorded));
     }
-    scene.vote(2, observer(9)).unwrap();
-    scene.vote(2, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
-    assert_eq!(scene.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
+    fixture.vote(2, observer(9)).unwrap();
+    fixture.vote(2, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(fixture.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn a_stale_manifest_votes_for_nothing() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&observer(9));
-    let refused = scene.ballot(1, ChangeRequest::Role(node(9), Role::Free), 1, false);
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&observer(9));
+    let refused = fixture.ballot(1, ChangeRequest::Role(node(9), Role::Free), 1, false);
     assert_eq!(refused, Err(GovernanceRefusal::Number { found: 1, next: 2 }));
-    let refused = scene.ballot(1, ChangeRequest::Role(node(9), Role::Free), 3, false);
+    let refused = fixture.ballot(1, ChangeRequest::Role(node(9), Role::Free), 3, false);
     assert_eq!(refused, Err(GovernanceRefusal::Number { found: 3, next: 2 }));
 }
 
 #[test]
 fn passed_change_advances_counter_and_voids_rivals() {
-    let mut scene = Scene::new(4, 4);
-    scene.vote(4, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    scene.agree(&observer(9));
-    assert_eq!(scene.group.next_number(&Subject::Node(node(9))), 2);
-    assert!(scene.group.votes().is_empty());
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(4, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
+    fixture.agree(&observer(9));
+    assert_eq!(fixture.group.next_number(&Subject::Node(node(9))), 2);
+    assert!(fixture.group.votes().is_empty());
 }
 
 #[test]
 fn what_is_so_already_is_no_change() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     let sealer = |number| ChangeRequest::Role(node(number), Role::Sealer);
-    assert_eq!(scene.vote(1, sealer(1)), Err(GovernanceRefusal::NoChange));
+    assert_eq!(fixture.vote(1, sealer(1)), Err(GovernanceRefusal::NoChange));
     // A decision counts even before it is applied.
-    scene.agree(&sealer(9));
-    assert_eq!(scene.role(9), Role::Observer);
-    assert_eq!(scene.vote(1, sealer(9)), Err(GovernanceRefusal::NoChange));
+    fixture.agree(&sealer(9));
+    assert_eq!(fixture.role(9), Role::Observer);
+    assert_eq!(fixture.vote(1, sealer(9)), Err(GovernanceRefusal::NoChange));
     // And it can be decided otherwise.
-    scene.agree(&observer(9));
+    fixture.agree(&observer(9));
     assert_eq!(
-        scene.group.target_value(&Subject::Node(node(9))),
+        fixture.group.target_value(&Subject::Node(node(9))),
         Value::Role(Role::Observer)
     );
-    assert!(scene.group.pending(scene.now).is_empty());
+    assert!(fixture.group.pending(fixture.now).is_empty());
 }
 
 #[test]
 fn a_vote_that_was_withdrawn_does_not_count() {
-    let mut scene = Scene::new(4, 4);
-    scene.vote(1, observer(9)).unwrap();
-    scene.vote(2, observer(9)).unwrap();
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(1, observer(9)).unwrap();
+    fixture.vote(2, observer(9)).unwrap();
     let subject = Subject::Node(node(9));
-    let voted_in = scene.now.height;
-    let withdraw = |scene: &mut Scene| scene.group.withdraw(scene.now, account(1), &subject, voted_in);
-    assert_eq!(withdraw(&mut scene), Ok(GovernanceOutcome::Recorded));
-    assert_eq!(withdraw(&mut scene), Err(GovernanceRefusal::Unknown("vote")));
-    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+    let voted_in = fixture.now.height;
+    let withdraw = |fixture: &mut Fixture| fixture.group.withdraw(fixture.now, account(1), &subject, voted_in);
+    assert_eq!(withdraw(&mut fixture), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(withdraw(&mut fixture), Err(GovernanceRefusal::Unknown("vote")));
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
 fn stale_withdrawal_leaves_newer_vote_in_place() {
-    let mut scene = Scene::new(4, 4);
-    scene.vote(1, observer(9)).unwrap();
-    let (seen, subject) = (scene.now.height, Subject::Node(node(9)));
-    scene.later(1_000);
-    scene.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    let refused = scene.group.withdraw(scene.now, account(1), &subject, seen);
-    let found = scene.now.height;
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(1, observer(9)).unwrap();
+    let (seen, subject) = (fixture.now.height, Subject::Node(node(9)));
+    fixture.next_block(1_000);
+    fixture.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
+    let refused = fixture.group.withdraw(fixture.now, account(1), &subject, seen);
+    let found = fixture.now.height;
     let what = "vote";
-    assert_eq!(refused, Err(GovernanceRefusal::Changed { what, seen, found }));
-    assert!(scene.group.vote_of(&subject, &account(1)).is_some());
-    let taken = scene.group.withdraw(scene.now, account(1), &subject, found);
+    assert_eq!(refused, Err(GovernanceRefusal::VersionMismatch { what, seen, found }));
+    assert!(fixture.group.vote_of(&subject, &account(1)).is_some());
+    let taken = fixture.group.withdraw(fixture.now, account(1), &subject, found);
     assert_eq!(taken, Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
 fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
-    let mut scene = Scene::new(4, 4);
-    let (seen, subject) = (scene.now.height, Subject::Node(node(9)));
-    scene.later(1_000);
-    scene.vote(1, observer(9)).unwrap();
-    let voted_in = scene.now.height;
-    scene.later(1_000);
-    scene.group.withdraw(scene.now, account(1), &subject, voted_in).unwrap();
-    let height = scene.now.height;
+    let mut fixture = Fixture::new(4, 4);
+    let (seen, subject) = (fixture.now.height, Subject::Node(node(9)));
+    fixture.next_block(1_000);
+    fixture.vote(1, observer(9)).unwrap();
+    let voted_in = fixture.now.height;
+    fixture.next_block(1_000);
+    fixture
+        .group
+        .withdraw(fixture.now, account(1), &subject, voted_in)
+        .unwrap();
+    let height = fixture.now.height;
     for blocks in [0, 1, 998] {
-        scene.now.height = height + blocks;
+        fixture.now.height = height + blocks;
         for seen in [seen, voted_in] {
             let what = "this account's vote on it ended";
             assert_eq!(
-                scene.late(1, observer(9), seen),
-                Err(GovernanceRefusal::Late { seen, height, what })
+                fixture.vote_as_of(1, observer(9), seen),
+                Err(GovernanceRefusal::StaleVote { seen, height, what })
             );
         }
-        assert!(scene.group.votes().is_empty());
+        assert!(fixture.group.votes().is_empty());
     }
     // Others' votes are their own, and who decided anew may.
-    assert_eq!(scene.late(2, observer(9), seen), Ok(GovernanceOutcome::Recorded));
-    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(
+        fixture.vote_as_of(2, observer(9), seen),
+        Ok(GovernanceOutcome::Recorded)
+    );
+    assert_eq!(
+        fixture.vote_as_of(1, observer(9), height),
+        Ok(GovernanceOutcome::Recorded)
+    );
 }
 
 #[test]
 fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
-    let mut scene = Scene::new(4, 4);
-    let (seen, subject) = (scene.now.height - 1, Subject::Node(node(9)));
-    scene.vote(1, observer(9)).unwrap();
-    let height = scene.now.height;
-    scene.group.withdraw(scene.now, account(1), &subject, height).unwrap();
-    scene.now.height = height + 1_000;
+    let mut fixture = Fixture::new(4, 4);
+    let (seen, subject) = (fixture.now.height - 1, Subject::Node(node(9)));
+    fixture.vote(1, observer(9)).unwrap();
+    let height = fixture.now.height;
+    fixture
+        .group
+        .withdraw(fixture.now, account(1), &subject, height)
+        .unwrap();
+    fixture.now.height = height + 1_000;
     assert!(matches!(
-        scene.late(1, observer(9), seen),
-        Err(GovernanceRefusal::Late { .. })
+        fixture.vote_as_of(1, observer(9), seen),
+        Err(GovernanceRefusal::StaleVote { .. })
     ));
     // Then it is forgotten, and so is whoever decided before it.
-    scene.now.height = height + 1_001;
+    fixture.now.height = height + 1_001;
     for seen in [0, seen, height] {
         let (height, accepted) = (height + 1_001, 1_000);
         assert_eq!(
-            scene.late(1, observer(9), seen),
-            Err(GovernanceRefusal::LongAgo { seen, height, accepted })
+            fixture.vote_as_of(1, observer(9), seen),
+            Err(GovernanceRefusal::VoteTooOld { seen, height, accepted })
         );
     }
-    assert_eq!(scene.late(1, observer(9), height + 1), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(
+        fixture.vote_as_of(1, observer(9), height + 1),
+        Ok(GovernanceOutcome::Recorded)
+    );
 }
 
 #[test]
 fn a_late_copy_of_a_vote_does_not_overwrite_a_newer_one() {
-    let mut scene = Scene::new(4, 4);
-    let seen = scene.now.height;
-    scene.later(1_000);
-    scene.vote(1, observer(9)).unwrap();
-    scene.later(1_000);
-    scene.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    let (height, what) = (scene.now.height, "this account voted on it");
-    scene.later(1_000);
+    let mut fixture = Fixture::new(4, 4);
+    let seen = fixture.now.height;
+    fixture.next_block(1_000);
+    fixture.vote(1, observer(9)).unwrap();
+    fixture.next_block(1_000);
+    fixture.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
+    let (height, what) = (fixture.now.height, "this account voted on it");
+    fixture.next_block(1_000);
     assert_eq!(
-        scene.late(1, observer(9), seen),
-        Err(GovernanceRefusal::Late { seen, height, what })
+        fixture.vote_as_of(1, observer(9), seen),
+        Err(GovernanceRefusal::StaleVote { seen, height, what })
     );
-    let vote = scene.group.vote_of(&Subject::Node(node(9)), &account(1)).unwrap();
+    let vote = fixture.group.vote_of(&Subject::Node(node(9)), &account(1)).unwrap();
     assert_eq!(vote.to, Value::Role(Role::Sealer));
 }
 
 #[test]
 fn a_late_copy_of_a_vote_that_expired_is_no_vote() {
-    let mut scene = Scene::new(4, 4);
-    let seen = scene.now.height;
-    scene.later(1_000);
-    scene.vote(1, observer(9)).unwrap();
-    let height = scene.now.height;
+    let mut fixture = Fixture::new(4, 4);
+    let seen = fixture.now.height;
+    fixture.next_block(1_000);
+    fixture.vote(1, observer(9)).unwrap();
+    let height = fixture.now.height;
     // An idle group: a week and one block.
-    scene.later(VOTE_MS);
+    fixture.next_block(VOTE_MS);
     let what = "this account's vote on it ended";
     assert_eq!(
-        scene.late(1, observer(9), seen),
-        Err(GovernanceRefusal::Late { seen, height, what })
+        fixture.vote_as_of(1, observer(9), seen),
+        Err(GovernanceRefusal::StaleVote { seen, height, what })
     );
     // A ballot signed after seeing the vote's block is a new decision.
-    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(
+        fixture.vote_as_of(1, observer(9), height),
+        Ok(GovernanceOutcome::Recorded)
+    );
 }
 
 #[test]
 fn late_vote_is_void_when_signed_under_another_committee() {
-    let mut scene = Scene::new(4, 4);
-    let seen = scene.now.height;
-    scene.later(1_000);
-    scene.agree(&ChangeRequest::Weight(account(4), 0));
-    let (height, what) = (scene.now.height, "the committee was changed");
-    scene.later(1_000);
+    let mut fixture = Fixture::new(4, 4);
+    let seen = fixture.now.height;
+    fixture.next_block(1_000);
+    fixture.agree(&ChangeRequest::Weight(account(4), 0));
+    let (height, what) = (fixture.now.height, "the committee was changed");
+    fixture.next_block(1_000);
     assert_eq!(
-        scene.late(1, observer(9), seen),
-        Err(GovernanceRefusal::Late { seen, height, what })
+        fixture.vote_as_of(1, observer(9), seen),
+        Err(GovernanceRefusal::StaleVote { seen, height, what })
     );
-    assert_eq!(scene.late(1, observer(9), height), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(
+        fixture.vote_as_of(1, observer(9), height),
+        Ok(GovernanceOutcome::Recorded)
+    );
 }
 
 #[test]
 fn votes_that_ended_lately_take_the_room_of_open_ones() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     for number in 100..116 {
-        scene.vote(1, observer(number)).unwrap();
-        let (now, subject) = (scene.now, Subject::Node(node(number)));
-        scene.group.withdraw(now, account(1), &subject, now.height).unwrap();
+        fixture.vote(1, observer(number)).unwrap();
+        let (now, subject) = (fixture.now, Subject::Node(node(number)));
+        fixture.group.withdraw(now, account(1), &subject, now.height).unwrap();
     }
-    let refused = scene.vote(1, observer(200)).unwrap_err();
+    let refused = fixture.vote(1, observer(200)).unwrap_err();
     assert!(
         matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
         "{refused}"
     );
     // On the same subjects there is room.
-    scene.vote(1, observer(100)).unwrap();
-    scene.now.height += 1_001;
-    scene.vote(1, observer(200)).unwrap();
+    fixture.vote(1, observer(100)).unwrap();
+    fixture.now.height += 1_001;
+    fixture.vote(1, observer(200)).unwrap();
 }
 
 #[test]
 fn a_vote_expires_by_blocks_and_by_time() {
     for (blocks, ms) in [(VOTE_BLOCKS, 0), (1, VOTE_MS)] {
-        let mut scene = Scene::new(4, 4);
-        scene.vote(1, observer(9)).unwrap();
-        scene.vote(2, observer(9)).unwrap();
-        scene.now.height += blocks;
-        scene.now.unix_ms += ms;
-        assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+        let mut fixture = Fixture::new(4, 4);
+        fixture.vote(1, observer(9)).unwrap();
+        fixture.vote(2, observer(9)).unwrap();
+        fixture.now.height += blocks;
+        fixture.now.unix_ms += ms;
+        assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
         // Voting again is allowed.
-        scene.vote(1, observer(9)).unwrap();
-        assert_eq!(scene.vote(2, observer(9)), Ok(GovernanceOutcome::Passed));
+        fixture.vote(1, observer(9)).unwrap();
+        assert_eq!(fixture.vote(2, observer(9)), Ok(GovernanceOutcome::Passed));
     }
 }
 
 #[test]
 fn a_vote_counts_to_its_last_block_and_its_last_millisecond() {
     for (blocks, ms) in [(VOTE_BLOCKS - 1, 0), (1, VOTE_MS - 1)] {
-        let mut scene = Scene::new(4, 4);
-        scene.vote(1, observer(9)).unwrap();
-        scene.vote(2, observer(9)).unwrap();
-        scene.now.height += blocks;
-        scene.now.unix_ms += ms;
+        let mut fixture = Fixture::new(4, 4);
+        fixture.vote(1, observer(9)).unwrap();
+        fixture.vote(2, observer(9)).unwrap();
+        fixture.now.height += blocks;
+        fixture.now.unix_ms += ms;
         assert_eq!(
-            scene.vote(3, observer(9)),
+            fixture.vote(3, observer(9)),
             Ok(GovernanceOutcome::Passed),
             "{blocks} blocks, {ms} ms"
         );
@@ -272,9 +293,9 @@ fn a_vote_counts_to_its_last_block_and_its_last_millisecond() {
 
 #[test]
 fn change_id_depends_on_every_part_but_not_on_vote_order() {
-    let scene = Scene::new(4, 4);
-    let first = scene.group.change(&observer(9), false);
-    let mut all = vec![scene.group.id_of(&first)];
+    let fixture = Fixture::new(4, 4);
+    let first = fixture.group.change(&observer(9), false);
+    let mut all = vec![fixture.group.id_of(&first)];
     let seal = ChangeRequest::Role(node(9), Role::Sealer);
     let others = [
         Change {
@@ -298,18 +319,18 @@ fn change_id_depends_on_every_part_but_not_on_vote_order() {
             ..first.clone()
         },
     ];
-    all.extend(others.iter().map(|change| scene.group.id_of(change)));
-    all.push(first.id(scene.group.genesis(), scene.group.epoch() + 1));
-    all.push(first.id(B256::ZERO, scene.group.epoch()));
+    all.extend(others.iter().map(|change| fixture.group.id_of(change)));
+    all.push(first.id(fixture.group.genesis(), fixture.group.epoch() + 1));
+    all.push(first.id(B256::ZERO, fixture.group.epoch()));
     let different: BTreeSet<_> = all.iter().collect();
     assert_eq!(different.len(), all.len(), "{all:?}");
     // The change is the same whichever seat votes first.
     let passed_by = |seats: [u8; 3]| {
-        let mut scene = Scene::new(4, 4);
+        let mut fixture = Fixture::new(4, 4);
         for seat in seats {
-            scene.vote(seat, observer(9)).unwrap();
+            fixture.vote(seat, observer(9)).unwrap();
         }
-        scene.group.take_events().into_iter().find_map(|event| match event {
+        fixture.group.take_events().into_iter().find_map(|event| match event {
             Event::Passed { id } => Some(id),
             _ => None,
         })
@@ -320,17 +341,17 @@ fn change_id_depends_on_every_part_but_not_on_vote_order() {
 
 #[test]
 fn tally_uses_current_weights() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&ChangeRequest::Weight(account(1), 4));
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Weight(account(1), 4));
     // Four of seven.
-    assert_eq!(scene.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(fixture.vote(1, observer(9)), Ok(GovernanceOutcome::Passed));
     assert_eq!(
-        scene.vote(1, ChangeRequest::Weight(account(1), 1)),
+        fixture.vote(1, ChangeRequest::Weight(account(1), 1)),
         Ok(GovernanceOutcome::Passed)
     );
-    assert_eq!(scene.vote(1, observer(8)), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(fixture.vote(1, observer(8)), Ok(GovernanceOutcome::Recorded));
     assert_eq!(
-        scene
+        fixture
             .group
             .tally(&observer(8).subject(), &Value::Role(Role::Observer), false),
         (1, 4)
@@ -339,59 +360,59 @@ fn tally_uses_current_weights() {
 
 #[test]
 fn a_committee_change_voids_all_open_votes_and_every_identity() {
-    let mut scene = Scene::new(4, 4);
-    let change = scene.group.change(&observer(9), false);
-    let id = scene.group.id_of(&change);
-    scene.vote(1, observer(9)).unwrap();
-    scene.vote(2, observer(9)).unwrap();
-    scene.vote(4, ChangeRequest::Threshold(60)).unwrap();
-    scene.agree(&ChangeRequest::Weight(account(7), 1));
-    assert_eq!(scene.group.epoch(), 1);
-    assert!(scene.group.votes().is_empty());
-    assert_eq!(scene.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
-    assert_ne!(scene.group.id_of(&change), id);
+    let mut fixture = Fixture::new(4, 4);
+    let change = fixture.group.change(&observer(9), false);
+    let id = fixture.group.id_of(&change);
+    fixture.vote(1, observer(9)).unwrap();
+    fixture.vote(2, observer(9)).unwrap();
+    fixture.vote(4, ChangeRequest::Threshold(60)).unwrap();
+    fixture.agree(&ChangeRequest::Weight(account(7), 1));
+    assert_eq!(fixture.group.epoch(), 1);
+    assert!(fixture.group.votes().is_empty());
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+    assert_ne!(fixture.group.id_of(&change), id);
 }
 
 #[test]
 fn a_seat_that_goes_has_no_voice() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&ChangeRequest::Weight(account(4), 0));
-    assert_eq!(scene.vote(4, observer(9)), Err(GovernanceRefusal::NoSeat(account(4))));
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Weight(account(4), 0));
+    assert_eq!(fixture.vote(4, observer(9)), Err(GovernanceRefusal::NoSeat(account(4))));
 }
 
 #[test]
 fn the_last_seat_stays() {
-    let mut scene = Scene::new(4, 1);
+    let mut fixture = Fixture::new(4, 1);
     assert_eq!(
-        scene.vote(1, ChangeRequest::Weight(account(1), 0)),
+        fixture.vote(1, ChangeRequest::Weight(account(1), 0)),
         Err(GovernanceRefusal::LastSeat)
     );
 }
 
 #[test]
 fn a_threshold_below_half_is_refused() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     for percent in [0, 49, 100] {
-        let refused = scene.vote(1, ChangeRequest::Threshold(percent)).unwrap_err();
+        let refused = fixture.vote(1, ChangeRequest::Threshold(percent)).unwrap_err();
         assert_eq!(refused.code(), -52_003, "{refused}");
     }
-    scene.vote(4, observer(9)).unwrap();
-    scene.agree(&ChangeRequest::Threshold(80));
-    assert_eq!(scene.group.threshold(), 80);
+    fixture.vote(4, observer(9)).unwrap();
+    fixture.agree(&ChangeRequest::Threshold(80));
+    assert_eq!(fixture.group.threshold(), 80);
     assert_eq!(
-        (scene.group.epoch(), scene.group.votes().len()),
+        (fixture.group.epoch(), fixture.group.votes().len()),
         (1, 0),
         "it is a change of the committee"
     );
     for seat in 1..=3 {
-        assert_eq!(scene.vote(seat, observer(9)), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(fixture.vote(seat, observer(9)), Ok(GovernanceOutcome::Recorded));
     }
-    assert_eq!(scene.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
+    assert_eq!(fixture.vote(4, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn system_configuration_is_voted_on_and_written_in_one_way() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     let set = |key: &str, value: &str| ChangeRequest::Config(key.to_owned(), value.to_owned());
     for (key, value) in [
         ("tx_count_limit", "0"),
@@ -405,73 +426,73 @@ fn system_configuration_is_voted_on_and_written_in_one_way() {
         ("consensus_timeout", "3.5"),
         ("colour", "red"),
     ] {
-        let refused = scene.vote(1, set(key, value)).unwrap_err();
+        let refused = fixture.vote(1, set(key, value)).unwrap_err();
         assert_eq!(refused.code(), -51_300, "{refused}");
     }
-    scene.agree(&set("tx_count_limit", "500"));
-    assert_eq!(scene.group.config("tx_count_limit"), Some("500"));
+    fixture.agree(&set("tx_count_limit", "500"));
+    assert_eq!(fixture.group.config("tx_count_limit"), Some("500"));
 }
 
 #[test]
 fn voted_settings_override_genesis_from_the_next_block() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     let genesis = SystemConfig::from(&genesis(4, 4));
-    assert_eq!(scene.group.system_config(&genesis), genesis);
-    assert_eq!(scene.group.setting("tx_gas_limit"), None);
+    assert_eq!(fixture.group.system_config(&genesis), genesis);
+    assert_eq!(fixture.group.setting("tx_gas_limit"), None);
     let set = |key: &str, value: &str| ChangeRequest::Config(key.to_owned(), value.to_owned());
-    scene.agree(&set("tx_count_limit", "7"));
-    scene.agree(&set("consensus_timeout", "5"));
+    fixture.agree(&set("tx_count_limit", "7"));
+    fixture.agree(&set("consensus_timeout", "5"));
     let expected = SystemConfig {
         transactions: 7,
         timeout_ms: 5_000,
         ..genesis
     };
-    assert_eq!(scene.group.system_config(&genesis), expected);
-    let setting = scene.group.setting("tx_count_limit").unwrap();
-    assert_eq!((setting.value.as_str(), setting.since), ("7", scene.now.height + 1));
+    assert_eq!(fixture.group.system_config(&genesis), expected);
+    let setting = fixture.group.setting("tx_count_limit").unwrap();
+    assert_eq!((setting.value.as_str(), setting.since), ("7", fixture.now.height + 1));
     assert_eq!(expected.text("consensus_timeout").unwrap(), "5");
     assert_eq!(expected.text("colour"), None);
     assert_eq!(
-        scene.vote(1, set("tx_count_limit", "7")),
+        fixture.vote(1, set("tx_count_limit", "7")),
         Err(GovernanceRefusal::NoChange)
     );
 }
 
 #[test]
 fn any_account_acts_but_gets_no_seat_without_a_committee() {
-    let mut scene = Scene::new(4, 0);
-    assert_eq!(scene.vote(9, observer(9)), Ok(GovernanceOutcome::Passed));
+    let mut fixture = Fixture::new(4, 0);
+    assert_eq!(fixture.vote(9, observer(9)), Ok(GovernanceOutcome::Passed));
     assert_eq!(
-        scene.vote(9, ChangeRequest::Weight(account(9), 1)),
+        fixture.vote(9, ChangeRequest::Weight(account(9), 1)),
         Err(GovernanceRefusal::NoCommittee)
     );
     assert_eq!(
-        scene.vote(9, ChangeRequest::Threshold(60)),
+        fixture.vote(9, ChangeRequest::Threshold(60)),
         Err(GovernanceRefusal::NoCommittee)
     );
 }
 
 #[test]
 fn an_account_cannot_open_votes_without_end() {
-    let mut scene = Scene::new(4, 4);
+    let mut fixture = Fixture::new(4, 4);
     for number in 100..116 {
-        scene.vote(1, observer(number)).unwrap();
+        fixture.vote(1, observer(number)).unwrap();
     }
-    let refused = scene.vote(1, observer(200)).unwrap_err();
+    let refused = fixture.vote(1, observer(200)).unwrap_err();
     assert!(
         matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
         "{refused}"
     );
     // Others still can, and it can still say otherwise about what it has voted on.
-    scene.vote(2, observer(200)).unwrap();
-    scene.vote(1, ChangeRequest::Role(node(100), Role::Sealer)).unwrap();
+    fixture.vote(2, observer(200)).unwrap();
+    fixture.vote(1, ChangeRequest::Role(node(100), Role::Sealer)).unwrap();
 }
 
 #[test]
 fn what_happened_is_told_in_order_and_once() {
-    let mut scene = Scene::new(4, 4);
-    scene.agree(&observer(9));
-    let told = scene.group.take_events();
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&observer(9));
+    let told = fixture.group.take_events();
     let names: Vec<_> = told
         .iter()
         .map(|event| match event {
@@ -483,5 +504,5 @@ fn what_happened_is_told_in_order_and_once() {
         })
         .collect();
     assert_eq!(names, ["voted", "voted", "voted", "passed", "stepped", "done"]);
-    assert!(scene.group.take_events().is_empty());
+    assert!(fixture.group.take_events().is_empty());
 }

@@ -1,13 +1,13 @@
-//! Committing a block: one atomic synced batch, then the world may know.
+//! Committing a block: one atomic synced batch, after which readers see it.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
 
-use super::recent::Recent;
+use super::recent::RecentBlock;
 use super::{Head, Inner, Ledger, PreparedState, StoredBlock};
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::records::{BodyRecord, HeadRecord, StoredHeader, StoredReceipt, encode_sealers};
 use crate::storage::{Batch, Column};
 use crate::{LedgerError, keys};
@@ -36,7 +36,7 @@ impl Ledger {
     /// Writes a block. When this returns, the block is durable and is the head. After a failed write the ledger takes
     /// no more blocks until it is opened again: what is on disk is unknown until then.
     pub fn commit(&self, committed: BlockCommit) -> Result<Arc<Head>, LedgerError> {
-        let mut failed = self.inner.commits.lock();
+        let mut failed = self.inner.write_failure.lock();
         if let Some(why) = failed.as_ref() {
             return Err(LedgerError::Halted(why.clone()));
         }
@@ -74,7 +74,7 @@ impl Ledger {
         if let Some(hasher) = &self.inner.hasher {
             hasher.store(&mut batch);
         }
-        self.inner.begun.store(head.height, Ordering::SeqCst);
+        self.inner.writing_height.store(head.height, Ordering::SeqCst);
         if let Err(error) = self.inner.storage.write(batch) {
             *failed = Some(error.to_string());
             return Err(error).during("commit a block");
@@ -98,7 +98,7 @@ pub(super) fn write_block(
     head: &Head,
     receipts: Vec<Receipt>,
     senders: Vec<Address>,
-) -> Recent {
+) -> RecentBlock {
     let header = StoredHeader {
         hash: head.hash,
         transactions: block.transactions.len() as u32,
@@ -132,7 +132,7 @@ pub(super) fn write_block(
         block,
         senders,
     });
-    Recent {
+    RecentBlock {
         block,
         receipts: Arc::new(stored),
         bytes,

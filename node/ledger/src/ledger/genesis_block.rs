@@ -1,4 +1,4 @@
-//! Block 0: the one block nobody proposed.
+//! Block 0, which has no proposer.
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_types::{B256, Block, Genesis, HashFn, Header, Section};

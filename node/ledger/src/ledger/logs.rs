@@ -4,7 +4,7 @@ use alloy_primitives::BloomInput;
 use althing_types::{Address, B256, Bloom, Log};
 
 use super::{Inner, Ledger};
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::records::{StoredHeader, StoredReceipt};
 use crate::storage::Column;
 use crate::{LedgerError, LogsError, keys};

@@ -3,11 +3,13 @@
 mod commit;
 mod genesis_block;
 mod logs;
+mod net_changes;
 mod open;
 mod prepare;
 mod proof;
 mod read;
 mod recent;
+mod state_at;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -26,6 +28,7 @@ pub use open::{OpenOptions, OpenedLedger};
 pub use prepare::PreparedState;
 pub use proof::{AccountProof, SlotProof};
 pub use read::StoredBlock;
+pub use state_at::StateAt;
 
 /// The ledger of one group. Clones share it; every method may be called from any thread.
 #[derive(Clone, Debug)]
@@ -65,7 +68,7 @@ pub(crate) struct Inner {
     pub(crate) storage: Arc<dyn Storage>,
     pub(crate) cache: StateCache,
     /// The newest height whose write has begun: what a reader of a lower height sees may already be newer.
-    pub(crate) begun: AtomicU64,
+    pub(crate) writing_height: AtomicU64,
     suite: Arc<dyn Suite>,
     hash: HashFn,
     genesis: Genesis,
@@ -75,7 +78,7 @@ pub(crate) struct Inner {
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
     /// Held during a commit; holds why no more may follow after a failed write.
-    commits: Mutex<Option<String>>,
+    write_failure: Mutex<Option<String>>,
 }
 
 impl Ledger {

@@ -13,12 +13,13 @@ use parking_lot::{Mutex, RwLock};
 
 use super::commit::{write_block, write_head};
 use super::genesis_block::genesis_block;
+use super::net_changes::net_changes;
 use super::recent::RecentBlocks;
-use super::{Head, Inner, Ledger};
-use crate::error::During;
+use super::{Head, Inner, Ledger, StateAt};
+use crate::error::StorageResultExt;
+use crate::format::{self, FORMAT_VERSION, FormatStatus};
 use crate::records::{self, HeadRecord, Identity, StoredHeader};
-use crate::state::{FULL_STATE_INTERVAL, StateAt, StateCache, StateHasher, net_changes};
-use crate::storage::format::{self, FORMAT_VERSION, Found};
+use crate::state::{FULL_STATE_INTERVAL, StateCache, StateHasher};
 use crate::storage::{Batch, Column, Engine, Storage};
 use crate::{LedgerError, OpenError, keys};
 
@@ -88,7 +89,7 @@ impl Ledger {
             folder: folder.into(),
             source,
         };
-        if found == Found::Nothing {
+        if found == FormatStatus::Empty {
             let inner = Inner::new(storage, genesis.clone(), suite, options, placeholder(genesis, hash));
             let ledger = inner.create(identity, genesis_changes).map_err(damaged)?;
             return Ok(OpenedLedger {
@@ -265,7 +266,7 @@ impl Inner {
         let hash = suite.hash_fn();
         Self {
             cache: StateCache::new(options.state_cache_bytes, head.height),
-            begun: AtomicU64::new(head.height),
+            writing_height: AtomicU64::new(head.height),
             genesis_hash: genesis_hash(&genesis, hash),
             hasher: (genesis.state == StateKind::Storage).then(|| {
                 StateHasher::new(
@@ -277,7 +278,7 @@ impl Inner {
             }),
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
-            commits: Mutex::new(None),
+            write_failure: Mutex::new(None),
             storage,
             suite,
             hash,
@@ -290,7 +291,7 @@ impl Inner {
         let inner = Arc::new(self);
         let mut layer = net_changes(&StateAt::new(inner.clone(), 0), &[], changes)?;
         layer.parent_root = inner.head.read().state_root();
-        inner.finish(&mut layer, &[], inner.genesis.protocol_version)?;
+        inner.compute_root(&mut layer, &[], inner.genesis.protocol_version)?;
         let block = genesis_block(&inner.genesis, inner.genesis_hash, layer.state_root, inner.hash);
         let hash = block.hash(inner.hash);
         let head = head_of(0, hash, block.header.clone(), block.section.clone(), &inner.genesis);

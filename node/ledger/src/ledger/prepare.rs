@@ -1,13 +1,14 @@
-//! The state root of a candidate block, before anybody has decided for it.
+//! The state root of a candidate block, before it is committed.
 
 use std::sync::Arc;
 
 use althing_types::genesis::StateKind;
 use althing_types::{B256, ChangeSet};
 
-use super::{Head, Inner, Ledger};
+use super::net_changes::net_changes;
+use super::{Head, Inner, Ledger, StateAt};
 use crate::LedgerError;
-use crate::state::{Layer, LayeredNodes, StateAt, net_changes, state_digest, trie_root};
+use crate::state::{Layer, LayeredNodes, state_digest, trie_root};
 
 /// A candidate block's state: its root, and all that committing it will write. Several may coexist; cloning shares.
 #[derive(Clone, Debug)]
@@ -45,14 +46,14 @@ impl Ledger {
         changes: &ChangeSet,
     ) -> Result<PreparedState, LedgerError> {
         let head = self.head();
-        let above = unstored(&head, parent)?;
+        let above = uncommitted_layers(&head, parent)?;
         let stored = StateAt::new(self.inner.clone(), head.height);
         let mut layer = net_changes(&stored, &above, changes)?;
         layer.height = head.height + 1 + above.len() as u64;
         layer.parent_root = above
             .last()
             .map_or_else(|| head.state_root(), |parent| parent.state_root);
-        self.inner.finish(&mut layer, &above, protocol_version)?;
+        self.inner.compute_root(&mut layer, &above, protocol_version)?;
         match self.head().height {
             now if now == head.height => Ok(PreparedState {
                 layer: Arc::new(layer),
@@ -68,7 +69,12 @@ impl Ledger {
 
 impl Inner {
     /// Computes the root of a layer whose changes, height and parent are known.
-    pub(super) fn finish(&self, layer: &mut Layer, above: &[Arc<Layer>], version: u32) -> Result<(), LedgerError> {
+    pub(super) fn compute_root(
+        &self,
+        layer: &mut Layer,
+        above: &[Arc<Layer>],
+        version: u32,
+    ) -> Result<(), LedgerError> {
         match self.genesis.state {
             StateKind::Mpt => {
                 let source = LayeredNodes {
@@ -96,7 +102,7 @@ impl Inner {
 }
 
 /// The candidates up to `parent` that are not committed yet. They must stand on the head without a gap.
-fn unstored(head: &Head, parent: Option<&PreparedState>) -> Result<Vec<Arc<Layer>>, LedgerError> {
+fn uncommitted_layers(head: &Head, parent: Option<&PreparedState>) -> Result<Vec<Arc<Layer>>, LedgerError> {
     let Some(parent) = parent else { return Ok(Vec::new()) };
     let stale = || LedgerError::Stale {
         base: parent.height(),

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use althing_types::transaction::Transaction;
 use althing_types::{Address, B256, Block, Bytes, CommitCertificate, RecoveredTransaction, SealerSet, U256, fisco};
 
-use super::recent::Recent;
+use super::StateAt;
+use super::recent::RecentBlock;
 use super::{Inner, Ledger};
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::records::{self, BodyRecord, StoredHeader, StoredReceipt};
-use crate::state::StateAt;
 use crate::storage::Column;
 use crate::{LedgerError, keys};
 
-/// A block with its hash and the senders of its transactions, which nobody needs to recover again.
+/// A block with its hash and the senders of its transactions, so that they need not be recovered again.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoredBlock {
     /// The block hash.
@@ -26,7 +26,7 @@ pub struct StoredBlock {
 impl Ledger {
     /// The header of a height; none above the head.
     pub fn header(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
-        if let Some(Recent { block: stored, .. }) = self.recent(height) {
+        if let Some(RecentBlock { block: stored, .. }) = self.recent(height) {
             let Block {
                 header,
                 section,
@@ -110,7 +110,7 @@ impl Ledger {
             RecoveredTransaction { transaction, sender }
         };
         let at = index as usize;
-        if let Some(Recent { block: stored, .. }) = self.recent(height) {
+        if let Some(RecentBlock { block: stored, .. }) = self.recent(height) {
             let transaction = stored.block.transactions.get(at);
             return Ok(transaction
                 .zip(stored.senders.get(at))
@@ -207,7 +207,7 @@ impl Ledger {
         }
     }
 
-    fn recent(&self, height: u64) -> Option<Recent> {
+    fn recent(&self, height: u64) -> Option<RecentBlock> {
         self.inner.recent.read().get(height).cloned()
     }
 

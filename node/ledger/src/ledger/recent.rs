@@ -14,20 +14,20 @@ const BYTES_MAX: usize = 4 << 20;
 /// A ring of the newest blocks.
 #[derive(Debug, Default)]
 pub(super) struct RecentBlocks {
-    blocks: VecDeque<Recent>,
+    blocks: VecDeque<RecentBlock>,
     bytes: usize,
 }
 
 /// A block with its receipts.
 #[derive(Clone, Debug)]
-pub(super) struct Recent {
+pub(super) struct RecentBlock {
     pub(super) block: Arc<StoredBlock>,
     pub(super) receipts: Arc<Vec<StoredReceipt>>,
     pub(super) bytes: usize,
 }
 
 impl RecentBlocks {
-    pub(super) fn push(&mut self, recent: Recent) {
+    pub(super) fn push(&mut self, recent: RecentBlock) {
         self.bytes += recent.bytes;
         self.blocks.push_back(recent);
         while self.blocks.len() > BLOCKS_MAX || (self.bytes > BYTES_MAX && self.blocks.len() > 1) {
@@ -36,7 +36,7 @@ impl RecentBlocks {
     }
 
     /// Heights follow each other, so that a height is a place.
-    pub(super) fn get(&self, height: u64) -> Option<&Recent> {
+    pub(super) fn get(&self, height: u64) -> Option<&RecentBlock> {
         let first = self.blocks.front()?.block.block.height();
         self.blocks.get(usize::try_from(height.checked_sub(first)?).ok()?)
     }

@@ -87,7 +87,7 @@ impl StateCache {
     }
 
     /// Keeps what was read of the state at a height, unless the cache has moved on.
-    pub(crate) fn keep_account(&self, height: u64, address: &Address, account: Option<Account>) {
+    pub(crate) fn insert_account(&self, height: u64, address: &Address, account: Option<Account>) {
         if let Some(mut shard) = self
             .of_account(address)
             .map(|shard| shard.lock())
@@ -99,7 +99,7 @@ impl StateCache {
     }
 
     /// Keeps what was read of the state at a height, unless the cache has moved on.
-    pub(crate) fn keep_slot(&self, height: u64, address: &Address, slot: &U256, value: U256) {
+    pub(crate) fn insert_slot(&self, height: u64, address: &Address, slot: &U256, value: U256) {
         if let Some(mut shard) = self
             .of_slot(slot)
             .map(|shard| shard.lock())
@@ -115,7 +115,7 @@ impl StateCache {
     }
 
     /// Code never changes under its hash, so it has no height.
-    pub(crate) fn keep_code(&self, hash: B256, code: &Bytes) {
+    pub(crate) fn insert_code(&self, hash: B256, code: &Bytes) {
         if code.len() > self.code_bytes_max {
             return;
         }
@@ -192,11 +192,11 @@ mod tests {
     fn old_reader_neither_sees_nor_overwrites_latest_values() {
         let cache = StateCache::new(1 << 20, 1);
         let (address, slot) = (Address::ZERO, U256::from(7));
-        cache.keep_slot(1, &address, &slot, U256::from(1));
+        cache.insert_slot(1, &address, &slot, U256::from(1));
         assert_eq!(cache.slot(1, &address, &slot), Some(U256::from(1)));
         cache.advance(&layer(2, 7, 2));
         assert_eq!(cache.slot(1, &address, &slot), None);
-        cache.keep_slot(1, &address, &slot, U256::from(1));
+        cache.insert_slot(1, &address, &slot, U256::from(1));
         assert_eq!(cache.slot(2, &address, &slot), Some(U256::from(2)));
     }
 
@@ -204,8 +204,8 @@ mod tests {
     fn the_cache_stays_within_its_bytes() {
         let cache = StateCache::new(SHARDS * ENTRY_BYTES * 2 * 3, 0);
         for slot in 0..1000 {
-            cache.keep_slot(0, &Address::ZERO, &U256::from(slot), U256::from(1));
-            cache.keep_account(0, &Address::with_last_byte(slot as u8), None);
+            cache.insert_slot(0, &Address::ZERO, &U256::from(slot), U256::from(1));
+            cache.insert_account(0, &Address::with_last_byte(slot as u8), None);
         }
         let entries = |shard: &Mutex<Shard>| {
             let shard = shard.lock();
@@ -215,7 +215,7 @@ mod tests {
         assert!(kept <= SHARDS * 3, "{kept}");
         let code = Bytes::from(vec![0; 400]);
         for byte in 0..200 {
-            cache.keep_code(B256::repeat_byte(byte), &code);
+            cache.insert_code(B256::repeat_byte(byte), &code);
         }
         assert!(cache.code.lock().bytes <= cache.code_bytes_max);
     }

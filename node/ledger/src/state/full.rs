@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_types::{B256, HashFn};
 
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::storage::{Column, Entries, Entry, Storage};
 use crate::{LedgerError, keys};
 
@@ -34,7 +34,7 @@ pub(crate) fn full_state_hash(
     ] {
         // In this order: the history then has every change that the latest values show.
         let mut latest = storage.iterate(column, &[]);
-        let mut replaced = Replaced::new(storage, key_bytes, height);
+        let mut replaced = HistoryCursor::new(storage, key_bytes, height);
         let mut stored = latest.next().transpose().during(DURING)?;
         let mut former = replaced.next(cancelled)?;
         while !cancelled.load(Ordering::Relaxed) {
@@ -58,7 +58,7 @@ pub(crate) fn full_state_hash(
 }
 
 /// The keys of one length that changed after a height, ascending, each with the value that it had then.
-struct Replaced<'a> {
+struct HistoryCursor<'a> {
     storage: &'a dyn Storage,
     history: Entries<'a>,
     key_bytes: usize,
@@ -70,7 +70,7 @@ struct Replaced<'a> {
     steps: usize,
 }
 
-impl<'a> Replaced<'a> {
+impl<'a> HistoryCursor<'a> {
     fn new(storage: &'a dyn Storage, key_bytes: usize, height: u64) -> Self {
         Self {
             storage,

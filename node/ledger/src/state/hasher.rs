@@ -10,15 +10,15 @@ use parking_lot::Mutex;
 use tracing::{info, info_span, warn};
 
 use super::full::full_state_hash;
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::storage::{Batch, Column, Storage};
 use crate::{LedgerError, keys};
 
-type Walked = Result<Option<B256>, LedgerError>;
+type WalkResult = Result<Option<B256>, LedgerError>;
 
 #[derive(Debug)]
 enum Walk {
-    Running(JoinHandle<Walked>),
+    Running(JoinHandle<WalkResult>),
     Failed,
     Done { hash: B256, is_stored: bool },
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use althing_types::{Account, Address, B256, Bytes, U256};
 
-use crate::error::During;
+use crate::error::StorageResultExt;
 use crate::storage::{Column, Storage};
 use crate::trie::{NodeSource, Nodes};
 use crate::{LedgerError, keys, records};

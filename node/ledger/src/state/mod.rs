@@ -12,16 +12,12 @@ mod full;
 mod hasher;
 mod layer;
 mod mpt;
-mod net;
-mod reader;
 
 pub(crate) use cache::StateCache;
 pub(crate) use digest::state_digest;
 pub(crate) use hasher::StateHasher;
-pub(crate) use layer::{Layer, LayeredNodes};
+pub(crate) use layer::{AccountChange, Layer, LayeredNodes, SlotChange};
 pub(crate) use mpt::{decode_leaf, trie_root};
-pub(crate) use net::net_changes;
-pub use reader::StateAt;
 
 /// Every how many blocks the state root of a `state: Storage` group also commits to the whole state (ADR 0039);
 /// a constant of protocol version 1.

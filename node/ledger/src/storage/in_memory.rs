@@ -8,12 +8,12 @@ use super::column_family::Column;
 use super::interface::{Batch, Entries, Entry, Storage, StorageError};
 
 /// A key in its column.
-type Place = (Column, Vec<u8>);
+type ColumnKey = (Column, Vec<u8>);
 
 /// In-memory columns. The data is lost on drop.
 #[derive(Debug, Default)]
 pub struct InMemory {
-    entries: RwLock<BTreeMap<Place, Vec<u8>>>,
+    entries: RwLock<BTreeMap<ColumnKey, Vec<u8>>>,
 }
 
 impl InMemory {

@@ -3,7 +3,6 @@
 //! Invariant: a batch is on disk as a whole when [`Storage::write`] returns, or not at all.
 
 mod column_family;
-pub mod format;
 mod in_memory;
 mod interface;
 mod rocks_db;

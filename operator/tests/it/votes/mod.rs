@@ -467,7 +467,10 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
     let late = withdrawal
         .call
         .simulate(&mut fixture.chain.clone(), fixture.now, account);
-    assert!(matches!(late, Err(GovernanceRefusal::Changed { .. })), "{late:?}");
+    assert!(
+        matches!(late, Err(GovernanceRefusal::VersionMismatch { .. })),
+        "{late:?}"
+    );
     assert!(fixture.plan().acts.is_empty(), "and the newest view asks for none");
 }
 

@@ -285,14 +285,14 @@ fn recover(
     let parent = now.height.saturating_sub(1);
     // Consensus reads the recovered sealers from the first transaction only, so a call elsewhere must have no effect.
     if !env.is_first_call_of_block() {
-        return Ok(Err(RecoveryRefusal::Place.into()));
+        return Ok(Err(RecoveryRefusal::NotFirstCall.into()));
     }
     let recovery = match decode_recovery(input) {
         Ok(recovery) => recovery,
         Err(fault) => return Ok(Err(fault.into())),
     };
     let Some((hash, _)) = env.ancestor(parent)? else {
-        return Ok(Err(RecoveryRefusal::Place.into()));
+        return Ok(Err(RecoveryRefusal::NotFirstCall.into()));
     };
     Ok(match check_recovery(governance, &recovery, (parent, hash), env.suite) {
         Ok(()) => governance.recover(now, &recovery, recovery.digest(env.suite.hash_fn())),

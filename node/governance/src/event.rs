@@ -1,16 +1,8 @@
-//! When something happens, and what came of it.
+//! The results of governance calls, and their events.
 
 use althing_types::{Address, NodeId};
 
 use crate::{BlockedReason, ChangeId, Role, Subject};
-
-/// The block in which a call executes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BlockTime {
-    pub height: u64,
-    /// Its time, milliseconds since 1970.
-    pub unix_ms: u64,
-}
 
 /// The result of an accepted call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +44,7 @@ pub enum Event {
     Done { id: ChangeId },
     /// A change is not carried out.
     Lapsed { id: ChangeId, why: LapseReason },
-    /// The group goes on from here by its committee's word.
+    /// A recovery replaced the sealers.
     Recovered {
         /// The digest of the recovery.
         id: althing_types::B256,
@@ -65,7 +57,7 @@ pub enum Event {
         /// Until then at most, milliseconds since 1970.
         until_ms: u64,
     },
-    /// A lease, or the wish for one, is over.
+    /// A lease, or the request for one, is over.
     LeaseEnded { node: NodeId },
 }
 
@@ -77,7 +69,7 @@ pub enum LapseReason {
     /// Its approval is too old.
     Expired,
     /// Something else was approved for the same node since.
-    Overtaken,
+    Superseded,
     /// The group was recovered since.
     Recovered,
 }

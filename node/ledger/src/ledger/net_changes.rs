@@ -1,13 +1,13 @@
-//! From what execution says changed to what did change against the parent.
+//! Reduces execution's change set to the differences from the parent's state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use althing_types::{Account, Address, ChangeSet, U256};
 
-use super::layer::{AccountChange, Layer, SlotChange};
-use super::reader::StateAt;
-use crate::error::During;
+use super::state_at::StateAt;
+use crate::error::StorageResultExt;
+use crate::state::{AccountChange, Layer, SlotChange};
 use crate::storage::Column;
 use crate::{LedgerError, keys};
 

@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
 
-use crate::error::During;
-use crate::ledger::Inner;
+use super::Inner;
+use crate::error::StorageResultExt;
 use crate::storage::{Column, Storage};
 use crate::{LedgerError, keys, records};
 
@@ -41,7 +41,7 @@ impl StateAt {
             return Ok(account);
         }
         let account = records::decode_account(address, &self.value(Column::Accounts, address.as_slice())?)?;
-        self.inner.cache.keep_account(self.height, address, account);
+        self.inner.cache.insert_account(self.height, address, account);
         Ok(account)
     }
 
@@ -50,14 +50,14 @@ impl StateAt {
             return Ok(value);
         }
         let value = records::decode_slot(address, slot, &self.value(Column::Slots, &keys::slot(address, slot))?)?;
-        self.inner.cache.keep_slot(self.height, address, slot, value);
+        self.inner.cache.insert_slot(self.height, address, slot, value);
         Ok(value)
     }
 
     /// The stored bytes of a state key at this height; none is empty.
     fn value(&self, column: Column, key: &[u8]) -> Result<Vec<u8>, LedgerError> {
         let latest = self.engine().get(column, key).during("read the state")?;
-        if self.inner.begun.load(Ordering::SeqCst) <= self.height {
+        if self.inner.writing_height.load(Ordering::SeqCst) <= self.height {
             return Ok(latest.unwrap_or_default());
         }
         let prefix = keys::history_prefix(key);
@@ -82,7 +82,7 @@ impl StateAt {
             .during("read code")?;
         let code = stored.ok_or_else(|| LedgerError::corrupt(format!("code {code_hash}"), "it is missing"))?;
         let code = Bytes::from(code);
-        self.inner.cache.keep_code(*code_hash, &code);
+        self.inner.cache.insert_code(*code_hash, &code);
         Ok(code)
     }
 }

@@ -36,12 +36,12 @@ pub(crate) fn genesis(sealers: u8, seats: u8) -> Genesis {
 
 /// A group and the block that is being made.
 #[derive(Clone, Debug)]
-pub(crate) struct Scene {
+pub(crate) struct Fixture {
     pub(crate) group: Governance,
     pub(crate) now: BlockTime,
 }
 
-impl Scene {
+impl Fixture {
     pub(crate) fn new(sealers: u8, seats: u8) -> Self {
         Self {
             group: Governance::new(&genesis(sealers, seats), B256::repeat_byte(9)),
@@ -53,7 +53,7 @@ impl Scene {
     }
 
     /// A later block.
-    pub(crate) fn later(&mut self, ms: u64) {
+    pub(crate) fn next_block(&mut self, ms: u64) {
         self.now.height += 1;
         self.now.unix_ms += ms;
     }
@@ -75,7 +75,7 @@ impl Scene {
     }
 
     /// A copy of a vote that was decided after the block of this height.
-    pub(crate) fn late(
+    pub(crate) fn vote_as_of(
         &mut self,
         seat: u8,
         request: ChangeRequest,

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{Column, Storage};
+use crate::storage::{Column, Storage};
 use crate::{OpenError, keys};
 
 /// The format this program writes and reads. Blocks in format 1 were executed with lower gas prices, and no peer could fetch them.
@@ -10,15 +10,15 @@ pub const FORMAT_VERSION: u32 = 2;
 
 /// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum FormatStatus {
     /// Nothing yet.
-    Nothing,
+    Empty,
     /// A ledger of this format.
     Ledger,
 }
 
 /// Reads the format version. Data without one is damaged, not new.
-pub fn check(storage: &dyn Storage, folder: &Path) -> Result<Found, OpenError> {
+pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenError> {
     let failed = |source| OpenError::Storage {
         folder: folder.into(),
         source,
@@ -29,13 +29,13 @@ pub fn check(storage: &dyn Storage, folder: &Path) -> Result<Found, OpenError> {
         expected: FORMAT_VERSION,
     };
     match storage.get(Column::Meta, keys::FORMAT).map_err(failed)? {
-        Some(bytes) if bytes == FORMAT_VERSION.to_be_bytes() => Ok(Found::Ledger),
+        Some(bytes) if bytes == FORMAT_VERSION.to_be_bytes() => Ok(FormatStatus::Ledger),
         Some(bytes) => match <[u8; 4]>::try_from(&bytes[..]) {
             Ok(version) => Err(wrong(u32::from_be_bytes(version).to_string())),
             Err(_) => Err(wrong(format!("of {} unreadable bytes", bytes.len()))),
         },
         None => match storage.seek(Column::Headers, &[], &[]).map_err(failed)? {
-            None => Ok(Found::Nothing),
+            None => Ok(FormatStatus::Empty),
             Some(_) => Err(wrong("missing, beside blocks".into())),
         },
     }

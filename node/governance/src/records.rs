@@ -1,0 +1,98 @@
+//! The records that the governance state holds.
+
+use althing_types::{Address, NodeId};
+
+use crate::{BlockTime, ChangeId, ChangeRequest, Role, Value};
+
+/// The content of a vote.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Ballot {
+    /// The subject and its requested value.
+    pub request: ChangeRequest,
+    /// The number of the change. FISCO's interfaces know none: for them it is the next one.
+    pub number: u64,
+    /// Whether it is to be carried out without proofs of life, for emergencies.
+    pub force: bool,
+}
+
+/// A vote that counts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Vote {
+    /// The requested value.
+    pub to: Value,
+    /// Whether without proofs of life.
+    pub force: bool,
+    /// When it was given.
+    pub at: BlockTime,
+}
+
+/// The reason why a step cannot be applied. The message goes into the `Lapsed` log, so its wording is part of the protocol version.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum BlockedReason {
+    /// The node that is to seal has not proved lately that it lives.
+    #[error("node {} has not proved within a minute that it lives and follows the group", .0.short())]
+    NotLive(NodeId),
+    /// Too few sealers of the new set are live.
+    #[error("{live} of the sealers that there would be have proved within a minute that they live, {needed} must")]
+    Quorum { live: usize, needed: usize },
+    /// The sealers change once in a block.
+    #[error("the sealers have changed in this block already")]
+    SealersAlreadyChanged,
+    /// No sealer would remain.
+    #[error("nobody would seal")]
+    LastSealer,
+}
+
+/// A change of a role that has its votes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ApprovedChange {
+    pub(crate) id: ChangeId,
+    pub(crate) node: NodeId,
+    /// The role that was voted on; the way there may have several steps.
+    pub(crate) to: Role,
+    pub(crate) force: bool,
+    /// The number under which it first passed: lower than its own if it lapsed and was voted on again.
+    pub(crate) first_number: u64,
+    /// When it passed.
+    pub(crate) at: BlockTime,
+    /// Since when its present step is tried, milliseconds since 1970.
+    pub(crate) waiting_since_ms: Option<u64>,
+    /// The reason why it is deferred until `advance`.
+    pub(crate) blocked: Option<BlockedReason>,
+}
+
+/// A change of a role whose approval became too old before it was carried out, while nothing else was decided about its node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LapsedChange {
+    pub(crate) to: Role,
+    pub(crate) force: bool,
+    /// The number under which it first passed.
+    pub(crate) first_number: u64,
+}
+
+/// The right to disturb a node, or the request for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Lease {
+    pub node: NodeId,
+    /// The account that requested the lease and may return it.
+    pub holder: Address,
+    /// Why, for people.
+    pub reason: String,
+    /// When it ends by itself, milliseconds since 1970.
+    pub until_ms: u64,
+    /// Whether the group may stand still meanwhile.
+    pub pause: bool,
+    /// Whether the node may be disturbed; until then it is a request that waits for proofs of life.
+    pub granted: bool,
+    /// The block of the request. Its height identifies this version of the lease, since a committed block never changes.
+    pub asked: BlockTime,
+}
+
+/// A value that was voted on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Setting {
+    /// As it was voted on.
+    pub value: String,
+    /// The first block that is held to it.
+    pub since: u64,
+}
