@@ -1,6 +1,9 @@
 //! Votes and their tally (spec/governance.md 1).
 
-use althing_types::{Address, BLOCK_LIMIT_BLOCKS};
+use std::collections::BTreeSet;
+
+use althing_types::codec::SEALERS_MAX;
+use althing_types::{Address, BLOCK_LIMIT_BLOCKS, NodeId};
 
 use crate::records::{ApprovedChange, Ballot, Vote};
 use crate::{
@@ -191,7 +194,7 @@ impl Governance {
             return Err(GovernanceRefusal::NoChange);
         }
         match request {
-            ChangeRequest::Role(node, role) => self.check_role(*role, self.role(node)),
+            ChangeRequest::Role(node, role) => self.check_role(node, *role),
             ChangeRequest::Weight(account, weight) => self.check_weight(account, *weight),
             ChangeRequest::Threshold(_) if self.seats.is_empty() => Err(GovernanceRefusal::NoCommittee),
             ChangeRequest::Threshold(percent) if THRESHOLDS.contains(percent) => Ok(()),
@@ -226,7 +229,8 @@ impl Governance {
         }
     }
 
-    fn check_role(&self, to: Role, from: Role) -> Result<(), GovernanceRefusal> {
+    fn check_role(&self, node: &NodeId, to: Role) -> Result<(), GovernanceRefusal> {
+        let from = self.role(node);
         // A removal that was approved when there were more of them can still be voted down.
         if from == Role::Sealer && to != Role::Sealer && self.sealers().len() == 1 {
             return Err(GovernanceRefusal::LastSealer);
@@ -238,7 +242,27 @@ impl Governance {
                 accepted: GovernanceLimits::MEMBERS,
             });
         }
+        if to == Role::Sealer {
+            self.check_sealer_limit(node)?;
+        }
         Ok(())
+    }
+
+    /// Consensus messages and certificates hold at most [`SEALERS_MAX`] signatures.
+    fn check_sealer_limit(&self, node: &NodeId) -> Result<(), GovernanceRefusal> {
+        // An approved addition takes its place at once. An approved removal frees none, because it may be deferred or lapse.
+        let joining = self.approved.iter().filter(|change| change.to == Role::Sealer);
+        let mut others: BTreeSet<NodeId> = joining.map(|change| change.node).collect();
+        others.extend(self.sealers().as_slice());
+        others.remove(node);
+        match others.len() < SEALERS_MAX {
+            true => Ok(()),
+            false => Err(GovernanceRefusal::Full {
+                what: "current and approved sealers",
+                found: others.len(),
+                accepted: SEALERS_MAX,
+            }),
+        }
     }
 
     fn check_weight(&self, account: &Address, weight: u32) -> Result<(), GovernanceRefusal> {

@@ -4,6 +4,8 @@ use althing_governance::{
     Ballot, BlockedReason, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, LapseReason, Proof, Role,
     VOTE_BLOCKS, VOTE_MS, WAIT_MS_MAX,
 };
+use althing_types::NodeId;
+use althing_types::codec::SEALERS_MAX;
 
 use crate::fixture::{Fixture, MINUTE, SECOND, account, node};
 
@@ -317,4 +319,31 @@ fn a_node_that_left_proves_nothing_for_its_return() {
     fixture.agree(&role(4, Role::Sealer));
     assert_eq!(fixture.role(4), Role::Observer);
     assert_eq!(blocked(&fixture), Some(BlockedReason::NotLive(node(4))));
+}
+
+#[test]
+fn vote_is_refused_when_sealers_would_exceed_the_limit() {
+    let mut fixture = Fixture::new(255, 1);
+    let extra = ChangeRequest::Role(NodeId::new(std::array::from_fn(|index| index as u8)), Role::Sealer);
+    let full = Err(GovernanceRefusal::Full {
+        what: "current and approved sealers",
+        found: SEALERS_MAX,
+        accepted: SEALERS_MAX,
+    });
+    fixture.vote(1, role(0, Role::Sealer)).unwrap();
+    assert_eq!(fixture.role(0), Role::Observer);
+    assert_eq!(fixture.vote(1, extra.clone()), full, "an approved addition counts");
+
+    fixture.prove(0..=255);
+    assert_eq!(fixture.sealers().len(), SEALERS_MAX);
+    assert_eq!(fixture.ballot(1, extra.clone(), 1, true), full, "with force");
+
+    // The sealers have changed in this block, so the removal stays pending.
+    fixture.vote(1, role(7, Role::Observer)).unwrap();
+    assert_eq!(fixture.vote(1, extra.clone()), full, "a pending removal frees no place");
+    fixture.vote(1, role(7, Role::Sealer)).unwrap();
+
+    fixture.next_block(SECOND);
+    fixture.vote(1, role(7, Role::Observer)).unwrap();
+    assert_eq!(fixture.vote(1, extra), Ok(GovernanceOutcome::Passed));
 }

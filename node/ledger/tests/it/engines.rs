@@ -1,8 +1,9 @@
 //! The conformance suite of storage engines. An engine that `[storage] type` accepts is in it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Instant;
 
 use althing_ledger::storage::{Batch, Column, Engines, Entry, InMemory, Storage, StorageError};
 use althing_types::config::{GroupConfig, StorageEngine};
@@ -113,10 +114,18 @@ fn reader_never_sees_half_of_a_batch() {
     for_each_storage(|storage| {
         write_pair(storage, 0);
         std::thread::scope(|scope| {
-            let writer = scope.spawn(|| (1..100).for_each(|value| write_pair(storage, value)));
-            while !writer.is_finished() {
-                let pair = first_bytes(storage.iterate(Column::Slots, &[]));
-                assert_eq!(pair[0], pair[1]);
+            // The writer runs until the reader has seen many different batches, so the two overlap on any scheduler.
+            let reader = scope.spawn(|| {
+                let (mut seen, began) = (BTreeSet::new(), Instant::now());
+                while seen.len() < 50 {
+                    let pair = first_bytes(storage.iterate(Column::Slots, &[]));
+                    assert_eq!(pair[0], pair[1]);
+                    seen.insert(pair[0]);
+                    assert!(began.elapsed().as_secs() < 120, "the writer has stopped");
+                }
+            });
+            for value in (0..=u8::MAX).cycle().take_while(|_| !reader.is_finished()) {
+                write_pair(storage, value);
             }
         });
     });
