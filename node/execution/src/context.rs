@@ -139,7 +139,7 @@ impl BlockContext {
 }
 
 /// The address a proposer goes by in headers and in `COINBASE`: the last 20 bytes of the edition's hash of its nodeID, as
-/// an account's address is made of its public key. Zero in block 0, which nobody proposed.
+/// an account's address is made of its public key. Zero in block 0, which has no proposer.
 pub fn beneficiary(proposer: Option<&NodeId>, hash: HashFn) -> Address {
     proposer.map_or(Address::ZERO, |node| Address::from_word(hash(node.as_bytes())))
 }

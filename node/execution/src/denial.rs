@@ -20,12 +20,12 @@ pub(crate) enum DenialReason {
     /// Not everybody may deploy.
     #[error(
         "account {0:#x} may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of \
-         _sys_tables_ at 0x1005) can let it"
+         _sys_tables_ at 0x1005) can permit it"
     )]
     Deployment(Address),
     /// Not everybody may write there.
     #[error(
-        "account {account:#x} may not write to contract {contract:#x}; one of its managers can let it (grantWrite of 0x1005)"
+        "account {account:#x} may not write to contract {contract:#x}; one of its managers can permit it (grantWrite of 0x1005)"
     )]
     Write {
         /// The transaction's signer.

@@ -21,7 +21,7 @@ pub(crate) fn code_hash(hash: HashFn, code: &[u8]) -> B256 {
     if code.is_empty() { EMPTY_CODE_HASH } else { hash(code) }
 }
 
-/// The address of what an account creates when this is its nonce (`CREATE`, and a transaction to nobody).
+/// The address of what an account creates when this is its nonce (`CREATE`, and a transaction without a recipient).
 pub(crate) fn create_address(hash: HashFn, creator: &Address, nonce: u64) -> Address {
     let payload_length = creator.length() + nonce.length();
     let mut bytes = Vec::with_capacity(payload_length + 1);

@@ -24,7 +24,7 @@ const PREVRANDAO: B256 = B256::ZERO;
 
 /// A protocol version this code does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("protocol version {0} is not known; this program speaks version 1, a newer program may speak more")]
+#[error("protocol version {0} is not known; this program supports version 1, a newer one may support more")]
 pub struct UnknownProtocolVersion(pub u32);
 
 /// The rules of execution under one protocol version.

@@ -40,7 +40,7 @@ pub struct RandomIds {
 }
 
 impl RandomIds {
-    /// Those of nobody, after a block that is the newest.
+    /// An empty set whose newest block is `head`.
     pub fn after(head: u64) -> Self {
         Self {
             head,

@@ -26,7 +26,7 @@ pub enum SenderError {
 /// Recovers the sender of one transaction, after its chain id (EIP-155) was found to be this group's. A FISCO transaction's chain and group
 /// are asked where a block or a pool takes it.
 ///
-/// A legacy transaction without a chain id is valid in a block: keyless deployments need it and whoever signs one says
+/// A legacy transaction without a chain id is valid in a block: keyless deployments need it and its signer allows
 /// "any chain". A pool that takes transactions from outside refuses it unless told otherwise: [`is_replay_protected`].
 pub fn recover(
     suite: &dyn Suite,

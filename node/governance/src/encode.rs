@@ -21,10 +21,10 @@ pub enum DecodeError {
         found: Option<u8>,
     },
     /// They are no RLP of it.
-    #[error("the governance state is spoilt: {0}")]
+    #[error("the governance state is corrupt: {0}")]
     Rlp(#[from] alloy_rlp::Error),
     /// A part of it has a form that nothing writes.
-    #[error("the governance state is spoilt: {0}")]
+    #[error("the governance state is corrupt: {0}")]
     Form(&'static str),
 }
 
@@ -202,7 +202,7 @@ impl Governance {
         // Encoding again refuses unsorted and repeated rows, which the maps would silently accept.
         match rest.is_empty() && found.encode() == bytes {
             true => Ok(found),
-            false => Err(DecodeError::Form("it is written in another way than by this program")),
+            false => Err(DecodeError::Form("its encoding is not canonical")),
         }
     }
 }
@@ -372,7 +372,7 @@ fn approved_row(found: &ApprovedChange) -> ApprovedRow {
 }
 
 fn approved(row: ApprovedRow) -> Result<ApprovedChange, DecodeError> {
-    let corrupt = DecodeError::Form("what blocks a change");
+    let corrupt = DecodeError::Form("the reason of a deferred change");
     let blocked = match (row.blocked.as_slice(), row.blocked_node.as_slice()) {
         ([], []) => None,
         ([0], node) => {

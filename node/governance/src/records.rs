@@ -30,16 +30,16 @@ pub struct Vote {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockedReason {
     /// The node that is to seal has not proved lately that it lives.
-    #[error("node {} has not proved within a minute that it lives and follows the group", .0.short())]
+    #[error("node {} has no proof of life from the last minute", .0.short())]
     NotLive(NodeId),
     /// Too few sealers of the new set are live.
-    #[error("{live} of the sealers that there would be have proved within a minute that they live, {needed} must")]
+    #[error("{live} of the sealers of the new set have a proof of life from the last minute, {needed} are needed")]
     Quorum { live: usize, needed: usize },
     /// The sealers change once in a block.
     #[error("the sealers have changed in this block already")]
     SealersAlreadyChanged,
     /// No sealer would remain.
-    #[error("nobody would seal")]
+    #[error("no sealer would remain")]
     LastSealer,
 }
 

@@ -19,16 +19,16 @@ pub enum GovernanceRefusal {
         next: u64,
     },
     /// Nothing would change.
-    #[error("it is so already")]
+    #[error("the subject already has this value")]
     NoChange,
     /// No sealer would remain.
-    #[error("it would take the last sealer")]
+    #[error("the last sealer cannot be removed")]
     LastSealer,
     /// There is no committee that could be changed.
-    #[error("this group was made without a committee, which its genesis settled for ever")]
+    #[error("this group was made without a committee, and none can be added after genesis")]
     NoCommittee,
     /// No seat would remain.
-    #[error("it would take the last seat")]
+    #[error("the last seat cannot be removed")]
     LastSeat,
     /// The value is out of its range.
     #[error("{what} is {found}, accepted is {accepted}")]
@@ -51,7 +51,7 @@ pub enum GovernanceRefusal {
     #[error("there is no such {0}")]
     Unknown(&'static str),
     /// The call names a vote or lease that was replaced since (ADR 0027).
-    #[error("the {what} is of block {found}, and not of block {seen} any more: what this rested on has changed since")]
+    #[error("the {what} has changed since it was read: the call names block {seen}, the chain has block {found}")]
     VersionMismatch {
         /// The kind of record that changed.
         what: &'static str,
@@ -61,9 +61,7 @@ pub enum GovernanceRefusal {
         found: u64,
     },
     /// It was decided before something that makes it void.
-    #[error(
-        "it was decided after block {seen}, and {what} in block {height}: what was signed before that is void; vote anew, on the newest block"
-    )]
+    #[error("the vote is based on block {seen}, but {what} in block {height}; vote again on the newest block")]
     StaleVote {
         /// The newest block that was known when it was decided.
         seen: u64,
@@ -74,7 +72,7 @@ pub enum GovernanceRefusal {
     },
     /// The vote is older than the records that could show it to be stale.
     #[error(
-        "it was decided after block {seen}, more than {accepted} blocks before block {height}; vote anew, on the newest block"
+        "the vote is based on block {seen}, more than {accepted} blocks before block {height}; vote again on the newest block"
     )]
     VoteTooOld {
         /// The newest block that was known when it was decided.
@@ -118,16 +116,16 @@ pub enum GovernanceRefusal {
     #[error("the group tolerates no fault: without node {} it stands still, which only an announced pause allows", .0.short())]
     PauseRequired(NodeId),
     /// An account with a seat cannot be an operator.
-    #[error("{0} has a seat in the committee; an operator has none")]
+    #[error("{0} has a seat in the committee and cannot be an operator")]
     SeatCannotBeOperator(Address),
     /// An operator cannot be given a seat.
-    #[error("{0} is an operator; it can have a seat once it is none any more")]
+    #[error("{0} is an operator; revoke that before giving it a seat")]
     OperatorCannotHaveSeat(Address),
     /// An account with a seat cannot be frozen.
-    #[error("{0} has a seat in the committee, which cannot be frozen; its seat can be taken first")]
+    #[error("{0} has a seat in the committee and cannot be frozen; remove its seat first")]
     SeatCannotBeFrozen(Address),
     /// A frozen account cannot be given a seat.
-    #[error("{0} is frozen; it can have a seat once it is not any more")]
+    #[error("{0} is frozen; unfreeze it before giving it a seat")]
     FrozenCannotHaveSeat(Address),
     /// A recovery that does nothing.
     #[error(transparent)]
@@ -192,13 +190,13 @@ pub enum RecoveryRefusal {
         hash: B256,
     },
     /// The group has no committee to sign a recovery.
-    #[error("this group was made without a committee, so nobody can sign for it; rebuild it from its data")]
+    #[error("this group was made without a committee, so no account can sign a recovery; rebuild it from its data")]
     NoCommittee,
     /// A new sealer that does not follow the group.
     #[error("it names node {}, which is neither sealer nor observer of this group", .0.short())]
     NotAMember(NodeId),
     /// A signature that no account can have made.
-    #[error("signature {0} of it does not hold")]
+    #[error("signature {0} of the recovery is invalid")]
     Signature(usize),
     /// Too few signed.
     #[error("seats of weight {found} signed it, {needed} are needed")]

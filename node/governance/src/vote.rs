@@ -110,7 +110,7 @@ impl Governance {
             return Err(GovernanceRefusal::Range {
                 what: "the newest block that was known",
                 found: seen,
-                accepted: "a block that is there",
+                accepted: "the height of an existing block",
             });
         }
         let voted = self.vote_of(subject, account).map(|vote| vote.at.height);
@@ -329,7 +329,7 @@ impl Governance {
         match found < GovernanceLimits::ACCOUNTS {
             true => Ok(()),
             false => Err(GovernanceRefusal::Full {
-                what: "accounts that changes were about",
+                what: "accounts with a vote history",
                 found,
                 accepted: GovernanceLimits::ACCOUNTS,
             }),

@@ -32,18 +32,18 @@ struct Account {
 }
 
 /// One edition with good keys and signatures, to be spoiled.
-struct Good {
+struct ValidInputs {
     edition: Edition,
     nodes: Vec<Node>,
     accounts: Vec<Account>,
 }
 
 /// Everything that cases start from.
-pub(crate) struct Cases(Vec<Good>);
+pub(crate) struct Cases(Vec<ValidInputs>);
 
 impl Cases {
     pub(crate) fn new() -> Self {
-        Self(editions().into_iter().map(Good::new).collect())
+        Self(editions().into_iter().map(ValidInputs::new).collect())
     }
 
     /// Tries the case with this number: nothing that is not what a key signed may hold, and nothing may panic.
@@ -62,7 +62,7 @@ impl Cases {
     }
 }
 
-impl Good {
+impl ValidInputs {
     fn new(edition: Edition) -> Self {
         let suite = edition.suite;
         let digest = |key| suite.hash_fn()(&[key]);
@@ -126,7 +126,7 @@ impl Good {
         let node = self.node(dice);
         let mut all = [&node.public_key[..], node.digest.as_slice(), &node.signature].concat();
         let before = all.clone();
-        self.spoil(dice, &mut all);
+        self.corrupt(dice, &mut all);
         let key = all[..64].try_into().unwrap();
         let held = self
             .suite()
@@ -169,7 +169,7 @@ impl Good {
         let account = &self.accounts[dice.random_range(0..self.accounts.len())];
         let mut all = [account.digest.as_slice(), &account.signature.to_bytes()].concat();
         let before = all.clone();
-        self.spoil(dice, &mut all);
+        self.corrupt(dice, &mut all);
         let Ok(signature) = AccountSignature::from_bytes(&all[32..]) else {
             return Ok(());
         };
@@ -221,7 +221,7 @@ impl Good {
     }
 
     /// Flips bits, or puts a number of the curve where one stands.
-    fn spoil(&self, dice: &mut ChaCha8Rng, all: &mut [u8]) {
+    fn corrupt(&self, dice: &mut ChaCha8Rng, all: &mut [u8]) {
         for _ in 0..dice.random_range(0..3) {
             if dice.random() {
                 let at = dice.random_range(0..all.len());

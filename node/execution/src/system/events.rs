@@ -80,6 +80,7 @@ fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
     data
 }
 
+/// The receipts root covers these texts, so a released protocol version cannot reword them.
 fn reason(why: &LapseReason) -> String {
     match why {
         LapseReason::Step(blocked) => blocked.to_string(),

@@ -12,7 +12,7 @@ use althing_execution::{
 use althing_governance::ChangeRequest;
 use althing_types::{Address, B256, Bytes, StateReader, U256};
 
-use crate::sm_evm::suite::compilers::called;
+use crate::sm_evm::suite::compilers::encode_call;
 use crate::sm_evm::suite::support::*;
 use crate::sm_evm::suite::system::{Chain, node};
 
@@ -35,7 +35,7 @@ fn sm3_of(bytes: &[u8]) -> B256 {
 }
 
 fn input<C: SolCall>(call: &C) -> Vec<u8> {
-    called(SmSuite.hash_fn(), call)
+    encode_call(SmSuite.hash_fn(), call)
 }
 
 /// A ledger with the contract.

@@ -13,7 +13,7 @@ use crate::fixture::{Fixture, account, node};
 const NODES: u8 = 8;
 
 #[derive(Clone, Debug)]
-enum Act {
+enum Action {
     /// A seat votes on a node's role, or on a seat.
     Vote {
         seat: u8,
@@ -64,26 +64,26 @@ fn request() -> impl Strategy<Value = ChangeRequest> {
     ]
 }
 
-fn act() -> impl Strategy<Value = Act> {
+fn act() -> impl Strategy<Value = Action> {
     let seat = || 1..=6_u8;
     prop_oneof![
         12 => (seat(), request(), prop_oneof![9 => Just(0_u64), 1 => 0..3_u64], prop::bool::weighted(0.1))
-            .prop_map(|(seat, request, ahead, force)| Act::Vote { seat, request, ahead, force }),
-        1 => (seat(), request()).prop_map(|(seat, request)| Act::Withdraw { seat, subject: request.subject() }),
-        8 => Just(Act::Prove),
-        2 => (1..=NODES).prop_map(Act::Turn),
-        2 => (seat(), 1..=NODES, any::<bool>()).prop_map(|(seat, number, pause)| Act::Lease { seat, number, pause }),
-        1 => (seat(), 1..=NODES).prop_map(|(seat, number)| Act::Return { seat, number }),
-        1 => seat().prop_map(|seat| Act::Advance { seat }),
-        6 => (1..20_u64, 0..90_000_u64).prop_map(|(blocks, ms)| Act::Wait { blocks, ms }),
-        1 => (1..12_000_u64, 0..800_000_000_u64).prop_map(|(blocks, ms)| Act::Wait { blocks, ms }),
+            .prop_map(|(seat, request, ahead, force)| Action::Vote { seat, request, ahead, force }),
+        1 => (seat(), request()).prop_map(|(seat, request)| Action::Withdraw { seat, subject: request.subject() }),
+        8 => Just(Action::Prove),
+        2 => (1..=NODES).prop_map(Action::Turn),
+        2 => (seat(), 1..=NODES, any::<bool>()).prop_map(|(seat, number, pause)| Action::Lease { seat, number, pause }),
+        1 => (seat(), 1..=NODES).prop_map(|(seat, number)| Action::Return { seat, number }),
+        1 => seat().prop_map(|seat| Action::Advance { seat }),
+        6 => (1..20_u64, 0..90_000_u64).prop_map(|(blocks, ms)| Action::Wait { blocks, ms }),
+        1 => (1..12_000_u64, 0..800_000_000_u64).prop_map(|(blocks, ms)| Action::Wait { blocks, ms }),
     ]
 }
 
 /// Acts, among them all seats agreeing on something.
-fn acts() -> impl Strategy<Value = Vec<Act>> {
+fn acts() -> impl Strategy<Value = Vec<Action>> {
     let agree = request().prop_map(|request| {
-        let vote = |seat| Act::Vote {
+        let vote = |seat| Action::Vote {
             seat,
             request: request.clone(),
             ahead: 0,
@@ -96,19 +96,19 @@ fn acts() -> impl Strategy<Value = Vec<Act>> {
 }
 
 /// The ground truth: the dead nodes, and the times of liveness proofs.
-struct World {
+struct Model {
     fixture: Fixture,
     dead: BTreeSet<u8>,
     /// When each node last proved that it lives.
     proved: Vec<(NodeId, u64)>,
 }
 
-impl World {
-    fn act(&mut self, act: &Act) {
+impl Model {
+    fn act(&mut self, act: &Action) {
         let (now, group) = (self.fixture.now, &mut self.fixture.group);
         // A refusal leaves everything as it was but for what was too old.
         match act {
-            Act::Vote {
+            Action::Vote {
                 seat,
                 request,
                 ahead,
@@ -121,11 +121,11 @@ impl World {
                 };
                 drop(group.vote(now, account(*seat), &ballot, now.height));
             }
-            Act::Withdraw { seat, subject } => {
+            Action::Withdraw { seat, subject } => {
                 let voted_in = group.vote_of(subject, &account(*seat)).map_or(0, |vote| vote.at.height);
                 drop(group.withdraw(now, account(*seat), subject, voted_in));
             }
-            Act::Prove => {
+            Action::Prove => {
                 for number in (1..=NODES).filter(|number| !self.dead.contains(number)) {
                     let proof = Proof {
                         node: node(number),
@@ -138,12 +138,12 @@ impl World {
                     }
                 }
             }
-            Act::Turn(number) => {
+            Action::Turn(number) => {
                 if !self.dead.remove(number) {
                     self.dead.insert(*number);
                 }
             }
-            Act::Lease { seat, number, pause } => {
+            Action::Lease { seat, number, pause } => {
                 let request = LeaseRequest {
                     node: node(*number),
                     reason: "x".to_owned(),
@@ -153,16 +153,16 @@ impl World {
                 };
                 drop(group.ask_lease(now, account(*seat), &request));
             }
-            Act::Return { seat, number } => {
+            Action::Return { seat, number } => {
                 let asked_in = asked_in(group);
                 drop(group.return_lease(now, account(*seat), node(*number), asked_in));
             }
-            Act::Advance { seat } => {
+            Action::Advance { seat } => {
                 for pending in group.pending(now) {
                     drop(group.advance(now, account(*seat), pending.id));
                 }
             }
-            Act::Wait { blocks, ms } => {
+            Action::Wait { blocks, ms } => {
                 self.fixture.now.height += blocks;
                 self.fixture.now.unix_ms += ms;
             }
@@ -205,22 +205,22 @@ proptest! {
 
     #[test]
     fn changes_need_current_majority_and_sealers_proven_quorum(acts in acts()) {
-        let mut world = World { fixture: Fixture::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
+        let mut model = Model { fixture: Fixture::new(4, 4), dead: BTreeSet::new(), proved: vec![] };
         let mut forced = BTreeSet::new();
         let (mut frozen, mut operators) = (BTreeSet::new(), BTreeSet::new());
-        let mut parent = (0, world.fixture.group.sealers());
+        let mut parent = (0, model.fixture.group.sealers());
         for act in &acts {
-            let before = world.fixture.group.clone();
-            let now = world.fixture.now;
+            let before = model.fixture.group.clone();
+            let now = model.fixture.now;
             if parent.0 != now.height {
                 parent = (now.height, before.sealers());
             }
-            world.act(act);
-            let after = &mut world.fixture.group;
+            model.act(act);
+            let after = &mut model.fixture.group;
             for event in after.take_events() {
                 use althing_governance::Event;
                 if let Event::Passed { id } = event {
-                    let Act::Vote { seat, request, force, .. } = act else {
+                    let Action::Vote { seat, request, force, .. } = act else {
                         return Err(TestCaseError::fail(format!("{act:?} passed a change")));
                     };
                     prop_assert!(majority_of(&before, account(*seat), request, *force, now), "{act:?} over {before:?}");
@@ -231,19 +231,19 @@ proptest! {
                 if let Event::Stepped { id, node, from, to } = event {
                     prop_assert_eq!(from.towards(to), to, "a step is one step");
                     if (from == Role::Sealer || to == Role::Sealer) && !forced.contains(&id) {
-                        let live = world.proved_lately(now);
-                        prop_assert!(survives(&world.fixture.group.sealers(), &live), "{act:?} made {:?}", world.fixture.sealers());
+                        let live = model.proved_lately(now);
+                        prop_assert!(survives(&model.fixture.group.sealers(), &live), "{act:?} made {:?}", model.fixture.sealers());
                         prop_assert!(to != Role::Sealer || live.contains(&node));
                     }
                 }
             }
-            let (was, is) = (&parent.1, world.fixture.group.sealers());
+            let (was, is) = (&parent.1, model.fixture.group.sealers());
             prop_assert!(!is.is_empty());
             let changed = was.as_slice().iter().filter(|node| !is.contains(node)).count()
                 + is.as_slice().iter().filter(|node| !was.contains(node)).count();
             prop_assert!(changed <= 1, "the sealers change one by one, block by block");
-            prop_assert!(!world.fixture.group.seats().is_empty());
-            let group = &world.fixture.group;
+            prop_assert!(!model.fixture.group.seats().is_empty());
+            let group = &model.fixture.group;
             for seat in group.seats().keys() {
                 prop_assert!(!group.frozen().contains(seat) && !group.operators().contains_key(seat), "{act:?}");
             }
@@ -263,14 +263,14 @@ proptest! {
 
     #[test]
     fn a_lease_never_leaves_a_group_without_a_proven_quorum(acts in acts()) {
-        let mut world = World { fixture: Fixture::new(7, 4), dead: BTreeSet::new(), proved: vec![] };
+        let mut model = Model { fixture: Fixture::new(7, 4), dead: BTreeSet::new(), proved: vec![] };
         for act in &acts {
-            let now = world.fixture.now;
-            world.act(act);
-            for event in world.fixture.group.take_events() {
+            let now = model.fixture.now;
+            model.act(act);
+            for event in model.fixture.group.take_events() {
                 let althing_governance::Event::LeaseGranted { node, .. } = event else { continue };
-                let sealers = world.fixture.group.sealers();
-                let mut live = world.proved_lately(now);
+                let sealers = model.fixture.group.sealers();
+                let mut live = model.proved_lately(now);
                 if sealers.faults_tolerable() > 0 {
                     live.remove(&node);
                 }

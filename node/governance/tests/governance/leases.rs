@@ -6,7 +6,7 @@ use althing_governance::{
 
 use crate::fixture::{Fixture, MINUTE, SECOND, account, node};
 
-fn ask(fixture: &mut Fixture, seat: u8, number: u8) -> Result<GovernanceOutcome, GovernanceRefusal> {
+fn request_lease(fixture: &mut Fixture, seat: u8, number: u8) -> Result<GovernanceOutcome, GovernanceRefusal> {
     let request = request(fixture, number, 5 * MINUTE);
     fixture.group.ask_lease(fixture.now, account(seat), &request)
 }
@@ -35,16 +35,16 @@ fn is_granted(fixture: &Fixture) -> bool {
 fn two_agencies_do_not_restart_two_of_four_sealers_at_once() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);
-    assert_eq!(ask(&mut fixture, 1, 1), Ok(GovernanceOutcome::Passed));
+    assert_eq!(request_lease(&mut fixture, 1, 1), Ok(GovernanceOutcome::Passed));
     assert!(matches!(
-        ask(&mut fixture, 2, 2),
+        request_lease(&mut fixture, 2, 2),
         Err(GovernanceRefusal::LeaseHeld { .. })
     ));
     let asked_in = asked_in(&fixture);
     let returned = fixture.group.return_lease(fixture.now, account(1), node(1), asked_in);
     assert_eq!(returned, Ok(GovernanceOutcome::Passed));
     // The one that was disturbed counts again once it has shown that it is back.
-    assert_eq!(ask(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(request_lease(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
     fixture.next_block(SECOND);
     fixture.prove([1]);
     assert!(is_granted(&fixture));
@@ -53,7 +53,7 @@ fn two_agencies_do_not_restart_two_of_four_sealers_at_once() {
 #[test]
 fn a_lease_waits_for_proofs_of_life() {
     let mut fixture = Fixture::new(4, 4);
-    assert_eq!(ask(&mut fixture, 1, 1), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(request_lease(&mut fixture, 1, 1), Ok(GovernanceOutcome::Recorded));
     assert!(fixture.group.needs_proofs());
     fixture.next_block(10 * SECOND);
     fixture.prove([1, 2, 3]);
@@ -66,14 +66,17 @@ fn a_lease_waits_for_proofs_of_life() {
 fn an_observer_s_lease_needs_nobody() {
     let mut fixture = Fixture::new(4, 4);
     fixture.agree(&ChangeRequest::Role(node(9), Role::Observer));
-    assert_eq!(ask(&mut fixture, 1, 9), Ok(GovernanceOutcome::Passed));
+    assert_eq!(request_lease(&mut fixture, 1, 9), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
 fn lease_needs_announced_pause_when_no_fault_is_tolerated() {
     let mut fixture = Fixture::new(3, 4);
     fixture.prove(1..=3);
-    assert_eq!(ask(&mut fixture, 1, 1), Err(GovernanceRefusal::PauseRequired(node(1))));
+    assert_eq!(
+        request_lease(&mut fixture, 1, 1),
+        Err(GovernanceRefusal::PauseRequired(node(1)))
+    );
     let announced = LeaseRequest {
         pause: true,
         ..request(&fixture, 1, MINUTE)
@@ -98,7 +101,7 @@ fn pause_grants_no_lease_when_group_tolerates_a_fault() {
 fn a_lease_ends_by_itself_and_so_does_a_wish() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);
-    ask(&mut fixture, 1, 1).unwrap();
+    request_lease(&mut fixture, 1, 1).unwrap();
     fixture.next_block(5 * MINUTE);
     fixture.prove(2..=4);
     assert_eq!(fixture.group.lease(), None);
@@ -107,14 +110,14 @@ fn a_lease_ends_by_itself_and_so_does_a_wish() {
     let longest = request(&fixture, 1, LEASE_MS_MAX);
     fixture.group.ask_lease(fixture.now, account(1), &longest).unwrap();
     fixture.next_block(WAIT_MS_MAX);
-    assert_eq!(ask(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
+    assert_eq!(request_lease(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
 }
 
 #[test]
 fn leased_sealer_does_not_count_as_live_for_a_change() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);
-    ask(&mut fixture, 1, 1).unwrap();
+    request_lease(&mut fixture, 1, 1).unwrap();
     fixture.agree(&ChangeRequest::Role(node(4), Role::Observer));
     // Of 1, 2 and 3 all are needed, and 1 may be down.
     let pending = fixture.group.pending(fixture.now);
@@ -129,16 +132,19 @@ fn leased_sealer_does_not_count_as_live_for_a_change() {
 fn only_who_asked_gives_a_lease_back_or_asks_again() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);
-    ask(&mut fixture, 1, 1).unwrap();
+    request_lease(&mut fixture, 1, 1).unwrap();
     let asked_in = asked_in(&fixture);
     let refused = fixture.group.return_lease(fixture.now, account(2), node(1), asked_in);
     assert_eq!(refused, Err(GovernanceRefusal::Unknown("lease")));
     assert!(matches!(
-        ask(&mut fixture, 2, 1),
+        request_lease(&mut fixture, 2, 1),
         Err(GovernanceRefusal::LeaseHeld { .. })
     ));
-    assert_eq!(ask(&mut fixture, 1, 1), Ok(GovernanceOutcome::Passed));
-    assert_eq!(ask(&mut fixture, 9, 1), Err(GovernanceRefusal::NoSeat(account(9))));
+    assert_eq!(request_lease(&mut fixture, 1, 1), Ok(GovernanceOutcome::Passed));
+    assert_eq!(
+        request_lease(&mut fixture, 9, 1),
+        Err(GovernanceRefusal::NoSeat(account(9)))
+    );
 }
 
 #[test]
@@ -146,7 +152,7 @@ fn a_lease_has_an_end_within_an_hour_and_a_reason_of_a_line() {
     let mut fixture = Fixture::new(4, 4);
     let now = fixture.now;
     let plain = request(&fixture, 1, 1);
-    let mut ask = |reason: &str, until_ms| {
+    let mut request_lease = |reason: &str, until_ms| {
         let reason = reason.to_owned();
         let request = LeaseRequest {
             reason,
@@ -157,12 +163,12 @@ fn a_lease_has_an_end_within_an_hour_and_a_reason_of_a_line() {
     };
     for until in [0, now.unix_ms, now.unix_ms + LEASE_MS_MAX + 1, u64::MAX] {
         assert!(
-            matches!(ask("x", until), Err(GovernanceRefusal::Range { .. })),
+            matches!(request_lease("x", until), Err(GovernanceRefusal::Range { .. })),
             "{until}"
         );
     }
     assert!(matches!(
-        ask(&"x".repeat(129), now.unix_ms + 1),
+        request_lease(&"x".repeat(129), now.unix_ms + 1),
         Err(GovernanceRefusal::Full { .. })
     ));
     let stranger = request(&fixture, 77, 1);

@@ -51,7 +51,7 @@ impl Chain {
     }
 
     /// An account that the state knows.
-    pub(crate) fn known(&mut self, number: u8) -> Address {
+    pub(crate) fn existing_account(&mut self, number: u8) -> Address {
         self.call(sender(number), sender(250), vec![]);
         sender(number)
     }
@@ -60,7 +60,7 @@ impl Chain {
 #[test]
 fn no_seat_alone_freezes_an_account_and_a_majority_does() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
+    let account = chain.existing_account(7);
     assert_eq!(chain.code(1, CHAIN_GOVERNANCE, freeze(account)), 0);
     assert_eq!(chain.code(2, CHAIN_GOVERNANCE, freeze(account)), 0);
     assert_eq!(chain.call(account, sender(9), vec![]).0, status::OK);
@@ -73,7 +73,7 @@ fn no_seat_alone_freezes_an_account_and_a_majority_does() {
 #[test]
 fn what_cannot_be_frozen_gets_fisco_s_code_and_changes_nothing() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
+    let account = chain.existing_account(7);
     let before = chain.group();
     let contract = place(1);
     for (seat, input, code) in [
@@ -98,22 +98,28 @@ fn what_cannot_be_frozen_gets_fisco_s_code_and_changes_nothing() {
 #[test]
 fn the_status_of_an_account_is_told_in_fisco_s_words() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
-    let told = |chain: &mut Chain, account| {
+    let account = chain.existing_account(7);
+    let code_and_reason = |chain: &mut Chain, account| {
         let text = chain.text(CHAIN_GOVERNANCE, getAccountStatusCall { account }.abi_encode());
         assert!(!text.is_empty());
         text
     };
-    assert_eq!(told(&mut chain, account), "available");
-    assert_eq!(told(&mut chain, sender(99)), "unknown: nothing is at this address");
-    assert_eq!(told(&mut chain, place(1)), "no account: a contract is at this address");
+    assert_eq!(code_and_reason(&mut chain, account), "available");
     assert_eq!(
-        told(&mut chain, CHAIN_GOVERNANCE),
+        code_and_reason(&mut chain, sender(99)),
+        "unknown: nothing is at this address"
+    );
+    assert_eq!(
+        code_and_reason(&mut chain, place(1)),
+        "no account: a contract is at this address"
+    );
+    assert_eq!(
+        code_and_reason(&mut chain, CHAIN_GOVERNANCE),
         "no account: a contract is at this address"
     );
     chain.agree(CHAIN_GOVERNANCE, &freeze(account));
     let frozen = "frozen: its transactions are refused until a vote unfreezes it";
-    assert_eq!(told(&mut chain, account), frozen);
+    assert_eq!(code_and_reason(&mut chain, account), frozen);
 }
 
 #[test]
@@ -126,7 +132,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
     };
     let vote = abi::vote(&ballot, chain.height).to_vec();
     for (seat, code) in [(1, 0), (2, 0), (3, 1)] {
-        assert_eq!(chain.told(seat, vote.clone()), (code, String::new()));
+        assert_eq!(chain.code_and_reason(seat, vote.clone()), (code, String::new()));
     }
     assert_eq!(chain.call(sender(99), sender(9), vec![]).0, status::ACCOUNT_FROZEN);
     assert_eq!(
@@ -141,7 +147,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
         request: ChangeRequest::Frozen(place(1), true),
         ..ballot
     };
-    let (code, reason) = chain.told(1, abi::vote(&ballot, chain.height).to_vec());
+    let (code, reason) = chain.code_and_reason(1, abi::vote(&ballot, chain.height).to_vec());
     assert_eq!(code, -52_009);
     assert!(reason.contains("0x1007"), "{reason}");
 }
@@ -190,7 +196,7 @@ fn what_is_no_change_of_operators_gets_fisco_s_code() {
 #[test]
 fn a_vote_on_an_account_can_be_withdrawn() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
+    let account = chain.existing_account(7);
     for (input, subject) in [
         (freeze(account), Subject::Account(account)),
         (grant(account), Subject::Operator(account)),
@@ -198,8 +204,8 @@ fn a_vote_on_an_account_can_be_withdrawn() {
         assert_eq!(chain.code(1, CHAIN_GOVERNANCE, input.clone()), 0);
         assert_eq!(chain.code(2, CHAIN_GOVERNANCE, input.clone()), 0);
         let withdrawn = abi::withdraw(&subject, chain.height).to_vec();
-        assert_eq!(chain.told(2, withdrawn.clone()), (0, String::new()));
-        assert_eq!(chain.told(2, withdrawn).0, -50_000);
+        assert_eq!(chain.code_and_reason(2, withdrawn.clone()), (0, String::new()));
+        assert_eq!(chain.code_and_reason(2, withdrawn).0, -50_000);
         assert_eq!(chain.code(3, CHAIN_GOVERNANCE, input), 0);
     }
     assert!(chain.group().frozen().is_empty() && chain.group().operators().is_empty());
@@ -217,17 +223,17 @@ fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
         };
         abi::vote(&ballot, seen).to_vec()
     };
-    assert_eq!(chain.told(1, vote(1)), (0, String::new()));
-    assert!(chain.told(2, vote(2)).1.contains("is not the next one"));
-    chain.told(2, vote(1));
-    assert_eq!(chain.told(3, vote(1)), (1, String::new()));
+    assert_eq!(chain.code_and_reason(1, vote(1)), (0, String::new()));
+    assert!(chain.code_and_reason(2, vote(2)).1.contains("is not the next one"));
+    chain.code_and_reason(2, vote(1));
+    assert_eq!(chain.code_and_reason(3, vote(1)), (1, String::new()));
     assert_eq!(chain.group().operators().len(), 1);
 }
 
 #[test]
 fn permissions_match_governance_after_any_votes() {
     let mut chain = Chain::new();
-    let accounts: Vec<Address> = (10..15).map(|number| chain.known(number)).collect();
+    let accounts: Vec<Address> = (10..15).map(|number| chain.existing_account(number)).collect();
     // Somebody is always an operator, so that not everybody deploys.
     chain.agree(CHAIN_GOVERNANCE, &grant(sender(20)));
     for turn in 0..60_usize {

@@ -104,7 +104,7 @@ fn build(
 }
 
 /// A receipt without its place in the block.
-fn alone(receipt: &Receipt) -> Receipt {
+fn without_position(receipt: &Receipt) -> Receipt {
     Receipt {
         cumulative_gas_used: receipt.gas_used,
         ..receipt.clone()
@@ -137,7 +137,7 @@ proptest! {
         let mut step = state();
         for (transaction, receipt) in transactions.iter().zip(&together.receipts) {
             let executed = execute(&step, std::slice::from_ref(transaction)).unwrap();
-            prop_assert_eq!(&executed.receipts[0], &alone(receipt));
+            prop_assert_eq!(&executed.receipts[0], &without_position(receipt));
             step.apply(&executed.changes);
         }
         prop_assert_eq!(step, after);

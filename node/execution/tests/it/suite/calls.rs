@@ -14,14 +14,14 @@ use super::support::*;
 use super::token::{creation, transfer};
 
 /// Asks something of a state, with overrides.
-struct Question {
+struct CallFixture {
     state: MemoryState,
     accounts: StateOverrides,
     block: BlockOverrides,
     gas_cap: u64,
 }
 
-impl Question {
+impl CallFixture {
     fn of(state: MemoryState) -> Self {
         Self {
             state,
@@ -31,7 +31,7 @@ impl Question {
         }
     }
 
-    fn ask<T>(&self, question: impl Fn(&CallContext<'_>) -> T) -> T {
+    fn with_call_context<T>(&self, question: impl Fn(&CallContext<'_>) -> T) -> T {
         let (rules, block) = (rules(), context(7));
         question(&CallContext {
             rules: &rules,
@@ -45,7 +45,7 @@ impl Question {
     }
 
     fn call(&self, request: &CallRequest) -> Result<CallOutcome, CallError> {
-        self.ask(|context| call(context, request))
+        self.with_call_context(|context| call(context, request))
     }
 
     fn output(&self, request: &CallRequest) -> Bytes {
@@ -56,7 +56,7 @@ impl Question {
     }
 
     fn estimate(&self, request: &CallRequest) -> Result<GasEstimate, CallError> {
-        self.ask(|context| estimate_gas(context, request))
+        self.with_call_context(|context| estimate_gas(context, request))
     }
 }
 
@@ -83,7 +83,7 @@ fn with_token() -> (MemoryState, Address) {
 
 #[test]
 fn a_sender_that_does_not_exist_may_call_and_sees_price_0() {
-    let question = Question::of(state_with(&[(place(1), &hex!("3a5f5260205ff3"))]));
+    let question = CallFixture::of(state_with(&[(place(1), &hex!("3a5f5260205ff3"))]));
     assert_eq!(
         question.output(&CallRequest {
             from: sender(9),
@@ -99,7 +99,7 @@ fn a_contract_may_be_the_sender_and_any_nonce_will_do() {
     let mut state = state_with(&[(place(1), &hex!("335f5260205ff3")), (place(2), STORE)]);
     let used = execute(&state, &[Tx::call(sender(1), 0, place(2), words(&[1, 1])).make()]).unwrap();
     state.apply(&used.changes);
-    let question = Question::of(state);
+    let question = CallFixture::of(state);
     for from in [place(2), sender(1)] {
         assert_eq!(
             question.output(&CallRequest {
@@ -113,7 +113,7 @@ fn a_contract_may_be_the_sender_and_any_nonce_will_do() {
 
 #[test]
 fn value_is_not_made_of_nothing() {
-    let question = Question::of(state_with(&[]));
+    let question = CallFixture::of(state_with(&[]));
     let request = CallRequest {
         value: U256::from(1),
         ..to(place(1), Vec::new())
@@ -133,7 +133,7 @@ fn value_is_not_made_of_nothing() {
 #[test]
 fn reverts_and_halts_say_why() {
     let (state, token) = with_token();
-    let question = Question::of(state);
+    let question = CallFixture::of(state);
     let request = CallRequest {
         from: sender(2),
         ..to(token, transfer(sender(3), 1))
@@ -145,7 +145,7 @@ fn reverts_and_halts_say_why() {
         decode_revert_reason(&output).as_deref(),
         Some("ERC20: transfer amount exceeds balance")
     );
-    let question = Question::of(state_with(&[(place(1), &hex!("600556"))]));
+    let question = CallFixture::of(state_with(&[(place(1), &hex!("600556"))]));
     let Ok(CallOutcome::Halt(halt)) = question.call(&to(place(1), Vec::new())) else {
         panic!("it halts")
     };
@@ -157,7 +157,7 @@ fn reverts_and_halts_say_why() {
 
 #[test]
 fn a_creation_returns_its_code_and_keeps_nothing() {
-    let question = Question::of(state_with(&[]));
+    let question = CallFixture::of(state_with(&[]));
     let before = question.state.clone();
     let request = CallRequest {
         to: None,
@@ -170,7 +170,7 @@ fn a_creation_returns_its_code_and_keeps_nothing() {
 
 #[test]
 fn gas_is_capped_by_the_node_and_by_the_block() {
-    let mut question = Question::of(state_with(&[(place(1), LOOP)]));
+    let mut question = CallFixture::of(state_with(&[(place(1), LOOP)]));
     question.gas_cap = 100_000;
     for gas in [None, Some(200_000), Some(u64::MAX)] {
         let Ok(CallOutcome::Halt(halt)) = question.call(&CallRequest {
@@ -204,8 +204,8 @@ fn state_overrides_are_seen_and_forgotten() {
         storage: written,
         ..Default::default()
     });
-    let mut question = Question::of(state);
-    let read = |question: &Question, slot| U256::from_be_slice(&question.output(&to(place(1), words(&[slot]))));
+    let mut question = CallFixture::of(state);
+    let read = |question: &CallFixture, slot| U256::from_be_slice(&question.output(&to(place(1), words(&[slot]))));
     let slots = [(U256::from(2), U256::from(99))];
     let patched = AccountOverride {
         storage: StorageOverride::Patch(slots.into()),
@@ -257,7 +257,7 @@ fn state_overrides_are_seen_and_forgotten() {
 fn block_overrides_are_seen() {
     // COINBASE TIMESTAMP NUMBER PREVRANDAO GASLIMIT
     let code = hex!("415f524260205243604052446060524560805260a05ff3");
-    let mut question = Question::of(state_with(&[(place(1), &code)]));
+    let mut question = CallFixture::of(state_with(&[(place(1), &code)]));
     question.block = BlockOverrides {
         number: Some(100),
         timestamp: Some(200),
@@ -280,7 +280,7 @@ fn block_overrides_are_seen() {
 #[test]
 fn an_estimate_suffices_and_is_close() {
     let (state, token) = with_token();
-    let question = Question::of(state.clone());
+    let question = CallFixture::of(state.clone());
     for (to_address, input) in [(Some(token), transfer(sender(2), 5)), (None, creation(sender(2)))] {
         let request = CallRequest {
             from: sender(1),
@@ -319,7 +319,7 @@ fn an_estimate_counts_the_gas_that_stays_behind_in_inner_calls() {
     strict.extend_from_slice(place(1).as_slice());
     strict.extend_from_slice(&hex!("5af115602157005b5f5ffd"));
     let state = state_with(&[(place(1), &picky), (place(2), &strict)]);
-    let Ok(GasEstimate::Gas(gas)) = Question::of(state.clone()).estimate(&to(place(2), Vec::new())) else {
+    let Ok(GasEstimate::Gas(gas)) = CallFixture::of(state.clone()).estimate(&to(place(2), Vec::new())) else {
         panic!("an estimate")
     };
     let with = |gas| run_one(&state, &Tx::call(sender(1), 0, place(2), Vec::new()).gas(gas)).0;
@@ -329,7 +329,7 @@ fn an_estimate_counts_the_gas_that_stays_behind_in_inner_calls() {
 #[test]
 fn hostile_requests_get_an_answer() {
     // Returns CREATE(0, 0, 0).
-    let mut question = Question::of(state_with(&[(place(1), &hex!("5f5f5ff05f5260205ff3"))]));
+    let mut question = CallFixture::of(state_with(&[(place(1), &hex!("5f5f5ff05f5260205ff3"))]));
     let long = CallRequest {
         to: None,
         input: vec![0; 524_289].into(),
@@ -381,7 +381,7 @@ fn hostile_requests_get_an_answer() {
 #[test]
 fn an_estimate_of_what_fails_says_how() {
     let (state, token) = with_token();
-    let question = Question::of(state);
+    let question = CallFixture::of(state);
     let request = CallRequest {
         from: sender(2),
         ..to(token, transfer(sender(3), 1))
@@ -394,7 +394,7 @@ fn an_estimate_of_what_fails_says_how() {
         decode_revert_reason(&output).as_deref(),
         Some("ERC20: transfer amount exceeds balance")
     );
-    let question = Question::of(state_with(&[(place(1), LOOP), (place(2), &hex!("fe"))]));
+    let question = CallFixture::of(state_with(&[(place(1), LOOP), (place(2), &hex!("fe"))]));
     let request = CallRequest {
         gas: Some(90_000),
         ..to(place(1), Vec::new())
@@ -411,9 +411,11 @@ fn an_estimate_of_what_fails_says_how() {
 
 #[test]
 fn an_access_list_names_what_a_call_loads_beside_its_ends() {
-    let question = Question::of(state_with(&[(place(1), STORE), (place(2), &proxy(place(1)))]));
+    let question = CallFixture::of(state_with(&[(place(1), STORE), (place(2), &proxy(place(1)))]));
     let request = to(place(2), words(&[3, 4, 0]));
-    let outcome = question.ask(|context| create_access_list(context, &request)).unwrap();
+    let outcome = question
+        .with_call_context(|context| create_access_list(context, &request))
+        .unwrap();
     let item = AccessListItem {
         address: place(1),
         storage_keys: vec![word(3).into()],
@@ -436,10 +438,14 @@ fn an_access_list_names_what_a_call_loads_beside_its_ends() {
         input: init_code(STORE).into(),
         ..CallRequest::default()
     };
-    let outcome = question.ask(|context| create_access_list(context, &creation)).unwrap();
+    let outcome = question
+        .with_call_context(|context| create_access_list(context, &creation))
+        .unwrap();
     assert_eq!(outcome.access_list, AccessList::default());
     let reverting = to(place(2), words(&[3, 4, 1]));
-    let outcome = question.ask(|context| create_access_list(context, &reverting)).unwrap();
+    let outcome = question
+        .with_call_context(|context| create_access_list(context, &reverting))
+        .unwrap();
     assert_eq!(outcome.error.as_deref(), Some("execution reverted"));
     assert_eq!(outcome.access_list.0.len(), 1);
 }

@@ -10,12 +10,12 @@ use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256
 use super::support::*;
 
 /// A state that raises the flag when slot 1 is read.
-struct Raising<'a> {
+struct CancellingState<'a> {
     state: &'a MemoryState,
     flag: &'a AtomicBool,
 }
 
-impl StateReader for Raising<'_> {
+impl StateReader for CancellingState<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
         self.state.account(address)
     }
@@ -59,7 +59,7 @@ fn cancel_stops_loops_and_call_trees_mid_transaction() {
         let state = state_with(&[(place(1), code), (place(2), &nested)]);
         for target in [place(1), place(2)] {
             let flag = AtomicBool::new(false);
-            let raising = Raising {
+            let raising = CancellingState {
                 state: &state,
                 flag: &flag,
             };
@@ -74,7 +74,7 @@ fn cancel_stops_loops_and_call_trees_mid_transaction() {
 fn a_builder_that_ran_out_of_time_keeps_what_was_done_before() {
     let state = state_with(&[(place(1), STORE), (place(2), LOOP_AFTER_READ)]);
     let flag = AtomicBool::new(false);
-    let raising = Raising {
+    let raising = CancellingState {
         state: &state,
         flag: &flag,
     };

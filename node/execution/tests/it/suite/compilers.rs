@@ -21,7 +21,7 @@ const STOCK: &str = include_str!("../fixtures/evm_hash/stock.hex");
 const OF_SM: &str = include_str!("../fixtures/evm_hash/ledger.hex");
 
 /// A call as a compiler makes it whose hash this is.
-pub(crate) fn called<C: SolCall>(hash: HashFn, call: &C) -> Vec<u8> {
+pub(crate) fn encode_call<C: SolCall>(hash: HashFn, call: &C) -> Vec<u8> {
     let mut input = call.abi_encode();
     input.splice(..4, hash(C::SIGNATURE.as_bytes())[..4].iter().copied());
     input
@@ -39,9 +39,9 @@ fn pushed_and_read(creation: &str, hash: HashFn) -> U256 {
         output
     };
     let value = U256::from(7);
-    ask(called(hash, &pushCall { value }));
+    ask(encode_call(hash, &pushCall { value }));
     let index = U256::ZERO;
-    listCall::abi_decode_returns(&ask(called(hash, &listCall { index }))).unwrap()
+    listCall::abi_decode_returns(&ask(encode_call(hash, &listCall { index }))).unwrap()
 }
 
 /// The compiler writes the place of an array's elements into the code where it can, and has the EVM hash where it cannot: what the one

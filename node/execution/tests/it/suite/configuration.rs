@@ -85,32 +85,38 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
         .abi_encode()
     };
     let seen = chain.height;
-    assert_eq!(chain.told(1, vote("10", 1, seen)), (0, String::new()));
+    assert_eq!(chain.code_and_reason(1, vote("10", 1, seen)), (0, String::new()));
     let withdraw = withdrawSettingCall {
         key: "consensus_timeout".to_owned(),
         votedIn: chain.height,
     };
-    assert_eq!(chain.told(1, withdraw.abi_encode()), (0, String::new()));
+    assert_eq!(chain.code_and_reason(1, withdraw.abi_encode()), (0, String::new()));
     assert!(chain.group().votes().is_empty());
-    assert_eq!(chain.told(1, withdraw.abi_encode()).0, -50_000);
+    assert_eq!(chain.code_and_reason(1, withdraw.abi_encode()).0, -50_000);
     // The transaction that gave the vote, signed again: it says nothing of what was said since.
-    let (code, reason) = chain.told(1, vote("10", 1, seen));
+    let (code, reason) = chain.code_and_reason(1, vote("10", 1, seen));
     assert_eq!(code, -50_000);
-    assert!(reason.contains("what was signed before that is void"), "{reason}");
+    assert!(
+        reason.starts_with("the vote is based on block") && reason.contains(", but "),
+        "{reason}"
+    );
     let seen = chain.height;
     for seat in 1..=2 {
-        assert_eq!(chain.told(seat, vote("10", 1, seen)).0, 0);
+        assert_eq!(chain.code_and_reason(seat, vote("10", 1, seen)).0, 0);
     }
-    assert_eq!(chain.told(3, vote("10", 1, seen)).0, 1);
-    let (code, reason) = chain.told(1, vote("20", 1, seen));
+    assert_eq!(chain.code_and_reason(3, vote("10", 1, seen)).0, 1);
+    let (code, reason) = chain.code_and_reason(1, vote("20", 1, seen));
     assert_eq!(code, -50_000);
     assert!(reason.contains("2 is"), "{reason}");
-    let (code, reason) = chain.told(1, vote("0", 2, seen));
+    let (code, reason) = chain.code_and_reason(1, vote("0", 2, seen));
     assert_eq!(code, -51_300);
     assert!(reason.contains("accepted is 3 to 60 seconds"), "{reason}");
     let (.., executed) = chain.call(sender(1), GOVERNANCE, vote("20", 2, seen));
     assert_eq!(executed.receipts[0].logs.len(), 1);
-    let (code, reason) = chain.told(2, vote("20", 2, chain.height + 2));
+    let (code, reason) = chain.code_and_reason(2, vote("20", 2, chain.height + 2));
     assert_eq!(code, -52_003);
-    assert!(reason.contains("accepted is a block that is there"), "{reason}");
+    assert!(
+        reason.contains("accepted is the height of an existing block"),
+        "{reason}"
+    );
 }

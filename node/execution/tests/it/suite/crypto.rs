@@ -10,7 +10,7 @@ use althing_execution::{CRYPTO, genesis_changes, status};
 use althing_types::{Address, B256, Bytes, U256};
 use proptest::prelude::*;
 
-use super::compilers::called;
+use super::compilers::encode_call;
 use super::genesis::genesis;
 use super::support::*;
 
@@ -25,15 +25,18 @@ sol! {
 static STATE: LazyLock<MemoryState> =
     LazyLock::new(|| MemoryState::new(&genesis_changes(&genesis(&[]), B256::repeat_byte(1))));
 
-fn ask(input: Vec<u8>) -> (u32, Bytes) {
+fn call_crypto(input: Vec<u8>) -> (u32, Bytes) {
     run_one(&STATE, &Tx::call(sender(1), 0, CRYPTO, input))
 }
 
 /// Asks by both selectors, which is the same question.
 fn answer<C: SolCall>(call: &C) -> Bytes {
-    let (status, output) = ask(call.abi_encode());
+    let (status, output) = call_crypto(call.abi_encode());
     assert_eq!(status, status::OK);
-    assert_eq!(ask(called(SmSuite.hash_fn(), call)), (status, output.clone()));
+    assert_eq!(
+        call_crypto(encode_call(SmSuite.hash_fn(), call)),
+        (status, output.clone())
+    );
     output
 }
 
@@ -114,7 +117,7 @@ fn what_it_does_not_know_ends_as_an_exception() {
         proof: text(),
     };
     for input in [vec![], vec![1, 2, 3], vec![0xff; 4], vrf.abi_encode()] {
-        assert_eq!(ask(input).0, status::PRECOMPILED_ERROR);
+        assert_eq!(call_crypto(input).0, status::PRECOMPILED_ERROR);
     }
 }
 
@@ -172,13 +175,13 @@ proptest! {
         let mut input = selector.to_vec();
         input.extend(words.concat());
         input.truncate(input.len().saturating_sub(cut));
-        let (status, output) = ask(input.clone());
+        let (status, output) = call_crypto(input.clone());
         match status {
             status::OK if selector == sm2VerifyCall::SELECTOR => prop_assert_eq!(&output[..], &[0; 64]),
             status::OK => prop_assert_eq!(output.len(), 32),
             refused => prop_assert_eq!(refused, status::PRECOMPILED_ERROR),
         }
-        prop_assert_eq!(ask(input), (status, output), "alike, whenever it is asked");
+        prop_assert_eq!(call_crypto(input), (status, output), "alike, whenever it is asked");
     }
 
     #[test]
@@ -194,7 +197,7 @@ proptest! {
         // One bit of r, s or the key is another one.
         let mut bytes = good.to_bytes();
         bytes[flips / 8] ^= 1 << (flips % 8);
-        let spoilt = AccountSignature::from_bytes(&bytes).unwrap();
-        prop_assert_eq!(verify(message, &spoilt), (false, Address::ZERO));
+        let corrupt = AccountSignature::from_bytes(&bytes).unwrap();
+        prop_assert_eq!(verify(message, &corrupt), (false, Address::ZERO));
     }
 }

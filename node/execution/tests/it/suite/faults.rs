@@ -11,12 +11,12 @@ use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256
 use super::support::*;
 
 /// A state whose n-th read fails.
-struct Failing<'a> {
+struct FailingState<'a> {
     state: &'a MemoryState,
     reads_left: AtomicUsize,
 }
 
-impl Failing<'_> {
+impl FailingState<'_> {
     fn read<T>(&self, value: Result<T, StateError>) -> Result<T, StateError> {
         let left = self.reads_left.load(Ordering::Relaxed);
         self.reads_left.store(left.saturating_sub(1), Ordering::Relaxed);
@@ -28,7 +28,7 @@ impl Failing<'_> {
     }
 }
 
-impl StateReader for Failing<'_> {
+impl StateReader for FailingState<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
         self.read(self.state.account(address))
     }
@@ -58,7 +58,7 @@ fn whichever_read_fails_the_block_has_no_result() {
     let good = execute(&state, &block).unwrap();
     let mut failures = 0;
     for reads in 0.. {
-        let failing = Failing {
+        let failing = FailingState {
             state: &state,
             reads_left: AtomicUsize::new(reads),
         };
@@ -96,7 +96,7 @@ fn a_missing_ancestor_hash_halts_a_block_and_is_zero_for_a_call() {
 #[test]
 fn a_call_over_a_failing_state_is_an_error() {
     let state = state_with(&[(place(1), READ)]);
-    let failing = Failing {
+    let failing = FailingState {
         state: &state,
         reads_left: AtomicUsize::new(2),
     };

@@ -32,7 +32,7 @@ fn request(random_id: u64, to: Option<Address>) -> FiscoRequest {
 }
 
 /// The signature is none: recovery has tests of its own.
-fn made(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
+fn with_sender(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
     let signature = FiscoSignature::recoverable(U256::from(1), U256::from(1), false);
     let raw = request.signed(signature).encode();
     let transaction = Transaction::decode(raw, suite().hash_fn()).unwrap();
@@ -43,7 +43,7 @@ fn made(request: FiscoRequest, sender: Address) -> RecoveredTransaction {
 }
 
 fn call(random_id: u64) -> RecoveredTransaction {
-    made(request(random_id, Some(place(1))), sender(1))
+    with_sender(request(random_id, Some(place(1))), sender(1))
 }
 
 fn creation(random_id: u64, runtime: &[u8]) -> RecoveredTransaction {
@@ -51,7 +51,7 @@ fn creation(random_id: u64, runtime: &[u8]) -> RecoveredTransaction {
         input: init_code(runtime).into(),
         ..request(random_id, None)
     };
-    made(request, sender(1))
+    with_sender(request, sender(1))
 }
 
 /// Why a block of this one transaction is none.
@@ -119,14 +119,14 @@ fn signer_is_recovered_unless_signature_is_malformed() {
 
 #[test]
 fn a_block_takes_what_is_signed_for_this_chain_and_group_only() {
-    let other_chain = made(
+    let other_chain = with_sender(
         FiscoRequest {
             chain_id: 1,
             ..request(1, None)
         },
         sender(1),
     );
-    let other_group = made(
+    let other_group = with_sender(
         FiscoRequest {
             group_id: 2,
             ..request(1, None)
@@ -169,7 +169,7 @@ fn a_block_takes_a_limit_from_its_own_height_to_999_above_it() {
             last: height + 999,
         });
         assert_eq!(
-            invalid(height, &used, made(request, sender(1))),
+            invalid(height, &used, with_sender(request, sender(1))),
             expected,
             "{limit} in {height}"
         );
@@ -183,12 +183,12 @@ fn a_block_that_repeats_a_randomid_is_no_block() {
         input: words(&[3]).into(),
         ..request(7, Some(place(1)))
     };
-    for second in [call(7), made(other, sender(1))] {
+    for second in [call(7), with_sender(other, sender(1))] {
         let error = execute(&state, &[call(7), second]).unwrap_err();
         let reason = InvalidReason::RandomIdUsed(U256::from(7));
         assert_eq!(error, ExecutionError::InvalidTransaction { index: 1, reason });
     }
-    let of_another = made(request(7, Some(place(1))), sender(2));
+    let of_another = with_sender(request(7, Some(place(1))), sender(2));
     assert_eq!(
         execute(&state, &[call(7), of_another, call(8)]).unwrap().receipts.len(),
         3
@@ -206,7 +206,7 @@ fn randomid_counts_as_used_for_1000_blocks_only() {
             block_limit: height,
             ..request(7, Some(place(1)))
         };
-        invalid(height, used, made(request, sender(1)))
+        invalid(height, used, with_sender(request, sender(1)))
     };
     for _ in 0..BLOCK_LIMIT_BLOCKS {
         assert_eq!(at(&used), Some(InvalidReason::RandomIdUsed(U256::from(7))));
@@ -218,18 +218,18 @@ fn randomid_counts_as_used_for_1000_blocks_only() {
 #[test]
 fn builder_skips_used_randomids_and_uses_none_when_full() {
     let state = state_with(&[(place(1), LOOP), (place(2), READ)]);
-    let endless = made(request(7, Some(place(1))), sender(1));
+    let endless = with_sender(request(7, Some(place(1))), sender(1));
     let (rules, context) = (rules(), context(1));
     let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER);
-    let small = made(request(5, Some(place(2))), sender(1));
+    let small = with_sender(request(5, Some(place(2))), sender(1));
     assert!(matches!(builder.try_push(&small), Ok(PushOutcome::Included { .. })));
     // A block has room for four of them beside that.
     for id in [6, 8, 9, 10] {
-        let other = made(request(id, Some(place(1))), sender(1));
+        let other = with_sender(request(id, Some(place(1))), sender(1));
         assert!(matches!(builder.try_push(&other), Ok(PushOutcome::Included { .. })));
     }
     assert!(matches!(builder.try_push(&endless), Ok(PushOutcome::Full(_))));
-    let same_id = made(request(7, Some(place(2))), sender(1));
+    let same_id = with_sender(request(7, Some(place(2))), sender(1));
     assert!(matches!(builder.try_push(&same_id), Ok(PushOutcome::Included { .. })));
     let refused = PushOutcome::Skipped(InvalidReason::RandomIdUsed(U256::from(5)));
     assert_eq!(builder.try_push(&small), Ok(refused));
@@ -255,7 +255,7 @@ fn calls_leave_the_accounts_nonce_alone_and_creations_count_it() {
         input: vec![0xfe].into(),
         ..request(4, None)
     };
-    let executed = execute(&state, &[made(failing, sender(1))]).unwrap();
+    let executed = execute(&state, &[with_sender(failing, sender(1))]).unwrap();
     assert_eq!(executed.receipts[0].status, status::BAD_INSTRUCTION);
     assert_eq!(nonce(&executed.changes), Some(1));
 }
@@ -292,7 +292,7 @@ fn the_gas_in_force_applies_and_nothing_is_paid() {
     let executed = execute(&state, &[call(1)]).unwrap();
     assert_eq!(executed.receipts[0].status, status::OK);
     assert_eq!(executed.receipts[0].transaction_type, 0);
-    let endless = made(request(2, Some(place(2))), sender(1));
+    let endless = with_sender(request(2, Some(place(2))), sender(1));
     let executed = execute(&state, &[endless]).unwrap();
     assert_eq!(
         (executed.receipts[0].status, executed.gas_used),
@@ -309,7 +309,7 @@ fn sender_is_refused_when_underfunded_or_a_contract() {
             value: U256::from(value),
             ..request(value, Some(sender(2)))
         };
-        made(request, from)
+        with_sender(request, from)
     };
     let executed = execute(&state, &[worth(10, sender(1))]).unwrap();
     assert_eq!(executed.changes.accounts[&sender(2)].unwrap().balance, U256::from(10));
@@ -328,7 +328,7 @@ fn sender_is_refused_when_underfunded_or_a_contract() {
 #[test]
 fn a_frozen_account_does_nothing_in_this_format_either() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
+    let account = chain.existing_account(7);
     chain.freeze_account(account);
     let nonce = chain.state.account(&account).unwrap().unwrap().nonce;
     for (to, counted) in [(Some(place(1)), None), (None, Some(nonce + 1))] {
@@ -336,7 +336,7 @@ fn a_frozen_account_does_nothing_in_this_format_either() {
             block_limit: chain.height,
             ..request(1, to)
         };
-        let (block, context) = ([made(request, account)], context(chain.height));
+        let (block, context) = ([with_sender(request, account)], context(chain.height));
         let executed = execute_block(&rules(), &chain.state, &NONE_USED, &context, &block, &NEVER).unwrap();
         assert_eq!(executed.receipts[0].status, status::ACCOUNT_FROZEN);
         let changed = executed.changes.accounts.get(&account);
@@ -366,7 +366,7 @@ proptest! {
                         input: words(&[id, limit]).into(),
                         ..request(id, (id > 0).then(|| place(1)))
                     };
-                    made(request, sender(from))
+                    with_sender(request, sender(from))
                 }
             };
             builder.try_push(&offered).unwrap();

@@ -120,7 +120,7 @@ fn freeze_is_refused_for_non_contracts_and_system_contracts() {
             "no contract: an account, or the ledger itself, is at this address",
         ),
     ] {
-        chain.known(1);
+        chain.existing_account(1);
         assert_eq!(chain.code(1, LIFE_CYCLE, freeze(target)), code);
         assert_eq!(chain.code(1, LIFE_CYCLE, unfreeze(target)), code);
         assert_eq!(chain.code(1, LIFE_CYCLE, grant(target, sender(8))), code);

@@ -55,7 +55,7 @@ fn malformed_node_id_is_refused_in_every_call() {
             returnLeaseCall { node, askedIn: 1 }.abi_encode(),
         ];
         for call in calls {
-            let told = chain.told(1, call);
+            let told = chain.code_and_reason(1, call);
             assert_eq!(
                 told,
                 (-51_100, "no nodeID: 128 hex digits are accepted".to_owned()),
@@ -69,7 +69,7 @@ fn malformed_node_id_is_refused_in_every_call() {
 #[test]
 fn a_role_that_there_is_not_is_refused() {
     let mut chain = Chain::new();
-    let (code, reason) = chain.told(1, vote(&node(7).to_string(), 3));
+    let (code, reason) = chain.code_and_reason(1, vote(&node(7).to_string(), 3));
     assert_eq!(code, -50_000);
     assert!(reason.contains("0 is free, 1 observer, 2 sealer"), "{reason}");
     assert!(chain.group().votes().is_empty());
@@ -78,7 +78,7 @@ fn a_role_that_there_is_not_is_refused() {
 #[test]
 fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
     let mut chain = Chain::new();
-    assert_eq!(chain.told(1, vote(&node(7).to_string(), 1)).0, 0);
+    assert_eq!(chain.code_and_reason(1, vote(&node(7).to_string(), 1)).0, 0);
     let before = chain.group();
     let named = node(1).to_string();
     let lease = askLeaseCall {
@@ -97,7 +97,7 @@ fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
         .abi_encode(),
         lease.abi_encode(),
     ] {
-        let (code, reason) = chain.told(9, call);
+        let (code, reason) = chain.code_and_reason(9, call);
         assert_eq!(code, -50_000);
         assert!(
             reason.contains("has no seat in the committee of this group"),
@@ -135,12 +135,12 @@ fn liveness_proof_fails_with_wrong_ledger_or_signature() {
         vec![7; 65],
         vec![1; 4_096],
     ] {
-        let (code, reason) = chain.told(9, alive_call(&node(1), height, BLOCK, &signature).to_vec());
+        let (code, reason) = chain.code_and_reason(9, alive_call(&node(1), height, BLOCK, &signature).to_vec());
         assert_eq!(code, -50_000);
         assert!(reason.contains("not signed by the node"), "{reason}");
     }
     let call = alive_call(&node(1), height, BLOCK, &signed(&GENESIS));
-    assert_eq!(chain.told(9, call.to_vec()), (1, String::new()));
+    assert_eq!(chain.code_and_reason(9, call.to_vec()), (1, String::new()));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use althing_types::{Address, Receipt};
 use super::support::*;
 
 /// The receipt of a call with so much gas beside what it costs before it does anything, and what it used of that.
-fn called(code: &[u8], to: Address, input: &[u8], gas: u64) -> (Receipt, u64) {
+fn measure_call(code: &[u8], to: Address, input: &[u8], gas: u64) -> (Receipt, u64) {
     let state = state_with(&[(place(1), code)]);
     let at = |gas| Tx::call(sender(1), 0, to, input.to_vec()).gas(gas).make();
     let before = intrinsic_gas(&rules(), &at(GAS).transaction);
@@ -20,13 +20,13 @@ fn called(code: &[u8], to: Address, input: &[u8], gas: u64) -> (Receipt, u64) {
 #[test]
 fn a_precompiled_contract_is_called_at_the_price_it_has_here() {
     let recover = Address::with_last_byte(1);
-    let (receipt, used) = called(&[], recover, &[], 22_000);
+    let (receipt, used) = measure_call(&[], recover, &[], 22_000);
     assert_eq!(
         (receipt.status, used),
         (status::OK, 21_000),
         "seven times what Ethereum takes"
     );
-    let (receipt, used) = called(&[], recover, &[], 20_999);
+    let (receipt, used) = measure_call(&[], recover, &[], 20_999);
     assert_eq!((receipt.status, used), (status::OUT_OF_GAS, 20_999));
 }
 
@@ -35,7 +35,7 @@ fn hashes_and_events_are_priced_by_length() {
     let of = |length: u16, opcode: &[u8]| {
         let [high, low] = length.to_be_bytes();
         let code = [&[0x61, high, low, 0x5f][..], opcode, &[0]].concat();
-        let (receipt, used) = called(&code, place(1), &[], 10_000_000);
+        let (receipt, used) = measure_call(&code, place(1), &[], 10_000_000);
         assert_eq!(receipt.status, status::OK);
         used
     };
@@ -111,7 +111,7 @@ fn block_is_over_its_limit_when_it_loads_too_much_code() {
 #[test]
 fn create2_costs_the_hash_of_its_code() {
     // PUSH0 salt, PUSH2 32 KiB, PUSH0, PUSH0, then CREATE2 or CREATE.
-    let used = |code: &[u8]| called(code, place(1), &[], 1_000_000).1;
+    let used = |code: &[u8]| measure_call(code, place(1), &[], 1_000_000).1;
     assert_eq!(used(&hex!("5f6180005f5ff5")) - used(&hex!("5f6180005f5ff0")), 64 * 1024);
 }
 
@@ -121,7 +121,7 @@ fn receipt_has_no_output_when_gas_does_not_cover_it() {
         // PUSH3 length, PUSH0, RETURN or REVERT.
         let kept = |length: [u8; 3]| {
             let code = [&[0x62][..], &length, &[0x5f, end]].concat();
-            called(&code, place(1), &[], 1_000_000).0.output.len()
+            measure_call(&code, place(1), &[], 1_000_000).0.output.len()
         };
         assert_eq!((kept([0, 8, 0]), kept([2, 0, 0])), (2048, 0));
     }
@@ -129,7 +129,7 @@ fn receipt_has_no_output_when_gas_does_not_cover_it() {
 
 #[test]
 fn create_costs_the_search_of_its_code() {
-    let (_, used) = called(&hex!("6180005f5ff0"), place(1), &[], 1_000_000);
+    let (_, used) = measure_call(&hex!("6180005f5ff0"), place(1), &[], 1_000_000);
     let memory = 1024 * 3 + 1024 * 1024 / 512;
     assert_eq!(used, 7 + 32_000 + 48 * 1024 + memory);
 }
@@ -139,9 +139,13 @@ fn instructions_cost_their_documented_gas() {
     // DIV, ADDMOD, MULMOD, SELFBALANCE and a CALL of a cold address, each after seven PUSH0.
     for (opcode, gas) in [(0x04, 16), (0x08, 24), (0x09, 36), (0x47, 14), (0xf1, 2_750)] {
         let code = [&[0x5f; 7][..], &[opcode]].concat();
-        assert_eq!(called(&code, place(1), &[], 10_000).1, 14 + gas, "{opcode:#x}");
+        assert_eq!(measure_call(&code, place(1), &[], 10_000).1, 14 + gas, "{opcode:#x}");
     }
-    assert_eq!(called(&[], Address::with_last_byte(2), &[], 1_000).1, 4 * 60, "SHA-256");
+    assert_eq!(
+        measure_call(&[], Address::with_last_byte(2), &[], 1_000).1,
+        4 * 60,
+        "SHA-256"
+    );
 }
 
 #[test]

@@ -79,7 +79,7 @@ fn block(state: &MemoryState, transactions: &[RecoveredTransaction]) -> Executed
 }
 
 /// The code and reason returned to the transaction at index `place`.
-fn told(executed: &ExecutedBlock, place: usize) -> (i64, String) {
+fn code_and_reason(executed: &ExecutedBlock, place: usize) -> (i64, String) {
     assert_eq!(executed.receipts[place].status, status::OK);
     let (code, reason) = <(I256, String)>::abi_decode_params(&executed.receipts[place].output).unwrap();
     (i64::try_from(code).unwrap(), reason)
@@ -102,7 +102,7 @@ fn recovery_replaces_sealers_when_first_in_the_next_block() {
         "it is read from the body before anything is executed"
     );
     let executed = block(&state, &[transaction]);
-    assert_eq!(told(&executed, 0), (1, String::new()));
+    assert_eq!(code_and_reason(&executed, 0), (1, String::new()));
     // Recovered, and what each of the two that seal no more is now.
     assert_eq!(executed.receipts[0].logs.len(), 3);
     assert_eq!(sealers(state, &executed), recovery.sealers);
@@ -114,7 +114,7 @@ fn recovery_is_refused_without_change_in_any_other_position() {
     let input = recover_call(&recovery(&[1, 2, 3]));
     let nothing = || call(0, Address::ZERO, Bytes::new());
     let executed = block(&state, &[nothing(), call(1, GOVERNANCE, input.clone())]);
-    let (code, reason) = told(&executed, 1);
+    let (code, reason) = code_and_reason(&executed, 1);
     assert_eq!(code, -50_000);
     assert!(reason.contains("first transaction of a block"), "{reason}");
     // By a contract it is not called directly, even when that is what the first transaction does.
@@ -138,10 +138,10 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
         (recovery(&[1]), "weight 1 signed it, 2 are needed"),
         (recovery(&[1, 1, 9]), "weight 1 signed it, 2 are needed"),
         (other_parent, "goes on from block 40"),
-        (bad_signature, "signature 1 of it does not hold"),
+        (bad_signature, "signature 1 of the recovery is invalid"),
     ] {
         let executed = block(&state, &[call(0, GOVERNANCE, recover_call(&recovery))]);
-        let (code, reason) = told(&executed, 0);
+        let (code, reason) = code_and_reason(&executed, 0);
         assert_eq!(code, -50_000);
         assert!(reason.contains(says), "{reason}");
         let holds = governance(&state).unwrap().unwrap();
@@ -152,15 +152,15 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
             "whoever reads the body says what the contract says"
         );
     }
-    let mut spoilt = recover_call(&recovery(&[1, 2])).to_vec();
-    spoilt[4 + 64 + 3] ^= 1;
-    let spoilt = call(0, GOVERNANCE, spoilt.into());
+    let mut corrupt = recover_call(&recovery(&[1, 2])).to_vec();
+    corrupt[4 + 64 + 3] ^= 1;
+    let corrupt = call(0, GOVERNANCE, corrupt.into());
     assert!(matches!(
-        carried_recovery(Some(&spoilt.transaction)),
+        carried_recovery(Some(&corrupt.transaction)),
         Err(RecoveryRefusal::Document(_))
     ));
-    let executed = block(&state, &[spoilt]);
-    assert_eq!(told(&executed, 0).0, -50_000);
+    let executed = block(&state, &[corrupt]);
+    assert_eq!(code_and_reason(&executed, 0).0, -50_000);
     assert_eq!(governance(&state).unwrap().unwrap().role(&node(4)), Role::Sealer);
 }
 

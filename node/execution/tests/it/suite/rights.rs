@@ -35,7 +35,7 @@ impl Chain {
         self.state.account(&account).unwrap().map_or(0, |account| account.nonce)
     }
 
-    fn ask<T>(&self, question: impl FnOnce(&CallContext<'_>) -> T) -> T {
+    fn with_call_context<T>(&self, question: impl FnOnce(&CallContext<'_>) -> T) -> T {
         question(&CallContext {
             rules: &rules(),
             state: &self.state,
@@ -55,7 +55,7 @@ fn reason(output: &Bytes) -> String {
 #[test]
 fn transaction_only_consumes_nonce_when_account_is_frozen() {
     let mut chain = Chain::new();
-    let account = chain.known(7);
+    let account = chain.existing_account(7);
     let contract = chain.deploy(sender(8), STORE);
     chain.freeze_account(account);
     for to in [Some(contract), Some(sender(9)), Some(CHAIN_GOVERNANCE), None] {
@@ -81,7 +81,7 @@ fn transaction_only_consumes_nonce_when_account_is_frozen() {
 #[test]
 fn proofs_of_life_are_taken_from_whoever_brings_them() {
     let mut chain = Chain::new();
-    chain.known(9);
+    chain.existing_account(9);
     chain.freeze_account(sender(9));
     assert_eq!(chain.call(sender(9), sender(8), vec![]).0, status::ACCOUNT_FROZEN);
     assert_eq!(chain.prove(1).0, 1);
@@ -244,13 +244,13 @@ fn who_signed_is_who_writes_however_deep() {
 #[test]
 fn a_question_gets_the_answer_that_a_transaction_would() {
     let mut chain = Chain::new();
-    let account = chain.known(6);
+    let account = chain.existing_account(6);
     let (contract, ruled) = (chain.deploy(sender(7), STORE), chain.deploy(sender(7), STORE));
     chain.freeze_account(account);
     chain.code(7, LIFE_CYCLE, freeze(contract));
     chain.code(7, PERMISSION, grant_write(ruled, sender(7)));
     chain.code(1, PERMISSION, insert("_sys_tables_", &format!("{:#x}", sender(7))));
-    chain.known(5);
+    chain.existing_account(5);
     for (from, to, expected, words) in [
         (account, Some(ruled), status::ACCOUNT_FROZEN, "vote of the committee"),
         (
@@ -268,12 +268,15 @@ fn a_question_gets_the_answer_that_a_transaction_would() {
             input: vec![0; 64].into(),
             ..CallRequest::default()
         };
-        let Ok(CallOutcome::Revert { output, status, .. }) = chain.ask(|context| call(context, &request)) else {
+        let Ok(CallOutcome::Revert { output, status, .. }) = chain.with_call_context(|context| call(context, &request))
+        else {
             panic!("it is not refused");
         };
         assert_eq!(status, expected);
         assert!(reason(&output).contains(words), "{}", reason(&output));
-        let Ok(GasEstimate::Revert { output, status }) = chain.ask(|context| estimate_gas(context, &request)) else {
+        let Ok(GasEstimate::Revert { output, status }) =
+            chain.with_call_context(|context| estimate_gas(context, &request))
+        else {
             panic!("it has an estimate");
         };
         assert_eq!(status, expected);
@@ -286,7 +289,7 @@ fn asking_for_rights_warms_nothing() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     let factory = chain.deploy(sender(7), FACTORY);
-    chain.known(6);
+    chain.existing_account(6);
     chain.freeze_account(sender(6));
     chain.code(7, LIFE_CYCLE, freeze(contract));
     for (to, input) in [
@@ -299,7 +302,9 @@ fn asking_for_rights_warms_nothing() {
             input: input.into(),
             ..CallRequest::default()
         };
-        let outcome = chain.ask(|context| create_access_list(context, &request)).unwrap();
+        let outcome = chain
+            .with_call_context(|context| create_access_list(context, &request))
+            .unwrap();
         assert_eq!(outcome.error, None);
         let ledger = [LIFE_CYCLE, PERMISSION, CHAIN_GOVERNANCE, althing_execution::GOVERNANCE];
         assert!(
@@ -311,12 +316,12 @@ fn asking_for_rights_warms_nothing() {
 }
 
 /// A state that counts the words of the ledger's contracts that are read.
-struct Counting<'a> {
+struct CountingState<'a> {
     state: &'a althing_execution::memory::MemoryState,
     reads: AtomicUsize,
 }
 
-impl StateReader for Counting<'_> {
+impl StateReader for CountingState<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
         self.state.account(address)
     }
@@ -345,7 +350,7 @@ fn where_nobody_made_a_rule_a_whole_block_reads_three_words() {
     let transactions: Vec<_> = (10..60)
         .map(|number| Tx::call(sender(number), 0, caller, words(&[1, u64::from(number), 0])).make())
         .collect();
-    let state = Counting {
+    let state = CountingState {
         state: &chain.state,
         reads: AtomicUsize::new(0),
     };

@@ -10,7 +10,7 @@ use althing_governance::Role;
 use althing_governance::abi::{advanceCall, recoverCall};
 use althing_types::{Address, B256};
 
-use super::compilers::called;
+use super::compilers::encode_call;
 use super::support::*;
 use super::system::{Chain, node};
 
@@ -25,7 +25,7 @@ sol! {
 }
 
 fn by_sm3<C: SolCall>(call: &C) -> Vec<u8> {
-    called(SmSuite.hash_fn(), call)
+    encode_call(SmSuite.hash_fn(), call)
 }
 
 #[test]

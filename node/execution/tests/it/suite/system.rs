@@ -143,10 +143,10 @@ impl Chain {
         let height = self.height;
         let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(number), height, &BLOCK);
         let input = alive_call(&node(number), height, BLOCK, &key(number).sign(&digest));
-        self.told(9, input.to_vec())
+        self.code_and_reason(9, input.to_vec())
     }
 
-    pub(crate) fn told(&mut self, from: u8, input: Vec<u8>) -> (i64, String) {
+    pub(crate) fn code_and_reason(&mut self, from: u8, input: Vec<u8>) -> (i64, String) {
         let (status, output, _) = self.call(sender(from), GOVERNANCE, input);
         assert_eq!(status, status::OK);
         let (code, reason) = <(alloy_primitives::I256, String)>::abi_decode_params(&output).unwrap();
@@ -227,20 +227,28 @@ fn liveness_proof_needs_node_signature_and_known_block() {
     for seat in 1..=3 {
         chain.code(seat, CONSENSUS, sealer(7));
     }
-    let told = |chain: &mut Chain, by: u8, height: u64, block: B256| {
+    let code_and_reason = |chain: &mut Chain, by: u8, height: u64, block: B256| {
         let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), height, &block);
-        chain.told(9, alive_call(&node(1), height, block, &key(by).sign(&digest)).to_vec())
+        chain.code_and_reason(9, alive_call(&node(1), height, block, &key(by).sign(&digest)).to_vec())
     };
     let height = chain.height;
-    assert!(told(&mut chain, 2, height, BLOCK).1.contains("not signed by the node"));
-    assert!(told(&mut chain, 1, height, B256::ZERO).1.contains("another block"));
     assert!(
-        told(&mut chain, 1, height + 50, BLOCK)
+        code_and_reason(&mut chain, 2, height, BLOCK)
+            .1
+            .contains("not signed by the node")
+    );
+    assert!(
+        code_and_reason(&mut chain, 1, height, B256::ZERO)
+            .1
+            .contains("another block")
+    );
+    assert!(
+        code_and_reason(&mut chain, 1, height + 50, BLOCK)
             .1
             .contains("accepted are the 256 blocks")
     );
     assert!(
-        told(&mut chain, 1, height - 300, BLOCK)
+        code_and_reason(&mut chain, 1, height - 300, BLOCK)
             .1
             .contains("accepted are the 256 blocks")
     );
@@ -273,18 +281,18 @@ fn the_contract_of_our_own_says_why_it_refuses() {
         }
         .abi_encode()
     };
-    assert_eq!(chain.told(1, vote(1, NEWEST)), (0, String::new()));
+    assert_eq!(chain.code_and_reason(1, vote(1, NEWEST)), (0, String::new()));
     for (number, seen, why) in [
         (5, NEWEST, "change 5 of this subject is not the next one: 1 is"),
         (1, NEWEST, "this account voted on it in block 1001"),
         (1, 5_000, "5000"),
     ] {
-        let (code, reason) = chain.told(1, vote(number, seen));
+        let (code, reason) = chain.code_and_reason(1, vote(number, seen));
         assert!(code < 0 && reason.contains(why), "{code} {reason}");
     }
     let long_ago =
-        "it was decided after block 4, more than 1000 blocks before block 1005; vote anew, on the newest block";
-    assert_eq!(chain.told(2, vote(1, 4)), (-50_000, long_ago.to_owned()));
+        "the vote is based on block 4, more than 1000 blocks before block 1005; vote again on the newest block";
+    assert_eq!(chain.code_and_reason(2, vote(1, 4)), (-50_000, long_ago.to_owned()));
 }
 
 #[test]
@@ -396,12 +404,12 @@ fn a_vote_that_is_reverted_was_never_given() {
 }
 
 /// A state that counts the slots of the governance contract that are read.
-struct Counting<'a> {
+struct CountingState<'a> {
     state: &'a MemoryState,
     reads: AtomicUsize,
 }
 
-impl StateReader for Counting<'_> {
+impl StateReader for CountingState<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
         self.state.account(address)
     }
@@ -426,7 +434,7 @@ impl StateReader for Counting<'_> {
 fn a_call_reads_no_more_of_the_state_than_it_has_gas_for() {
     let chain = Chain::new();
     let call = |gas: u64| {
-        let state = Counting {
+        let state = CountingState {
             state: &chain.state,
             reads: AtomicUsize::new(0),
         };

@@ -91,9 +91,9 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
         }),
         ("block of its certificate", |c| c.certificate.block = Default::default()),
     ];
-    for (what, spoil) in cases {
+    for (what, corrupt) in cases {
         let mut spoiled = good();
-        spoil(&mut spoiled);
+        corrupt(&mut spoiled);
         let error = ledger.commit(spoiled).unwrap_err();
         assert!(
             matches!(error, LedgerError::Mismatch { .. }) && error.to_string().contains(what),

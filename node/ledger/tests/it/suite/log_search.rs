@@ -49,7 +49,7 @@ fn chain(ledger: &Ledger) {
     block(200, vec![vec![], vec![log(3, &[10, 20, 30])]]);
 }
 
-fn found(ledger: &Ledger, query: &LogQuery) -> Vec<(u64, u32, u64)> {
+fn search(ledger: &Ledger, query: &LogQuery) -> Vec<(u64, u32, u64)> {
     let entries = ledger.logs(query).unwrap();
     entries
         .iter()
@@ -63,21 +63,24 @@ fn logs_match_any_address_and_any_topic_per_position() {
     let ledger = open(folder.path(), StateKind::Storage);
     chain(&ledger);
     let all = vec![(1, 0, 0), (1, 1, 1), (1, 1, 2), (3, 1, 0)];
-    assert_eq!(found(&ledger, &query(&[], &[])), all);
-    assert_eq!(found(&ledger, &query(&[1], &[])), [(1, 0, 0), (1, 1, 2)]);
-    assert_eq!(found(&ledger, &query(&[2, 3], &[])), [(1, 1, 1), (3, 1, 0)]);
-    assert_eq!(found(&ledger, &query(&[], &[&[10]])), [(1, 0, 0), (1, 1, 1), (3, 1, 0)]);
+    assert_eq!(search(&ledger, &query(&[], &[])), all);
+    assert_eq!(search(&ledger, &query(&[1], &[])), [(1, 0, 0), (1, 1, 2)]);
+    assert_eq!(search(&ledger, &query(&[2, 3], &[])), [(1, 1, 1), (3, 1, 0)]);
     assert_eq!(
-        found(&ledger, &query(&[], &[&[], &[20, 21]])),
+        search(&ledger, &query(&[], &[&[10]])),
+        [(1, 0, 0), (1, 1, 1), (3, 1, 0)]
+    );
+    assert_eq!(
+        search(&ledger, &query(&[], &[&[], &[20, 21]])),
         [(1, 0, 0), (1, 1, 2), (3, 1, 0)]
     );
     assert_eq!(
-        found(&ledger, &query(&[], &[&[], &[], &[]])),
+        search(&ledger, &query(&[], &[&[], &[], &[]])),
         [(3, 1, 0)],
         "fewer topics than positions"
     );
-    assert_eq!(found(&ledger, &query(&[1], &[&[10], &[21]])), []);
-    assert_eq!(found(&ledger, &query(&[9], &[])), []);
+    assert_eq!(search(&ledger, &query(&[1], &[&[10], &[21]])), []);
+    assert_eq!(search(&ledger, &query(&[9], &[])), []);
 }
 
 #[test]
@@ -86,7 +89,7 @@ fn the_range_includes_both_ends_and_entries_name_their_place() {
     let ledger = open(folder.path(), StateKind::Storage);
     chain(&ledger);
     assert_eq!(
-        found(
+        search(
             &ledger,
             &LogQuery {
                 from: 2,
@@ -97,7 +100,7 @@ fn the_range_includes_both_ends_and_entries_name_their_place() {
         [(3, 1, 0)]
     );
     assert_eq!(
-        found(
+        search(
             &ledger,
             &LogQuery {
                 from: 1,
@@ -109,7 +112,7 @@ fn the_range_includes_both_ends_and_entries_name_their_place() {
         3
     );
     assert_eq!(
-        found(
+        search(
             &ledger,
             &LogQuery {
                 from: 3,
@@ -120,7 +123,7 @@ fn the_range_includes_both_ends_and_entries_name_their_place() {
         []
     );
     assert_eq!(
-        found(
+        search(
             &ledger,
             &LogQuery {
                 from: 9,
@@ -178,7 +181,7 @@ fn search_skips_bodies_and_receipts_of_unmatched_blocks() {
     storage.write(batch).unwrap();
     drop(storage);
     let ledger = open(folder.path(), StateKind::Storage);
-    assert_eq!(found(&ledger, &query(&[3], &[])), [(3, 1, 0)]);
+    assert_eq!(search(&ledger, &query(&[3], &[])), [(3, 1, 0)]);
     assert!(
         matches!(ledger.logs(&query(&[1], &[])), Err(LogsError::Ledger(_))),
         "a missing receipt is no empty one"

@@ -14,12 +14,12 @@ const INTERVAL: u64 = 200;
 
 /// An engine whose walks over the accounts wait while `gate` is locked.
 #[derive(Debug, Default)]
-struct Gated {
+struct GatedStorage {
     stored: InMemory,
     gate: RwLock<()>,
 }
 
-impl Storage for Gated {
+impl Storage for GatedStorage {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         self.stored.get(column, key)
     }
@@ -49,7 +49,7 @@ impl Storage for Gated {
     }
 }
 
-fn open(storage: &Arc<Gated>) -> Ledger {
+fn open(storage: &Arc<GatedStorage>) -> Ledger {
     let options = OpenOptions {
         full_state_interval: INTERVAL,
         ..OpenOptions::default()
@@ -95,7 +95,7 @@ fn advance(ledger: &Ledger, last: u64) -> B256 {
 }
 
 /// A value that no block reads goes bad.
-fn spoil(storage: &Gated) {
+fn corrupt(storage: &GatedStorage) {
     let mut batch = Batch::default();
     let key = [contract().as_slice(), &U256::from(1).to_be_bytes::<32>()].concat();
     batch.put(Column::Slots, key, vec![43]);
@@ -115,7 +115,7 @@ fn root_with_early_walk() -> B256 {
 
 #[test]
 fn blocks_go_on_and_the_hash_is_the_same_when_the_walk_is_late() {
-    let storage = Arc::<Gated>::default();
+    let storage = Arc::<GatedStorage>::default();
     let ledger = open(&storage);
     let closed = storage.gate.write().unwrap();
     advance(&ledger, 239);
@@ -137,7 +137,7 @@ fn hash_is_the_same_when_the_ledger_is_opened_again_in_between() {
 fn roots_differ_from_the_due_block_on_when_cold_data_differ() {
     let spoiled = Arc::default();
     let (one, other) = (open(&spoiled), open(&Arc::default()));
-    spoil(&spoiled);
+    corrupt(&spoiled);
     assert_eq!(advance(&one, 239), advance(&other, 239));
     assert_ne!(advance(&one, 240), advance(&other, 240));
 }
