@@ -25,7 +25,7 @@ impl NextActor {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Operator => {
-                "automatically: the operator reconciles at every change and, while something waits, every 5 s"
+                "automatically: the operator reconciles at every change, and every 5 s while something waits"
             }
             Self::OperatorWithBackoff => "automatically: the operator retries, after 1 s at first, after 5 min at most",
             Self::Kubernetes => "automatically: Kubernetes retries with growing pauses, after 17 min at most",
