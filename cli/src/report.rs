@@ -7,7 +7,9 @@ use althing_operator::edge::local::{LocalNode, LocalView};
 use althing_operator::name::Namespace;
 use althing_operator::plan::ProcessState;
 use althing_operator::status::ObjectRef;
+use althing_types::FaultModel;
 use althing_types::config::ADMIN_TOKEN_FILE;
+use althing_types::genesis::parse_genesis;
 use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -74,6 +76,8 @@ pub(crate) struct MemberReport {
     /// The nodeIDs it is connected to, and its own.
     #[serde(skip)]
     connected: Vec<String>,
+    #[serde(skip)]
+    fault_model: FaultModel,
 }
 
 impl MemberReport {
@@ -143,9 +147,15 @@ pub(crate) struct GroupReport {
     pub declared: bool,
     pub sealers: usize,
     pub live_sealers: usize,
-    pub faults_tolerable: usize,
+    pub faults_tolerated: usize,
     pub height: Option<u64>,
     pub endpoint: Option<String>,
+}
+
+impl GroupReport {
+    pub(crate) fn quorum(&self) -> usize {
+        self.sealers.saturating_sub(self.faults_tolerated).max(1)
+    }
 }
 
 /// Asks every node at the same time.
@@ -208,6 +218,7 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
             sealers: Vec::new(),
             observers: Vec::new(),
             connected: Vec::new(),
+            fault_model: fault_model(&node, id).unwrap_or_default(),
         };
         if node.pid.is_some() {
             member.height = client.quantity("/", "getBlockNumber", json!([id])).await.ok();
@@ -246,6 +257,13 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
         metrics: format!("http://127.0.0.1:{}/metrics", process.ports.metrics),
         groups,
     })
+}
+
+/// From the file, because a stopped node reports nothing.
+fn fault_model(node: &LocalNode, group: u32) -> Option<FaultModel> {
+    let file = format!("conf/group.{group}.genesis");
+    let text = std::fs::read_to_string(node.folder.join(&file)).ok()?;
+    Some(parse_genesis(&file, &text).ok()?.consensus.kind.fault_model())
 }
 
 fn p2p_ip(node: &LocalNode) -> Option<IpAddr> {
@@ -322,7 +340,7 @@ fn groups(nodes: &[NodeReport]) -> Vec<GroupReport> {
                     declared: false,
                     sealers: member.sealers.len(),
                     live_sealers: 0,
-                    faults_tolerable: althing_types::sealers::faults_tolerable(member.sealers.len()),
+                    faults_tolerated: member.fault_model.faults_tolerated(member.sealers.len()),
                     height: None,
                     endpoint: None,
                 });
@@ -385,6 +403,7 @@ mod tests {
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
                 connected: vec![],
+                fault_model: FaultModel::Byzantine,
             }],
         }
     }
@@ -404,7 +423,7 @@ mod tests {
         assert_eq!(seen, [("sealer", Some(0)), ("sealer", None), ("observer", Some(2))]);
         let group = &groups(&nodes)[0];
         assert_eq!(
-            (group.sealers, group.live_sealers, group.faults_tolerable, group.height),
+            (group.sealers, group.live_sealers, group.faults_tolerated, group.height),
             (2, 1, 0, Some(7))
         );
         assert_eq!(group.endpoint.as_deref(), Some("http://127.0.0.1:1/group/1"));

@@ -98,7 +98,7 @@ fn group_table(report: &MachineReport) -> Table {
             group.name.clone(),
             group.sealers.to_string(),
             group.live_sealers.to_string(),
-            group.faults_tolerable.to_string(),
+            group.faults_tolerated.to_string(),
             or_dash(group.height),
             or_dash(group.endpoint.as_deref()),
         ]);

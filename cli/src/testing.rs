@@ -78,7 +78,7 @@ fn settle(manifests: &mut NamespaceManifests) {
     for group in manifests.groups.values_mut() {
         let status = group.status.get_or_insert_default();
         status.sealers = (0..4).map(|number| format!("{number}").repeat(128)).collect();
-        status.faults_tolerable = Some(1);
+        status.faults_tolerated = Some(1);
         status.genesis_hash = Some(format!("0x{}", "ab".repeat(32)));
     }
 }

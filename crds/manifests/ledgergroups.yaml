@@ -25,7 +25,7 @@ spec:
       name: Consensus
       type: string
     - description: How many sealers may fail
-      jsonPath: .status.faultsTolerable
+      jsonPath: .status.faultsTolerated
       name: Faults
       type: integer
     - description: Whether this namespace's part is done
@@ -577,7 +577,7 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
-              faultsTolerable:
+              faultsTolerated:
                 description: How many sealers may fail.
                 format: int32
                 nullable: true

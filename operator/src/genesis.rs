@@ -148,6 +148,14 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
     })
 }
 
+pub(crate) const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
+    match kind {
+        ConsensusType::PBFT => ConsensusKind::Pbft,
+        ConsensusType::Raft => ConsensusKind::Raft,
+        ConsensusType::Aura => ConsensusKind::Aura,
+    }
+}
+
 fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
     let milliseconds = |field: &str, text: &str, range: (SignedDuration, SignedDuration)| {
         let parsed = duration::parse(field, text, range.0, range.1)?;
@@ -156,11 +164,7 @@ fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
     let heartbeat = spec.consensus.heartbeat.as_deref();
     let max = spec.consensus.max_transactions;
     Ok(ConsensusConfig {
-        kind: match spec.consensus.kind {
-            ConsensusType::PBFT => ConsensusKind::Pbft,
-            ConsensusType::Raft => ConsensusKind::Raft,
-            ConsensusType::Aura => ConsensusKind::Aura,
-        },
+        kind: consensus_kind(spec.consensus.kind),
         max_transactions: u32::try_from(max)
             .map_err(|_| Hold::field("spec.genesis.consensus.maxTransactions", max, "1 to 100000"))?,
         timeout_ms: milliseconds("spec.genesis.consensus.timeout", &spec.consensus.timeout, TIMEOUT)?,

@@ -470,7 +470,7 @@ pub struct StatusFacts {
     pub voted_out_by: Vec<String>,
     /// Group: how many sealers may fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub faults_tolerable: Option<u32>,
+    pub faults_tolerated: Option<u32>,
     /// Group: the changes that are open on the chain, or declared and not so.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,

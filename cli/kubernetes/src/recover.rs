@@ -46,9 +46,11 @@ impl RecoveryBackend for ClusterBackend {
         let of = |node| reports.get(node)?.as_ref().ok()?.groups.get(&group);
         let can_vote = |found: &GroupReport| !(found.is_halted || found.is_free || found.abstains);
         let has_quorum = |found: &GroupReport| {
-            let count = |number: Option<u64>| usize::try_from(number?).ok();
-            let counts = count(found.sealers_live).zip(count(found.sealers));
-            can_vote(found) && counts.is_some_and(|(live, all)| live >= althing_types::quorum(all))
+            can_vote(found)
+                && found
+                    .sealers_live
+                    .zip(found.quorum)
+                    .is_some_and(|(live, quorum)| live >= quorum)
         };
         Ok(GroupHealth {
             has_quorum: reports.keys().filter_map(of).any(has_quorum),

@@ -84,6 +84,7 @@ pub(crate) struct GroupReport {
     pub sealers: Option<u64>,
     /// The sealers it sees connected and in sync, itself included when it is.
     pub sealers_live: Option<u64>,
+    pub quorum: Option<u64>,
     /// Connected members of the group.
     pub peers: Option<u64>,
     /// The body of `/readyz`, if the group is not ready.
@@ -205,6 +206,7 @@ fn summarize(samples: impl Iterator<Item = Sample>) -> NodeReport {
             "althing_group_halted" => group.is_halted = is_set,
             "althing_abstaining" => group.abstains = is_set,
             "althing_recovery_refused" => group.is_recovery_refused = is_set,
+            "althing_quorum" => group.quorum = number,
             "althing_sealers" => group.sealers = number,
             "althing_sealers_live" => group.sealers_live = number,
             "althing_group_peers" => group.peers = number,

@@ -29,7 +29,7 @@ pub(super) fn examine(report: &MachineReport) -> Vec<Finding> {
 }
 
 fn without_quorum(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
-    let needed = althing_types::quorum(group.sealers);
+    let needed = group.quorum();
     let possible = report.possible_voters(group);
     (group.sealers > 0 && possible < needed).then(|| {
         Finding::problem(
@@ -294,7 +294,7 @@ mod tests {
             declared: true,
             sealers,
             live_sealers,
-            faults_tolerable: 1,
+            faults_tolerated: 1,
             height: Some(1),
             endpoint: None,
         };

@@ -49,8 +49,7 @@ impl RecoveryBackend for LocalBackend {
             node.namespace == namespace && !node.groups.iter().any(|member| member.group == id && member.can_vote())
         });
         Ok(GroupHealth {
-            has_quorum: groups
-                .any(|group| group.live_sealers >= althing_types::quorum(group.sealers) && !report.stands_still(group)),
+            has_quorum: groups.any(|group| group.live_sealers >= group.quorum() && !report.stands_still(group)),
             non_voters: non_voters
                 .map(|node| NodeName::new(node.name.as_str()))
                 .collect::<Result<_, _>>()?,

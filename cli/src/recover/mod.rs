@@ -15,7 +15,7 @@ use althing_operator::pki::PrivateKey;
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
-use althing_types::{Address, B256, NodeId, Recovery, SealerSet};
+use althing_types::{Address, B256, FaultModel, NodeId, Recovery, SealerSet};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
@@ -104,7 +104,13 @@ pub async fn run(
     scene.check(&document)?;
     // Checking an existing document without signing it is always allowed.
     if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
-        check_preconditions(backend, &scene.index, &document).await?;
+        check_preconditions(
+            backend,
+            &scene.index,
+            &document,
+            scene.survivor.1.governance.fault_model(),
+        )
+        .await?;
     }
     for agency in &options.agencies {
         scene.sign(backend, agency, &mut document).await?;
@@ -120,6 +126,7 @@ async fn check_preconditions<P: RecoveryBackend>(
     backend: &P,
     index: &NamespaceIndex,
     document: &Recovery,
+    fault_model: FaultModel,
 ) -> anyhow::Result<()> {
     let id = document.group.get();
     let health = backend.health(id).await?;
@@ -129,6 +136,7 @@ async fn check_preconditions<P: RecoveryBackend>(
          if it stands still all the same, add --force"
     );
     let named = &document.sealers;
+    let quorum = fault_model.quorum(named.len());
     let is_named = |node: &&NodeName| index.nodes.get(*node).is_some_and(|id| named.contains(id));
     let non_voters: Vec<&str> = health
         .non_voters
@@ -137,10 +145,10 @@ async fn check_preconditions<P: RecoveryBackend>(
         .map(NodeName::as_str)
         .collect();
     ensure!(
-        named.len().saturating_sub(non_voters.len()) >= document.sealers.quorum(),
+        named.len().saturating_sub(non_voters.len()) >= quorum,
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} says why). A node that has lost its votes \
          abstains after a recovery too: leave it out, and vote it in afterwards. If it will vote by then, add --force",
-        document.sealers.quorum(),
+        quorum,
         named.len(),
         non_voters.join(", "),
         P::DIAGNOSIS
@@ -274,7 +282,7 @@ impl RecoveryReport {
             height: document.height,
             block: document.block,
             sealers: document.sealers.as_slice().to_vec(),
-            quorum: document.sealers.quorum(),
+            quorum: governance.fault_model().quorum(document.sealers.len()),
             signed: governance.weight_of(&recovery::signers(document, cryptography)?),
             needed: governance.required_weight(),
             document: render_recovery(document),

@@ -99,7 +99,7 @@ impl Sender {
 }
 
 fn has_quorum(group: &GroupReport) -> bool {
-    group.live_sealers >= althing_types::quorum(group.sealers)
+    group.live_sealers >= group.quorum()
 }
 
 /// Sends it through the first node of the group that takes it; a node that is not ready for it is asked again later.
@@ -166,7 +166,7 @@ mod tests {
             declared: true,
             sealers: 4,
             live_sealers,
-            faults_tolerable: 1,
+            faults_tolerated: 1,
             height: Some(height),
             endpoint: None,
         }

@@ -48,7 +48,7 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: it is stored in block 0; only its own hash (status.genesisHash) may be added"),
     printcolumn(name = "Group ID", type_ = "integer", json_path = ".spec.groupId", description = "The group's number"),
     printcolumn(name = "Consensus", type_ = "string", json_path = ".spec.genesis.consensus.type", description = "The consensus protocol"),
-    printcolumn(name = "Faults tolerated", type_ = "integer", json_path = ".status.faultsTolerable", description = "The number of sealers that can fail without stopping the group"),
+    printcolumn(name = "Faults tolerated", type_ = "integer", json_path = ".status.faultsTolerated", description = "The number of sealers that can fail without stopping the group"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
     printcolumn(name = "In sync", type_ = "string", json_path = ".status.conditions[?(@.type==\"InSync\")].status", description = "Whether the chain agrees with the manifests"),
     printcolumn(name = "Reason", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].reason", description = "The reason of the Ready condition"),
@@ -440,7 +440,7 @@ pub struct GroupStatus {
     pub voted_out_by: Vec<String>,
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub faults_tolerable: Option<i32>,
+    pub faults_tolerated: Option<i32>,
     /// Proposed changes that have not taken effect yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]

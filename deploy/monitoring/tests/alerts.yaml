@@ -8,11 +8,11 @@ tests:
     input_series:
       - series: althing_quorum_at_risk{namespace="trade", group="group-1"}
         values: 0x4 1x2 0x10 1x20
-      - series: althing_group_faults_tolerable{namespace="trade", group="group-1"}
+      - series: althing_group_faults_tolerated{namespace="trade", group="group-1"}
         values: 1x40
       - series: althing_quorum_at_risk{namespace="trade", group="group-2"}
         values: 1x40
-      - series: althing_group_faults_tolerable{namespace="trade", group="group-2"}
+      - series: althing_group_faults_tolerated{namespace="trade", group="group-2"}
         values: 0x40
       - series: althing_quorum_at_risk{namespace="trade", group="group-3"}
         values: 0x40

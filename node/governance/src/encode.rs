@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
-use althing_types::{Address, B256, NodeId};
+use althing_types::{Address, B256, FaultModel, NodeId};
 
 use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
@@ -29,6 +29,7 @@ pub enum DecodeError {
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 struct Document {
     genesis: B256,
     /// First, because it is long where it is there at all: what changes often is behind it and moves none of its words.
@@ -48,6 +49,8 @@ struct Document {
     sealers_changed_at: u64,
     /// 0 for never.
     epoch_since: u64,
+    /// Absent for Byzantine faults, 1 for crashes.
+    fault_model: Option<u8>,
 }
 
 /// The result of votes on an account's operator or frozen status.
@@ -153,6 +156,10 @@ impl Governance {
             proof_ms: self.proofs.get(node).copied().unwrap_or(0),
         });
         let document = Document {
+            fault_model: match self.fault_model {
+                FaultModel::Byzantine => None,
+                FaultModel::Crash => Some(1),
+            },
             genesis: self.genesis,
             accounts: self.counters.iter().filter_map(|row| self.account_row(row)).collect(),
             members: members.collect(),
@@ -246,6 +253,11 @@ impl Document {
             counters.insert(subject, row.number);
         }
         Ok(Governance {
+            fault_model: match self.fault_model {
+                None => FaultModel::Byzantine,
+                Some(1) => FaultModel::Crash,
+                Some(_) => return Err(DecodeError::Form("an unknown fault model")),
+            },
             genesis: self.genesis,
             members,
             seats: self.seats.into_iter().map(|row| (row.account, row.weight)).collect(),

@@ -69,7 +69,7 @@ impl Governance {
             });
         }
         self.check_lease_version(request.asked_in)?;
-        if role == Role::Sealer && self.sealers().faults_tolerable() == 0 && !pause {
+        if role == Role::Sealer && self.faults_tolerated() == 0 && !pause {
             return Err(GovernanceRefusal::PauseRequired(node));
         }
         // A renewal stays granted: the node may be down already.
@@ -133,11 +133,12 @@ impl Governance {
         let (node, until_ms, sealers) = (lease.node, lease.until_ms, self.sealers());
         let mut live = self.live(now);
         // A group that tolerates no fault has no quorum without the node. For a pause the node itself counts, so all must be live.
-        let may_pause = lease.pause && sealers.faults_tolerable() == 0;
+        let may_pause = lease.pause && self.faults_tolerated() == 0;
         if !may_pause {
             live.remove(&node);
         }
-        let has_quorum = live.iter().filter(|live| sealers.contains(live)).count() >= sealers.quorum();
+        let has_quorum =
+            live.iter().filter(|live| sealers.contains(live)).count() >= self.fault_model.quorum(sealers.len());
         if has_quorum || !sealers.contains(&node) {
             if let Some(lease) = &mut self.lease {
                 lease.granted = true;

@@ -141,7 +141,7 @@ impl Governance {
         // Counted in the new set, which must commit the next block. A failed sealer can therefore be removed.
         let (live, needed) = (
             live.iter().filter(|node| sealers.contains(node)).count(),
-            sealers.quorum(),
+            self.fault_model.quorum(sealers.len()),
         );
         match live >= needed {
             true => Ok(next),

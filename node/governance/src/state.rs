@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use althing_types::{Address, B256, Genesis, NodeId, SealerSet};
+use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
 use crate::records::{ApprovedChange, LapsedChange, Lease, Vote};
 use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
@@ -35,6 +35,7 @@ impl GovernanceLimits {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Governance {
     pub(crate) genesis: B256,
+    pub(crate) fault_model: FaultModel,
     pub(crate) members: BTreeMap<NodeId, Role>,
     pub(crate) seats: BTreeMap<Address, u32>,
     pub(crate) threshold: u32,
@@ -70,6 +71,7 @@ impl Governance {
         let seats = genesis.committee.seats.iter();
         Self {
             genesis: genesis_hash,
+            fault_model: genesis.consensus.kind.fault_model(),
             members: sealers.map(|node| (*node, Role::Sealer)).collect(),
             seats: seats.map(|seat| (seat.account, seat.weight)).collect(),
             threshold: genesis.committee.threshold,
@@ -93,6 +95,19 @@ impl Governance {
     /// The genesis hash of the group, which keeps its identities and signatures apart from those of others.
     pub const fn genesis(&self) -> B256 {
         self.genesis
+    }
+
+    pub const fn fault_model(&self) -> FaultModel {
+        self.fault_model
+    }
+
+    /// The quorum of the next block.
+    pub fn quorum(&self) -> usize {
+        self.fault_model.quorum(self.sealers().len())
+    }
+
+    pub fn faults_tolerated(&self) -> usize {
+        self.fault_model.faults_tolerated(self.sealers().len())
     }
 
     /// The sealers of the next block.

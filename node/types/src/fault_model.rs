@@ -1,10 +1,7 @@
 //! The faults that a consensus protocol tolerates, and the quorum that follows from them (spec/ledger.md 1).
 
-use serde::{Deserialize, Serialize};
-
 /// [`crate::genesis::ConsensusKind::fault_model`] gives that of a group.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FaultModel {
     /// A faulty sealer may send anything. It is the default because its quorum is never the smaller one.
     #[default]

@@ -37,7 +37,7 @@ pub use halt::HaltCause;
 pub use identity::{GroupId, NodeId};
 pub use receipt::Receipt;
 pub use recovery::Recovery;
-pub use sealers::{SealerSet, quorum};
+pub use sealers::SealerSet;
 pub use state::{Account, ChangeSet, StateError, StateReader};
 pub use transaction::{RecoveredTransaction, Transaction};
 

@@ -1,19 +1,6 @@
-//! The sealers of one height, and the one quorum function of the whole project (spec/ledger.md 1).
+//! The sealers of one height.
 
 use crate::{B256, HashFn, NodeId};
-
-/// How many of `n` sealers must agree: `n − ⌊(n−1)/3⌋`. Zero sealers have no quorum that could be met.
-pub const fn quorum(n: usize) -> usize {
-    match n {
-        0 => 1,
-        _ => n - (n - 1) / 3,
-    }
-}
-
-/// How many of `n` sealers may lie or be silent: `⌊(n−1)/3⌋`.
-pub const fn faults_tolerable(n: usize) -> usize {
-    n.saturating_sub(1) / 3
-}
 
 /// The sealers of one height, ascending by nodeID and without repeats.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -40,16 +27,6 @@ impl SealerSet {
     /// Whether nobody seals.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
-    }
-
-    /// [`quorum`] of this set.
-    pub fn quorum(&self) -> usize {
-        quorum(self.len())
-    }
-
-    /// [`faults_tolerable`] of this set.
-    pub fn faults_tolerable(&self) -> usize {
-        faults_tolerable(self.len())
     }
 
     /// The position of a sealer.
@@ -84,32 +61,6 @@ impl SealerSet {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn quorum_is_n_minus_a_third_of_the_others() {
-        let table = [
-            (1, 1),
-            (2, 2),
-            (3, 3),
-            (4, 3),
-            (5, 4),
-            (6, 5),
-            (7, 5),
-            (8, 6),
-            (9, 7),
-            (10, 7),
-        ];
-        for (n, expected) in table {
-            assert_eq!(quorum(n), expected, "quorum({n})");
-        }
-    }
-
-    #[test]
-    fn two_quorums_of_one_set_share_an_honest_sealer() {
-        for n in 1..200 {
-            assert!(2 * quorum(n) > n + faults_tolerable(n), "{n} sealers");
-        }
-    }
 
     #[test]
     fn sealers_sort_by_node_id_and_lead_by_view_plus_height() {

@@ -158,7 +158,7 @@ impl Metrics {
             metrics.quorum.clone(),
         );
         registry.register(
-            "group_faults_tolerable",
+            "group_faults_tolerated",
             "Sealers that can fail without stopping the group; with 0 it is always at risk",
             metrics.tolerable.clone(),
         );
@@ -262,7 +262,7 @@ impl Metrics {
                 self.quorum
                     .get_or_create(&labels)
                     .set(i64::from(status.is(ConditionType::QuorumAtRisk)));
-                if let Some(count) = status.facts.faults_tolerable {
+                if let Some(count) = status.facts.faults_tolerated {
                     self.tolerable.get_or_create(&labels).set(i64::from(count));
                 }
                 now.quorum.push(labels);

@@ -1,7 +1,6 @@
 //! Manual approval: the changes that can be voted on, and the effect of each.
 
 use althing_governance::{Ballot, ChangeId, ChangeRequest, Governance, Role};
-use althing_types::sealers::faults_tolerable;
 
 use super::{ChainView, Entry};
 
@@ -61,7 +60,12 @@ fn effect(state: &Governance, request: &ChangeRequest) -> String {
                 (Role::Observer | Role::Free, Role::Sealer) => now + 1,
                 _ => now,
             };
-            let of = |count: usize| format!("{count} sealers, {} may fail", faults_tolerable(count));
+            let of = |count: usize| {
+                format!(
+                    "{count} sealers, {} may fail",
+                    state.fault_model().faults_tolerated(count)
+                )
+            };
             match now == then {
                 true => format!("{} as before", of(now)),
                 false => format!("{} instead of {}", of(then), of(now)),

@@ -197,6 +197,10 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
             id,
             members: members.cloned().collect(),
             sealers,
+            // Without a valid genesis the default applies, which allows the fewest restarts.
+            fault_model: facts
+                .map(|facts| facts.genesis.genesis.consensus.kind.fault_model())
+                .unwrap_or_default(),
             genesis_hash: facts.map(|facts| facts.genesis.hash),
             pause_until: pause.map(|until| until.0),
         })

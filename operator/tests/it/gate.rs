@@ -7,6 +7,7 @@ use althing_operator::name::GroupName;
 use althing_operator::plan::disruption::{DeclaredGroup, Rule, take_snapshot};
 use althing_operator::plan::{DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
 use althing_operator::status::{ConditionType, Reason};
+use althing_types::FaultModel;
 
 use crate::cluster::{group_1, status, with_image};
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster};
@@ -199,6 +200,7 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
             sealers: vec![node("node-0")],
             members: own.clone(),
             genesis_hash: None,
+            fault_model: FaultModel::Byzantine,
             pause_until: None,
         };
         let fixture = take_snapshot(&edge.observed, &own, &BTreeMap::new(), &[group], BTreeMap::new());

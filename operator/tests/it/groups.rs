@@ -281,7 +281,7 @@ fn chain_determines_sealers_and_tolerated_faults() {
     let risk = |plan: &NamespacePlan| condition(plan, "Group/group-1", ConditionType::QuorumAtRisk).status;
     let plan = edge.plan(&all, "trade", now());
     assert_eq!(
-        (status(&plan, "Group/group-1").facts.faults_tolerable, risk(&plan)),
+        (status(&plan, "Group/group-1").facts.faults_tolerated, risk(&plan)),
         (Some(1), ConditionStatus::False)
     );
     // Three sealers have joined from elsewhere, of whom one is silent.
@@ -294,7 +294,7 @@ fn chain_determines_sealers_and_tolerated_faults() {
     let plan = edge.plan(&all, "trade", now());
     let facts = &status(&plan, "Group/group-1").facts;
     assert_eq!(
-        (facts.sealers.len(), facts.faults_tolerable, risk(&plan)),
+        (facts.sealers.len(), facts.faults_tolerated, risk(&plan)),
         (7, Some(2), ConditionStatus::False)
     );
     edge.group_report("node-2", 1).in_sync = false;
@@ -319,7 +319,7 @@ fn an_observer_is_shown_as_it_says_itself() {
         (facts.sealers.len(), facts.observers.as_slice()),
         (3, [observer].as_slice())
     );
-    assert_eq!(facts.faults_tolerable, Some(0));
+    assert_eq!(facts.faults_tolerated, Some(0));
 }
 
 fn recovery(group: u32) -> String {

@@ -343,7 +343,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 observers: ids.2,
                 voted_out: vec![node("node-1")],
                 voted_out_by: vec!["agency-b".to_owned()],
-                faults_tolerable: faults,
+                faults_tolerated: faults,
                 blocked_by: Some("QuorumFirst".to_owned()),
                 changes,
                 groups: groups.into_iter().map(|name| GroupName::new(name).unwrap()).collect(),
@@ -439,7 +439,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             observers: all.observers,
             voted_out: all.voted_out,
             changes: all.changes,
-            faults_tolerable: all.faults_tolerable,
+            faults_tolerated: all.faults_tolerated,
             attestations: all.attestations,
             wishes: all.wishes,
             ..none

@@ -231,7 +231,7 @@ impl<'a> Builder<'a> {
             state: state_of!(object),
             sealers: status.map_or(0, |status| status.sealers.len()),
             sealers_live: self.sealers_live(id).filter(|_| has_ledger),
-            faults_tolerable: status.and_then(|status| status.faults_tolerable),
+            faults_tolerated: status.and_then(|status| status.faults_tolerated),
             at_risk: at_risk(object),
             height: self.highest(id).filter(|_| has_ledger),
             genesis_hash: status.and_then(|status| status.genesis_hash.clone()),
@@ -260,7 +260,7 @@ pub(crate) fn at_risk(group: &Group) -> Option<String> {
         .conditions
         .iter()
         .find(|found| found.type_ == "QuorumAtRisk" && found.status == "True")?;
-    (status.faults_tolerable != Some(0)).then(|| found.message.clone())
+    (status.faults_tolerated != Some(0)).then(|| found.message.clone())
 }
 
 fn timestamp(time: Option<&Time>) -> Option<jiff::Timestamp> {

@@ -111,7 +111,7 @@ pub(crate) struct GroupBranch {
     pub sealers: usize,
     /// Sealers that are connected and in sync, as the best connected node sees it.
     pub sealers_live: Option<u64>,
-    pub faults_tolerable: Option<i32>,
+    pub faults_tolerated: Option<i32>,
     /// Why one more failure stops it, where that is not so by its very size.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub at_risk: Option<String>,

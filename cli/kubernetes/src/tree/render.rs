@@ -249,7 +249,7 @@ fn group_lines(tree: &Tree, paint: Painter, lines: &mut Vec<String>) {
             state_cell(&group.state),
             cell(Some(group.sealers)),
             cell(group.sealers_live),
-            cell(group.faults_tolerable),
+            cell(group.faults_tolerated),
             cell(group.height),
             cell(
                 group

@@ -112,7 +112,7 @@ fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String
             if let Some(risk) = group.and_then(at_risk) {
                 return format!("ready, and its quorum is at risk: {risk}");
             }
-            match group.and_then(|group| group.status.as_ref()?.faults_tolerable) {
+            match group.and_then(|group| group.status.as_ref()?.faults_tolerated) {
                 Some(0) => "ready; it tolerates no fault: blocks wait while one sealer is away, and its sealers are \
                     restarted only in a pause that spec.local.pauseUntil announces"
                     .to_owned(),

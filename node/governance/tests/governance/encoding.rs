@@ -3,7 +3,7 @@
 use althing_governance::{
     Ballot, BlockTime, ChangeRequest, DecodeError, Governance, GovernanceLimits, LeaseRequest, Role, Subject, VOTE_MS,
 };
-use althing_types::genesis::Seat;
+use althing_types::genesis::{ConsensusKind, Seat};
 use althing_types::{Address, B256, NodeId, SealerSet};
 
 use crate::fixture::{Fixture, MINUTE, account, genesis, node};
@@ -106,4 +106,14 @@ fn other_bytes_are_refused_and_nothing_panics() {
     }
     let longer = [bytes.as_slice(), &[0]].concat();
     assert!(Governance::decode(&longer).is_err());
+}
+
+#[test]
+fn quorum_follows_the_consensus_of_the_genesis() {
+    for (kind, quorum) in [(ConsensusKind::Pbft, 4), (ConsensusKind::Raft, 3)] {
+        let mut genesis = genesis(5, 1);
+        genesis.consensus.kind = kind;
+        let bytes = Governance::new(&genesis, B256::ZERO).encode();
+        assert_eq!(Governance::decode(&bytes).unwrap().quorum(), quorum);
+    }
 }

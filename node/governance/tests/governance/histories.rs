@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use althing_governance::{
     Ballot, BlockTime, ChangeRequest, Governance, LeaseRequest, PROOF_AGE_MS_MAX, Proof, Role, Subject, Value,
 };
-use althing_types::{Address, NodeId, SealerSet};
+use althing_types::{Address, FaultModel, NodeId, SealerSet};
 use proptest::prelude::*;
 
 use crate::fixture::{Fixture, account, node};
@@ -197,7 +197,7 @@ fn majority_of(before: &Governance, seat: Address, request: &ChangeRequest, forc
 }
 
 fn survives(sealers: &SealerSet, live: &BTreeSet<NodeId>) -> bool {
-    sealers.as_slice().iter().filter(|node| live.contains(*node)).count() >= sealers.quorum()
+    sealers.as_slice().iter().filter(|node| live.contains(*node)).count() >= FaultModel::Byzantine.quorum(sealers.len())
 }
 
 proptest! {
@@ -271,7 +271,7 @@ proptest! {
                 let althing_governance::Event::LeaseGranted { node, .. } = event else { continue };
                 let sealers = model.fixture.group.sealers();
                 let mut live = model.proved_lately(now);
-                if sealers.faults_tolerable() > 0 {
+                if FaultModel::Byzantine.faults_tolerated(sealers.len()) > 0 {
                     live.remove(&node);
                 }
                 prop_assert!(survives(&sealers, &live) || !sealers.contains(&node), "{act:?}");

@@ -1,7 +1,6 @@
 //! Consensus, sync, system configuration.
 
 use althing_types::genesis::ConsensusKind;
-use althing_types::sealers::faults_tolerable;
 use althing_types::{B256, NodeId};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -59,7 +58,10 @@ fn own_status(group: &dyn GroupBackend, status: &ConsensusStatus) -> Map<String,
     set("highestblockHash", json!(head.hash));
     set("highestblockNumber", json!(head.height));
     set("leaderFailed", json!(status.leader_failed));
-    set("max_faulty_leader", json!(faults_tolerable(status.sealers.len())));
+    set(
+        "max_faulty_leader",
+        json!(info.consensus.fault_model().faults_tolerated(status.sealers.len())),
+    );
     set("nodeId", json!(info.own));
     set("nodeNum", json!(status.sealers.len()));
     set("node_index", json!(index.map_or(OBSERVER_INDEX, |index| index as u64)));

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{ConsensusType, Group, GroupGenesis, MemberRole};
 use althing_types::config::GroupConfig;
+use althing_types::genesis::ConsensusKind;
 use althing_types::genesis::default_evm_chain_id;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, GroupId, Recovery};
@@ -12,6 +13,7 @@ use jiff::Timestamp;
 use super::inventory;
 use super::settings::group_config;
 use crate::controller::{Context, Hold, Outcome, consortium_named};
+use crate::genesis::consensus_kind;
 use crate::name::{ConsortiumName, GroupName, NodeName};
 use crate::status::Reason;
 
@@ -76,10 +78,19 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     if !ctx.observed.genesis.contains_key(name) {
         check_consortium(ctx, &consortium, &sealers, &members)?;
     }
-    if spec.genesis.consensus.kind != ConsensusType::PBFT {
+    let is_implemented = |kind: &ConsensusType| ConsensusKind::IMPLEMENTED.contains(&consensus_kind(*kind));
+    if !is_implemented(&spec.genesis.consensus.kind) {
         // The others have a place in the format; a node of this version halts the group.
         let found = format!("{:?}", spec.genesis.consensus.kind);
-        return Err(Hold::field("spec.genesis.consensus.type", found, "PBFT"));
+        let accepted = [ConsensusType::PBFT, ConsensusType::Raft, ConsensusType::Aura]
+            .into_iter()
+            .filter(is_implemented);
+        let accepted: Vec<_> = accepted.map(|kind| format!("{kind:?}")).collect();
+        return Err(Hold::field(
+            "spec.genesis.consensus.type",
+            found,
+            &accepted.join(" or "),
+        ));
     }
     let pin = spec.genesis.hash.as_deref().map(|text| {
         text.parse::<B256>()

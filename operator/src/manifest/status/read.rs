@@ -62,7 +62,7 @@ pub fn read_group(object: &Group) -> Option<ObjectStatus> {
             .iter()
             .filter_map(|name| name.clone().try_into().ok())
             .collect(),
-        faults_tolerable: status.faults_tolerable.and_then(|faults| u32::try_from(faults).ok()),
+        faults_tolerated: status.faults_tolerated.and_then(|faults| u32::try_from(faults).ok()),
         changes: status.changes.iter().filter_map(change).collect(),
         attestations: status.attestations.iter().filter_map(signed).collect(),
         wishes: status.wishes.iter().filter_map(agency_wishes).collect(),

@@ -65,7 +65,7 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
                 .take(MEMBERS_MAX)
                 .map(ToString::to_string)
                 .collect(),
-            faults_tolerable: facts.faults_tolerable.and_then(|faults| i32::try_from(faults).ok()),
+            faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
             changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
             attestations: facts.attestations.iter().take(MEMBERS_MAX).map(signed).collect(),
             wishes: facts.wishes.iter().take(MEMBERS_MAX).map(agency_wishes).collect(),

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use althing_types::sealers::faults_tolerable;
-
 use super::{StatusContext, voted_out};
 use crate::controller::group::GroupFacts;
 use crate::controller::{Outcome, progress};
@@ -56,7 +54,7 @@ impl StatusContext<'_> {
             } else if facts.sealers.is_empty() {
                 facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
             }
-            facts.faults_tolerable = u32::try_from(faults_tolerable(facts.sealers.len())).ok();
+            facts.faults_tolerated = u32::try_from(snapshot.fault_model.faults_tolerated(facts.sealers.len())).ok();
             if let Some(vote_plan) = vote_plan {
                 facts.changes = vote_plan.changes.clone();
             }
@@ -72,7 +70,10 @@ impl StatusContext<'_> {
     }
 
     fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {
-        let (count, tolerable) = (snapshot.sealers.len(), faults_tolerable(snapshot.sealers.len()));
+        let (count, tolerated) = (
+            snapshot.sealers.len(),
+            snapshot.fault_model.faults_tolerated(snapshot.sealers.len()),
+        );
         let up = up(snapshot);
         if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
             let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
@@ -83,14 +84,14 @@ impl StatusContext<'_> {
                 text,
             );
         }
-        let overloaded_machine = self.overloaded_machine(snapshot, tolerable);
+        let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
         let (truth, reason) = match up > snapshot.quorum() {
             true if overloaded_machine.is_some() => (ConditionStatus::False, Reason::SealersShareMachine),
             true => (ConditionStatus::False, Reason::FaultsTolerable),
             false => (ConditionStatus::True, Reason::NoFaultTolerable),
         };
         let mut text = format!(
-            "{tolerable} of {count} sealers may fail; {} are down and {} must be live",
+            "{tolerated} of {count} sealers may fail; {} are down and {} must be live",
             count - up,
             snapshot.quorum()
         );
@@ -139,7 +140,7 @@ impl StatusContext<'_> {
     fn overloaded_machine<'a>(
         &'a self,
         snapshot: &'a GroupSnapshot,
-        tolerable: usize,
+        tolerated: usize,
     ) -> Option<(&'a str, Vec<&'a str>)> {
         let mut on_machines: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         let named: BTreeSet<_> = snapshot
@@ -153,7 +154,7 @@ impl StatusContext<'_> {
             }
         }
         // Of a group that tolerates nothing every machine is one too many.
-        let is_overloaded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerable.max(1);
+        let is_overloaded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerated.max(1);
         on_machines.into_iter().find(is_overloaded)
     }
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::{B256, GroupId, NodeId};
+use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::Timestamp;
 
 use super::snapshot::DesiredNode;
@@ -20,6 +20,7 @@ pub struct DeclaredGroup {
     pub name: GroupName,
     /// Its number.
     pub id: GroupId,
+    pub fault_model: FaultModel,
     /// The sealers of its genesis.
     pub sealers: Vec<NodeName>,
     /// The own nodes that take part.
@@ -219,6 +220,7 @@ impl<'a> ReportIndex<'a> {
                     ),
                 }),
             id: group.id,
+            fault_model: group.fault_model,
             is_reported,
             leader: newest
                 .and_then(|member| member.report.leader)

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::{B256, GroupId, NodeId, quorum};
+use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::Timestamp;
 
 use crate::name::{GroupName, NodeName};
@@ -48,6 +48,7 @@ pub struct DesiredNode {
 pub struct GroupSnapshot {
     /// Its number.
     pub id: GroupId,
+    pub fault_model: FaultModel,
     /// As reported by a node, else those of the last status, else those of the genesis.
     pub sealers: Vec<Sealer>,
     /// The own nodes that report themselves as observers.
@@ -131,7 +132,7 @@ impl GroupSnapshot {
 
     /// How many sealers must agree.
     pub const fn quorum(&self) -> usize {
-        quorum(self.sealers.len())
+        self.fault_model.quorum(self.sealers.len())
     }
 
     /// Whether its owner announced a pause that has not ended.

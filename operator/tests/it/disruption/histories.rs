@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{Disruption, DisruptionReason, Verdict};
-use althing_types::quorum;
+use althing_types::FaultModel;
 use proptest::prelude::*;
 
 use super::world::{Ledger, Member, World, index};
@@ -126,7 +126,7 @@ impl World {
                 .iter()
                 .filter(|i| **i != chosen && self.members[**i].is_live())
                 .count();
-            assert!(!ledger.sealers.contains(&chosen) || others >= quorum(ledger.sealers.len()));
+            assert!(!ledger.sealers.contains(&chosen) || others >= FaultModel::Byzantine.quorum(ledger.sealers.len()));
         }
         let tells = |i: usize| self.members[i].own && self.members[i].up && self.members[i].answers;
         let is_told =

@@ -10,7 +10,7 @@ use althing_operator::plan::{
     Container, Disruption, DisruptionReason, GroupReport, NodeReport, Observed, ObservedProcess, Ports, Process,
     ProcessState, Verdict,
 };
-use althing_types::{B256, GroupId, NodeId, quorum};
+use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::support::now;
@@ -128,7 +128,7 @@ impl World {
     }
 
     pub(super) fn has_quorum(&self, ledger: &Ledger) -> bool {
-        self.live(ledger) >= quorum(ledger.sealers.len())
+        self.live(ledger) >= FaultModel::Byzantine.quorum(ledger.sealers.len())
     }
 
     fn report(&self, i: usize) -> NodeReport {
@@ -192,6 +192,7 @@ impl World {
             sealers: ledger.sealers.iter().map(|i| name(*i)).collect(),
             members: all().filter(|i| Self::takes_part(ledger, *i)).map(name).collect(),
             genesis_hash: None,
+            fault_model: FaultModel::Byzantine,
             pause_until: ledger.paused.then(|| now() + SignedDuration::from_mins(5)),
         });
         let wanted = all().map(|i| {

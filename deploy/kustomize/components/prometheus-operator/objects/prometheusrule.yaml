@@ -63,7 +63,7 @@ spec:
           # A group made to tolerate no fault is always at risk; AlthingGroupStalled fires when it stops.
           expr: |
             max by (namespace, group) (althing_quorum_at_risk) == 1
-            unless on (namespace, group) althing_group_faults_tolerable == 0
+            unless on (namespace, group) althing_group_faults_tolerated == 0
           for: 5m
           labels:
             severity: critical

@@ -160,7 +160,7 @@ fn later_view_reproposes_highest_justified_prepared_block() {
         "with its old hash"
     );
     assert!(proposal.certificate.is_some());
-    assert!(proposal.round_changes.len() >= harness.sealers().quorum());
+    assert!(proposal.round_changes.len() >= althing_types::FaultModel::Byzantine.quorum(harness.sealers().len()));
 }
 
 #[test]

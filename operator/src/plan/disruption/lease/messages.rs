@@ -84,7 +84,7 @@ pub(super) fn not_granted(
     format!(
         "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved their liveness; {remedy}",
         shared.name,
-        sealers.quorum()
+        view.governance.quorum()
     )
 }
 

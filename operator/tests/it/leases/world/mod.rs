@@ -12,7 +12,7 @@ use althing_operator::plan::disruption::LeasePlan;
 use althing_operator::plan::{Disruption, DisruptionReason, Verdict};
 use althing_operator::transaction::VALID_BLOCKS;
 use althing_types::genesis::{Committee, Genesis, Seat};
-use althing_types::{Address, B256, GroupId, NodeId, SealerSet, quorum};
+use althing_types::{Address, B256, FaultModel, GroupId, NodeId, SealerSet};
 use jiff::Timestamp;
 
 /// Block time of the first block, milliseconds since 1970.
@@ -203,7 +203,7 @@ impl World {
     pub(super) fn block(&mut self, ms: u64, takes: impl Fn(usize) -> bool) {
         for g in 0..self.groups.len() {
             let live = self.live(&self.groups[g]);
-            if live.len() < quorum(self.groups[g].sealers.len()) {
+            if live.len() < FaultModel::Byzantine.quorum(self.groups[g].sealers.len()) {
                 continue;
             }
             let group = &mut self.groups[g];
@@ -319,7 +319,7 @@ impl World {
             let away: Vec<_> = group.sealers.iter().filter(away).collect();
             let is_paused = group.pause_until.is_some();
             assert!(
-                is_paused || group.sealers.len() - away.len() >= quorum(group.sealers.len()),
+                is_paused || group.sealers.len() - away.len() >= FaultModel::Byzantine.quorum(group.sealers.len()),
                 "nodes {away:?} of group {g} are away on purpose together; lease: {:?}",
                 group.chain().lease()
             );

@@ -13,6 +13,7 @@ use althing_operator::plan::{
 };
 use althing_operator::transaction::ChainTarget;
 use althing_types::B256;
+use althing_types::FaultModel;
 
 use super::{Group, MemberState, World, account, agency, group_id, group_name, id, instant, name};
 
@@ -80,6 +81,7 @@ impl World {
                 .map(name)
                 .collect(),
             genesis_hash: None,
+            fault_model: FaultModel::Byzantine,
             pause_until: group.pause_until,
         });
         let wanted = own().map(|(i, member)| {
