@@ -137,7 +137,10 @@ fn arguments(row: &'static CommandSpec, words: &[String], names: &Names<'_>) -> 
             let extra = truncated(word);
             return Err(count(format!("{extra:?} is one parameter too many")));
         };
-        let argument = parameter.kind.read(word, &read, names);
+        let argument = match (parameter.kind, table::find(word)) {
+            (table::Kind::Command, Some(command)) => Ok(Argument::Text(command.name.to_owned())),
+            (kind, _) => kind.read(word, &read, names),
+        };
         read.push(argument.map_err(|error| ParseError::Parameter {
             command: row.name,
             parameter: parameter.name,

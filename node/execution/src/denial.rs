@@ -52,3 +52,30 @@ impl DenialReason {
         output.into()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes with different wording would compute different blocks.
+    #[test]
+    fn messages_stay_as_in_protocol_version_1() {
+        let (account, contract) = (Address::ZERO, Address::ZERO);
+        let all = [
+            DenialReason::Account(account),
+            DenialReason::Contract(contract),
+            DenialReason::Deployment(account),
+            DenialReason::Write { account, contract },
+        ];
+        let messages = all.map(|reason| reason.to_string().replace(&format!("{account:#x}"), "A"));
+        assert_eq!(
+            messages,
+            [
+                "account A is frozen; a vote of the committee can unfreeze it (unfreezeAccount of 0x1008)",
+                "contract A is frozen; one of its managers or a seat of the committee can unfreeze it (unfreeze of 0x1007)",
+                "account A may not deploy contracts; a vote (grantOperator of 0x1008) or a seat of the committee (insert of _sys_tables_ at 0x1005) can permit it",
+                "account A may not write to contract A; one of its managers can permit it (grantWrite of 0x1005)"
+            ]
+        );
+    }
+}

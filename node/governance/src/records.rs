@@ -26,7 +26,7 @@ pub struct Vote {
     pub at: BlockTime,
 }
 
-/// The reason why a step cannot be applied. The message goes into the `Lapsed` log, so its wording is part of the protocol version.
+/// The reason why a step cannot be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BlockedReason {
     /// The node that is to seal has not proved lately that it lives.

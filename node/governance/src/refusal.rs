@@ -1,6 +1,4 @@
 //! Why a call is refused, with FISCO's code where FISCO has one.
-//!
-//! 0x1100 returns the messages to calling contracts, so their wording is part of the protocol version.
 
 use althing_types::{Address, B256, NodeId};
 

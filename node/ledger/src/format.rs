@@ -5,8 +5,8 @@ use std::path::Path;
 use crate::storage::{Column, Storage};
 use crate::{OpenError, keys};
 
-/// The format this program writes and reads. Blocks in format 1 were executed with lower gas prices, and no peer could fetch them.
-pub const FORMAT_VERSION: u32 = 2;
+/// The format this program writes and reads. Blocks in earlier formats have other gas prices or receipts, and no peer could fetch them.
+pub const FORMAT_VERSION: u32 = 3;
 
 /// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

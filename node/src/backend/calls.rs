@@ -121,10 +121,7 @@ pub(super) fn access_list(
                     .map(|item| (item.address, item.storage_keys))
                     .collect(),
                 gas_used: outcome.gas_used,
-                failure: outcome.error.map(|reason| CallFailure::Halted {
-                    reason,
-                    gas_used: outcome.gas_used,
-                }),
+                failure: outcome.error,
             },
             Err(failure) => AccessListOutcome {
                 list: Vec::new(),
@@ -147,6 +144,7 @@ fn reverted(output: Bytes, gas_used: u64, status: u32) -> CallFailure {
 fn halted(halt: evm::Halt) -> CallFailure {
     CallFailure::Halted {
         reason: halt.reason,
+        status: halt.status,
         gas_used: halt.gas_used,
     }
 }

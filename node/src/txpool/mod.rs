@@ -2,7 +2,7 @@
 //! (FISCO's format) is executable at once, until a block uses its randomid or its block limit passes.
 //!
 //! ```text
-//! raw bytes ──admission (without the lock)───▶ Recovered ──Pool::insert──▶ executable ──sealer──▶ block
+//! raw bytes ──admission (without the lock)───▶ validated ──Pool::insert──▶ executable ──sealer──▶ block
 //!                                                              └─────────▶ queued (an earlier nonce is missing)
 //! ```
 //!

@@ -152,7 +152,8 @@ impl Kind {
                 .map(Argument::Number),
             Self::Timestamp => decimal(word).map(Argument::Number),
             Self::EndPoint => Some(Argument::EndPoint(word.to_owned())),
-            Self::Command => super::find(word).map(|row| Argument::Text(row.name.to_owned())),
+            // The parser looks the name up in the table.
+            Self::Command => None,
         };
         let is_ranged = matches!(self, Self::Weight | Self::Percent);
         read.ok_or_else(|| invalid(is_ranged.then_some(OUT_OF_RANGE)))

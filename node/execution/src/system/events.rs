@@ -2,10 +2,10 @@
 
 use alloy_primitives::{LogData, hex};
 use alloy_sol_types::SolEvent;
+use althing_governance::Event;
 use althing_governance::logs::{
     Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn, subject_name,
 };
-use althing_governance::{Event, LapseReason};
 use althing_types::{HashFn, Log};
 
 use super::addresses::GOVERNANCE;
@@ -42,7 +42,7 @@ pub(super) fn log(event: &Event, hash: HashFn) -> Log {
             hash,
             &Lapsed {
                 id: *id,
-                why: reason(why),
+                why: super::reasons::of_lapse(why),
             },
         ),
         Event::Recovered { id, height } => data(
@@ -78,14 +78,4 @@ fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
         *first = hash(E::SIGNATURE.as_bytes());
     }
     data
-}
-
-/// The receipts root covers these texts, so a released protocol version cannot reword them.
-fn reason(why: &LapseReason) -> String {
-    match why {
-        LapseReason::Step(blocked) => blocked.to_string(),
-        LapseReason::Expired => "its approval is too old; it can be voted on again".to_owned(),
-        LapseReason::Superseded => "something else was approved for the same node".to_owned(),
-        LapseReason::Recovered => "the group was recovered since; it can be voted on again".to_owned(),
-    }
 }

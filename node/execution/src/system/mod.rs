@@ -20,6 +20,7 @@ mod dispatch;
 mod events;
 mod governance_layout;
 mod governance_state;
+mod reasons;
 mod recovery;
 mod recovery_transaction;
 mod selectors;

@@ -121,7 +121,12 @@ pub enum CallFailure {
         status: u32,
     },
     /// An exceptional halt; the reason in Ethereum clients' words, such as `out of gas` or `invalid opcode: INVALID`.
-    Halted { reason: String, gas_used: u64 },
+    Halted {
+        reason: String,
+        gas_used: u64,
+        /// FISCO's receipt status.
+        status: u32,
+    },
     /// It could not begin, such as `insufficient funds for gas * price + value`.
     Refused(String),
 }
@@ -142,5 +147,5 @@ pub struct AccessListOutcome {
     /// Gas used with the list.
     pub gas_used: u64,
     /// Why the call failed, if it did.
-    pub failure: Option<CallFailure>,
+    pub failure: Option<String>,
 }

@@ -79,21 +79,6 @@ pub(super) const fn refusal_status(error: &SubmitError) -> Option<u32> {
     })
 }
 
-/// FISCO's status for an exceptional halt described in Ethereum clients' words.
-pub(super) fn halt_status(reason: &str) -> u64 {
-    const STATUSES: [(&str, u64); 5] = [
-        ("out of gas", 12),
-        ("invalid opcode", 10),
-        ("invalid jump", 11),
-        ("stack underflow", 14),
-        ("stack limit", 13),
-    ];
-    STATUSES
-        .iter()
-        .find(|(words, _)| reason.contains(words))
-        .map_or(1, |(_, status)| *status)
-}
-
 #[cfg(test)]
 mod tests {
     use althing_types::U256;
@@ -115,11 +100,6 @@ mod tests {
         for unknown in [33, 9_999, 10_006, u32::MAX] {
             assert_eq!(status_name(unknown), "Unknown");
         }
-        assert_eq!(status_name(halt_status("out of gas: memory") as u32), "OutOfGas");
-        assert_eq!(
-            status_name(halt_status("invalid opcode: INVALID") as u32),
-            "BadInstruction"
-        );
     }
 
     #[test]

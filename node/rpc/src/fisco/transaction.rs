@@ -13,7 +13,6 @@ use crate::error::RpcError;
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
 use crate::fisco::parameters::{Decimal, block, group, height, height_of_hash};
-use crate::fisco::result::halt_status;
 use crate::session::{Answer, Call, Session, json};
 use crate::types::Quantity;
 use crate::work::Params;
@@ -144,7 +143,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
     let (output, status) = match group.call(&request, &context).map_err(error::backend)? {
         CallOutcome::Returned { output, .. } => (output, 0),
         CallOutcome::Failed(CallFailure::Reverted { output, status, .. }) => (output, u64::from(status)),
-        CallOutcome::Failed(CallFailure::Halted { reason, .. }) => (Bytes::new(), halt_status(&reason)),
+        CallOutcome::Failed(CallFailure::Halted { status, .. }) => (Bytes::new(), u64::from(status)),
         CallOutcome::Failed(CallFailure::Refused(why)) => return Err(RpcError::new(crate::error::INTERNAL, why)),
     };
     call.answer(&CallObject {

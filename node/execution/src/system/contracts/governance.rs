@@ -17,6 +17,7 @@ use crate::system::addresses::GOVERNANCE;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{BAD_NODE_ID, NO_ACCOUNT, NO_PERMISSION, code};
 use crate::system::governance_state;
+use crate::system::reasons;
 use crate::system::recovery::{check_recovery, decode_recovery};
 use crate::system::storage::AddressKind;
 
@@ -34,8 +35,8 @@ const PROOF_GAS: u64 = 55_000;
 
 /// Keeps the signature apart from every other one of a node.
 const ALIVE: &[u8] = b"althing/alive/v1";
-/// The code and message for a malformed nodeID.
-const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "no nodeID: 128 hex digits are accepted");
+/// The code and reason for a malformed nodeID.
+const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
 
 /// The digest that a node signs to prove that it holds a block of a group.
 pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256) -> B256 {
@@ -86,7 +87,7 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
     Ok(match result {
         None => Reply::Unknown,
         Some(Ok(outcome @ Ok(_))) => Reply::Changed(encode_result(code(&outcome), "")),
-        Some(Ok(Err(refusal))) => Reply::View(encode_result(refusal.code(), &refusal.to_string())),
+        Some(Ok(Err(refusal))) => Reply::View(encode_result(refusal.code(), &reasons::of_refusal(&refusal))),
         Some(Err((code, reason))) => Reply::View(encode_result(code, reason)),
     })
 }
@@ -112,7 +113,7 @@ fn run_seat_function(
             match (call.node.parse(), Role::from_number(call.role)) {
                 (Ok(node), Some(role)) => vote(ChangeRequest::Role(node, role), call.number, call.force, call.seen),
                 (Err(_), _) => Err(NO_NODE_ID),
-                (_, None) => Err((NO_PERMISSION, "no role: 0 is free, 1 observer, 2 sealer")),
+                (_, None) => Err((NO_PERMISSION, "InvalidRole")),
             }
         }
         Some(voteWeightCall::SELECTOR) => {
@@ -225,7 +226,7 @@ fn vote_account(
         env.address_kind(call.account)?,
         AddressKind::Contract | AddressKind::System
     ) {
-        return Ok(Err((NO_ACCOUNT, "no account: managers freeze contracts, at 0x1007")));
+        return Ok(Err((NO_ACCOUNT, "NotAnAccount")));
     }
     let ballot = Ballot {
         request: ChangeRequest::Frozen(call.account, call.frozen),
@@ -249,14 +250,14 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
         })));
     }
     let Some((hash, unix_ms)) = env.ancestor(call.height)? else {
-        return Ok(Err((NO_PERMISSION, "the chain has no such block")));
+        return Ok(Err((NO_PERMISSION, "NotFound")));
     };
     if hash != call.blockHash {
-        return Ok(Err((NO_PERMISSION, "the chain has another block at this height")));
+        return Ok(Err((NO_PERMISSION, "WrongBlock")));
     }
     let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash);
     if !env.is_signed(&node, &env.hash(&signed), &call.signature) {
-        return Ok(Err((NO_PERMISSION, "it is not signed by the node")));
+        return Ok(Err((NO_PERMISSION, "InvalidSignature")));
     }
     let proof = Proof {
         node,

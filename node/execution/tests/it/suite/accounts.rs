@@ -149,7 +149,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
     };
     let (code, reason) = chain.code_and_reason(1, abi::vote(&ballot, chain.height).to_vec());
     assert_eq!(code, -52_009);
-    assert!(reason.contains("0x1007"), "{reason}");
+    assert!(reason == "NotAnAccount", "{reason}");
 }
 
 #[test]
@@ -224,7 +224,7 @@ fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
         abi::vote(&ballot, seen).to_vec()
     };
     assert_eq!(chain.code_and_reason(1, vote(1)), (0, String::new()));
-    assert!(chain.code_and_reason(2, vote(2)).1.contains("is not the next one"));
+    assert!(chain.code_and_reason(2, vote(2)).1.contains("WrongNumber"));
     chain.code_and_reason(2, vote(1));
     assert_eq!(chain.code_and_reason(3, vote(1)), (1, String::new()));
     assert_eq!(chain.group().operators().len(), 1);

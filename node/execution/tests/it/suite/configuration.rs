@@ -96,10 +96,7 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
     // The transaction that gave the vote, signed again: it says nothing of what was said since.
     let (code, reason) = chain.code_and_reason(1, vote("10", 1, seen));
     assert_eq!(code, -50_000);
-    assert!(
-        reason.starts_with("the vote is based on block") && reason.contains(", but "),
-        "{reason}"
-    );
+    assert!(reason.starts_with("StaleVote"), "{reason}");
     let seen = chain.height;
     for seat in 1..=2 {
         assert_eq!(chain.code_and_reason(seat, vote("10", 1, seen)).0, 0);
@@ -107,16 +104,13 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
     assert_eq!(chain.code_and_reason(3, vote("10", 1, seen)).0, 1);
     let (code, reason) = chain.code_and_reason(1, vote("20", 1, seen));
     assert_eq!(code, -50_000);
-    assert!(reason.contains("2 is"), "{reason}");
+    assert!(reason.contains("WrongNumber next=2"), "{reason}");
     let (code, reason) = chain.code_and_reason(1, vote("0", 2, seen));
     assert_eq!(code, -51_300);
-    assert!(reason.contains("accepted is 3 to 60 seconds"), "{reason}");
+    assert!(reason.contains("InvalidSetting"), "{reason}");
     let (.., executed) = chain.call(sender(1), GOVERNANCE, vote("20", 2, seen));
     assert_eq!(executed.receipts[0].logs.len(), 1);
     let (code, reason) = chain.code_and_reason(2, vote("20", 2, chain.height + 2));
     assert_eq!(code, -52_003);
-    assert!(
-        reason.contains("accepted is the height of an existing block"),
-        "{reason}"
-    );
+    assert!(reason.contains("OutOfRange"), "{reason}");
 }

@@ -56,11 +56,7 @@ fn malformed_node_id_is_refused_in_every_call() {
         ];
         for call in calls {
             let told = chain.code_and_reason(1, call);
-            assert_eq!(
-                told,
-                (-51_100, "no nodeID: 128 hex digits are accepted".to_owned()),
-                "{bad}"
-            );
+            assert_eq!(told, (-51_100, "InvalidNodeId".to_owned()), "{bad}");
         }
     }
     assert_eq!(chain.group(), before);
@@ -71,7 +67,7 @@ fn a_role_that_there_is_not_is_refused() {
     let mut chain = Chain::new();
     let (code, reason) = chain.code_and_reason(1, vote(&node(7).to_string(), 3));
     assert_eq!(code, -50_000);
-    assert!(reason.contains("0 is free, 1 observer, 2 sealer"), "{reason}");
+    assert!(reason.contains("InvalidRole"), "{reason}");
     assert!(chain.group().votes().is_empty());
 }
 
@@ -99,10 +95,7 @@ fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
     ] {
         let (code, reason) = chain.code_and_reason(9, call);
         assert_eq!(code, -50_000);
-        assert!(
-            reason.contains("has no seat in the committee of this group"),
-            "{reason}"
-        );
+        assert!(reason.contains("NoSeat"), "{reason}");
     }
     assert_eq!(chain.group(), before);
 }
@@ -137,7 +130,7 @@ fn liveness_proof_fails_with_wrong_ledger_or_signature() {
     ] {
         let (code, reason) = chain.code_and_reason(9, alive_call(&node(1), height, BLOCK, &signature).to_vec());
         assert_eq!(code, -50_000);
-        assert!(reason.contains("not signed by the node"), "{reason}");
+        assert!(reason.contains("InvalidSignature"), "{reason}");
     }
     let call = alive_call(&node(1), height, BLOCK, &signed(&GENESIS));
     assert_eq!(chain.code_and_reason(9, call.to_vec()), (1, String::new()));

@@ -116,7 +116,7 @@ fn recovery_is_refused_without_change_in_any_other_position() {
     let executed = block(&state, &[nothing(), call(1, GOVERNANCE, input.clone())]);
     let (code, reason) = code_and_reason(&executed, 1);
     assert_eq!(code, -50_000);
-    assert!(reason.contains("first transaction of a block"), "{reason}");
+    assert!(reason.contains("NotFirstCall"), "{reason}");
     // By a contract it is not called directly, even when that is what the first transaction does.
     let through = call(0, place(1), input);
     assert_eq!(carried_recovery(Some(&through.transaction)), Ok(None));
@@ -134,23 +134,31 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
     };
     let mut bad_signature = recovery(&[1, 2]);
     bad_signature.signatures[1] = [9; 65].into();
-    for (recovery, says) in [
-        (recovery(&[1]), "weight 1 signed it, 2 are needed"),
-        (recovery(&[1, 1, 9]), "weight 1 signed it, 2 are needed"),
-        (other_parent, "goes on from block 40"),
-        (bad_signature, "signature 1 of the recovery is invalid"),
+    for (recovery, says, identifier) in [
+        (
+            recovery(&[1]),
+            "weight 1 signed it, 2 are needed",
+            "TooLittleWeight found=1 needed=2",
+        ),
+        (
+            recovery(&[1, 1, 9]),
+            "weight 1 signed it, 2 are needed",
+            "TooLittleWeight found=1 needed=2",
+        ),
+        (other_parent, "goes on from block 40", "WrongBlock"),
+        (
+            bad_signature,
+            "signature 1 of the recovery is invalid",
+            "InvalidSignature index=1",
+        ),
     ] {
         let executed = block(&state, &[call(0, GOVERNANCE, recover_call(&recovery))]);
         let (code, reason) = code_and_reason(&executed, 0);
         assert_eq!(code, -50_000);
-        assert!(reason.contains(says), "{reason}");
+        assert_eq!(reason, identifier);
         let holds = governance(&state).unwrap().unwrap();
         let alike = check_recovery(&holds, &recovery, (HEIGHT, BLOCK), &*suite()).unwrap_err();
-        assert_eq!(
-            alike.to_string(),
-            reason,
-            "whoever reads the body says what the contract says"
-        );
+        assert!(alike.to_string().contains(says), "{alike}");
     }
     let mut corrupt = recover_call(&recovery(&[1, 2])).to_vec();
     corrupt[4 + 64 + 3] ^= 1;

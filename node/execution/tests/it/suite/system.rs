@@ -235,22 +235,22 @@ fn liveness_proof_needs_node_signature_and_known_block() {
     assert!(
         code_and_reason(&mut chain, 2, height, BLOCK)
             .1
-            .contains("not signed by the node")
+            .contains("InvalidSignature")
     );
     assert!(
         code_and_reason(&mut chain, 1, height, B256::ZERO)
             .1
-            .contains("another block")
+            .contains("WrongBlock")
     );
     assert!(
         code_and_reason(&mut chain, 1, height + 50, BLOCK)
             .1
-            .contains("accepted are the 256 blocks")
+            .contains("WrongProofHeight limit=256")
     );
     assert!(
         code_and_reason(&mut chain, 1, height - 300, BLOCK)
             .1
-            .contains("accepted are the 256 blocks")
+            .contains("WrongProofHeight limit=256")
     );
     assert!(chain.group().live(now(&chain)).is_empty());
     assert_eq!(
@@ -283,15 +283,14 @@ fn the_contract_of_our_own_says_why_it_refuses() {
     };
     assert_eq!(chain.code_and_reason(1, vote(1, NEWEST)), (0, String::new()));
     for (number, seen, why) in [
-        (5, NEWEST, "change 5 of this subject is not the next one: 1 is"),
-        (1, NEWEST, "this account voted on it in block 1001"),
-        (1, 5_000, "5000"),
+        (5, NEWEST, "WrongNumber next=1"),
+        (1, NEWEST, "StaleVote height=1001"),
+        (1, 5_000, "OutOfRange found=5000"),
     ] {
         let (code, reason) = chain.code_and_reason(1, vote(number, seen));
         assert!(code < 0 && reason.contains(why), "{code} {reason}");
     }
-    let long_ago =
-        "the vote is based on block 4, more than 1000 blocks before block 1005; vote again on the newest block";
+    let long_ago = "VoteTooOld limit=1000";
     assert_eq!(chain.code_and_reason(2, vote(1, 4)), (-50_000, long_ago.to_owned()));
 }
 

@@ -1,0 +1,57 @@
+//! The reasons that 0x1100 returns and logs: an identifier, then `name=value` pairs. docs/membership.md explains each.
+//!
+//! Contracts can read them, so they are part of the protocol version. Messages for people, and those of libraries, must not enter here.
+
+use althing_governance::{BlockedReason, GovernanceRefusal, LapseReason, RecoveryRefusal};
+
+pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
+    use GovernanceRefusal as Refusal;
+    match refusal {
+        Refusal::NoSeat(_) => "NoSeat".into(),
+        Refusal::Number { next, .. } => format!("WrongNumber next={next}"),
+        Refusal::NoChange => "NoChange".into(),
+        Refusal::LastSealer => "LastSealer".into(),
+        Refusal::NoCommittee => "NoCommittee".into(),
+        Refusal::LastSeat => "LastSeat".into(),
+        Refusal::Range { found, .. } => format!("OutOfRange found={found}"),
+        Refusal::Config { .. } => "InvalidSetting".into(),
+        Refusal::Unknown(_) => "NotFound".into(),
+        Refusal::VersionMismatch { found, .. } => format!("VersionMismatch height={found}"),
+        Refusal::StaleVote { height, .. } => format!("StaleVote height={height}"),
+        Refusal::VoteTooOld { accepted, .. } => format!("VoteTooOld limit={accepted}"),
+        Refusal::Full { accepted, .. } => format!("LimitReached limit={accepted}"),
+        Refusal::ProofHeight { accepted, .. } => format!("WrongProofHeight limit={accepted}"),
+        Refusal::NotAMember(_) => "NotAMember".into(),
+        Refusal::LeaseHeld { until_ms, .. } => format!("LeaseHeld untilMs={until_ms}"),
+        Refusal::PauseRequired(_) => "PauseRequired".into(),
+        Refusal::SeatCannotBeOperator(_) | Refusal::SeatCannotBeFrozen(_) => "HasSeat".into(),
+        Refusal::OperatorCannotHaveSeat(_) => "IsOperator".into(),
+        Refusal::FrozenCannotHaveSeat(_) => "IsFrozen".into(),
+        Refusal::Recovery(refusal) => of_recovery(refusal),
+    }
+}
+
+fn of_recovery(refusal: &RecoveryRefusal) -> String {
+    match refusal {
+        RecoveryRefusal::NotFirstCall => "NotFirstCall".into(),
+        RecoveryRefusal::Document(_) => "InvalidDocument".into(),
+        RecoveryRefusal::Genesis { .. } => "WrongGenesis".into(),
+        RecoveryRefusal::Block { .. } => "WrongBlock".into(),
+        RecoveryRefusal::NoCommittee => "NoCommittee".into(),
+        RecoveryRefusal::NotAMember(_) => "NotAMember".into(),
+        RecoveryRefusal::Signature(index) => format!("InvalidSignature index={index}"),
+        RecoveryRefusal::Weight { found, needed } => format!("TooLittleWeight found={found} needed={needed}"),
+    }
+}
+
+pub(super) fn of_lapse(reason: &LapseReason) -> String {
+    match reason {
+        LapseReason::Step(BlockedReason::NotLive(_)) => "NotLive".into(),
+        LapseReason::Step(BlockedReason::Quorum { live, needed }) => format!("NoQuorum live={live} needed={needed}"),
+        LapseReason::Step(BlockedReason::SealersAlreadyChanged) => "SealersAlreadyChanged".into(),
+        LapseReason::Step(BlockedReason::LastSealer) => "LastSealer".into(),
+        LapseReason::Expired => "Expired".into(),
+        LapseReason::Superseded => "Superseded".into(),
+        LapseReason::Recovered => "Recovered".into(),
+    }
+}
