@@ -70,7 +70,7 @@ def page_violations(text):
 
 
 def file_violations(path, text):
-    r"""Skips ARCHITECTURE.md and the historical records: the changelog and the bodies of ADRs.
+    r"""Skips the historical records: the changelog and the bodies of ADRs.
 
     >>> names = "README.md", "docs/adr/0001-node-packages.md", "CHANGELOG.md"
     >>> [len(list(file_violations(Path(name), "# Who votes\nNobody.\n"))) for name in names]
@@ -78,7 +78,7 @@ def file_violations(path, text):
     """
     if path.suffix == ".rs":
         return violations(text)
-    if path.name in ("ARCHITECTURE.md", "CHANGELOG.md"):
+    if path.name == "CHANGELOG.md":
         return ()
     return page_violations(text.partition("\n")[0] if path.match("adr/[0-9]*") else text)
 
