@@ -121,7 +121,7 @@ pub(super) fn access_list(
                     .map(|item| (item.address, item.storage_keys))
                     .collect(),
                 gas_used: outcome.gas_used,
-                failure: outcome.error,
+                failure: outcome.error.map(CallFailure::Refused),
             },
             Err(failure) => AccessListOutcome {
                 list: Vec::new(),

@@ -127,7 +127,7 @@ pub enum CallFailure {
         /// FISCO's receipt status.
         status: u32,
     },
-    /// It could not begin, such as `insufficient funds for gas * price + value`.
+    /// A failure that has only a message, such as `insufficient funds for gas * price + value`.
     Refused(String),
 }
 
@@ -147,5 +147,5 @@ pub struct AccessListOutcome {
     /// Gas used with the list.
     pub gas_used: u64,
     /// Why the call failed, if it did.
-    pub failure: Option<String>,
+    pub failure: Option<CallFailure>,
 }

@@ -72,6 +72,6 @@ pub(super) fn create_access_list(call: &Call<'_>) -> Answer {
     call.answer(&AccessListObject {
         access_list: access_list_object(outcome.list),
         gas_used: Quantity(outcome.gas_used),
-        error: outcome.failure,
+        error: outcome.failure.map(|failure| RpcError::from(failure).message),
     })
 }
