@@ -131,7 +131,7 @@ impl Site {
     }
 
     /// Runs kubectl in the root of the repository and in no namespace but those that manifests name, as the documentation does.
-    async fn plain_kubectl(&self, arguments: &[&str]) -> anyhow::Result<()> {
+    pub(crate) async fn plain_kubectl(&self, arguments: &[&str]) -> anyhow::Result<()> {
         let mut command = Command::new(program_of_the_cache("kubectl")?);
         command
             .current_dir(repository())

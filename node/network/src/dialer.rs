@@ -152,7 +152,7 @@ fn missing_lane(context: &NetworkContext, known: Option<NodeId>) -> Option<Lane>
 }
 
 async fn dial_name(context: &Arc<NetworkContext>, peer: &PeerAddress, lane: Lane) -> DialRound {
-    let addresses = match resolve(context, &peer.address).await {
+    let addresses = match resolve(&peer.address, context.config.timing.handshake).await {
         Ok(addresses) => addresses,
         Err(error) => {
             context.metrics.dials_failed.inc();
@@ -178,8 +178,8 @@ async fn dial_name(context: &Arc<NetworkContext>, peer: &PeerAddress, lane: Lane
     DialRound::Failed(why)
 }
 
-async fn resolve(context: &NetworkContext, name: &str) -> std::io::Result<Vec<SocketAddr>> {
-    let resolved = tokio::time::timeout(context.config.timing.handshake, tokio::net::lookup_host(name)).await??;
+async fn resolve(name: &str, timeout: Duration) -> std::io::Result<Vec<SocketAddr>> {
+    let resolved = tokio::time::timeout(timeout, tokio::net::lookup_host(name)).await??;
     resolved.take(MAX_ADDRESSES).map(check_address).collect()
 }
 
@@ -243,14 +243,15 @@ mod tests {
         assert!(backoff.pause() <= min);
     }
 
-    #[test]
-    fn metadata_address_is_refused_in_both_families() {
+    #[tokio::test]
+    async fn metadata_address_is_refused_in_both_families() {
         for (address, is_allowed) in [
             ("169.254.169.254:80", false),
             ("[::ffff:169.254.169.254]:80", false),
             ("10.0.0.1:30300", true),
         ] {
-            assert_eq!(check_address(address.parse().unwrap()).is_ok(), is_allowed, "{address}");
+            let resolved = resolve(address, Duration::from_secs(1)).await;
+            assert_eq!(resolved.is_ok(), is_allowed, "{address}: {resolved:?}");
         }
     }
 }

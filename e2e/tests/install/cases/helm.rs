@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use althing_e2e::operator::Watchdog;
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 
 use crate::site::{Form, Helm, SAMPLE, Site};
 use crate::snapshot;
@@ -17,7 +17,28 @@ const OPERATOR: &str = "charts/althing";
 const CHANGE: [&str; 2] = ["--set", "log.level=debug"];
 
 pub(crate) async fn helm_4_release_lifecycle_leaves_ledgers_untouched(site: &Site) -> anyhow::Result<()> {
-    life(site, Helm::Four).await
+    life(site, Helm::Four).await?;
+    definitions_are_upgraded_when_another_tool_wrote_them(site).await
+}
+
+async fn definitions_are_upgraded_when_another_tool_wrote_them(site: &Site) -> anyhow::Result<()> {
+    let page = std::fs::read_to_string(althing_e2e::repository().join("docs/operations/install.md"))?;
+    let (_, section) = page.split_once("\n## Upgrade\n").context("the section on upgrades")?;
+    let definition = "crd/ledgernodes.althing.dev";
+    let older = r#"[{"op": "add", "path": "/spec/versions/0/schema/openAPIV3Schema/description", "value": "OLDER"}]"#;
+    for program in ["helm ", "kubectl "] {
+        site.kubectl(&["patch", definition, "--field-manager=other", "--type=json", "-p", older])
+            .await?;
+        let command = section.lines().find_map(|line| line.strip_prefix(program));
+        let arguments: Vec<_> = command.context(program)?.split(' ').collect();
+        match program {
+            "helm " => drop(site.helm(Helm::Four, &arguments).await?),
+            _ => site.plain_kubectl(&arguments).await?,
+        }
+        let found = site.kubectl(&["get", definition, "--output=json"]).await?;
+        ensure!(!found.contains("OLDER"), "{arguments:?} left the older definition");
+    }
+    Ok(())
 }
 
 pub(crate) async fn helm_3_does_the_same_with_an_operator_of_one_namespace(site: &Site) -> anyhow::Result<()> {
