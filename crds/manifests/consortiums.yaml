@@ -20,39 +20,39 @@ spec:
       jsonPath: .spec.chainId
       name: Chain ID
       type: integer
-    - description: The edition
+    - description: The cryptographic edition
       jsonPath: .spec.cryptography
       name: Cryptography
       type: string
-    - description: Whether this namespace's part is done
+    - description: Whether the object is reconciled in this namespace
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why it is or is not
+    - description: The reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
-    - description: End of the chain certificate
+    - description: The expiry of the chain certificate
       jsonPath: .status.certificateNotAfter
       name: Expires
       priority: 1
       type: string
-    - description: What is done, waited for or wrong
+    - description: The message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
       type: string
-    - description: Time since it was made
+    - description: Time since creation
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "One chain identity: chain id, cryptography, and the chain certificate everybody trusts."
+        description: "The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust."
         properties:
           spec:
-            description: "One chain identity: chain id, cryptography, and the chain certificate everybody trusts."
+            description: "The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust."
             properties:
               chainId:
                 description: >-
@@ -65,14 +65,16 @@ spec:
               cryptography:
                 default: Standard
                 description: |-
-                  The edition. Immutable. With SM, clients' TLS stays standard: each agency has a second set of certificates for it, on P-256, under a
-                  key of its own, its client authority.
+                  The cryptographic edition. Immutable. With SM, clients still use standard TLS: each agency issues a second set of P-256 certificates
+                  from its client authority.
                 enum:
                 - Standard
                 - SM
                 type: string
               registrar:
-                description: "Present only where the chain key is kept: signs agency certificates."
+                description: >-
+                  The signer of agency certificates. Set only in the namespace that holds the
+                  chain key.
                 nullable: true
                 properties:
                   admit:
@@ -83,13 +85,13 @@ spec:
                         channel.
                       properties:
                         agency:
-                          description: The Agency of this namespace.
+                          description: The name of the Agency in this namespace.
                           maxLength: 40
                           minLength: 1
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         csrFingerprint:
-                          description: SHA-256 of its certificate signing request (DER), 64 hex digits.
+                          description: SHA-256 of the agency's certificate signing request (DER), 64 hex digits.
                           maxLength: 64
                           minLength: 64
                           pattern: ^[0-9a-f]{64}$
@@ -104,15 +106,15 @@ spec:
                     - agency
                     x-kubernetes-list-type: map
                   managed:
-                    description: The operator makes the chain key, once.
+                    description: Have the operator generate the chain key.
                     nullable: true
                     properties:
                       keys:
                         default:
                         - 1
                         description: |-
-                          The numbers of the chain keys that are trusted, ascending. `[1]` at first; `[1, 2]` makes the second key, which signs as soon as
-                          every node trusts it; `[2]` takes the first out once nobody is under it any more. Keys are kept for ever.
+                          The numbers of the trusted chain keys, ascending; initially `[1]`. `[1, 2]` generates a second key, which signs once every node
+                          trusts it. `[2]` ends trust in the first key once no node presents a certificate under it. Keys are never deleted.
                         items:
                           format: int64
                           maximum: 999.0
@@ -126,7 +128,7 @@ spec:
                           rule: self.isSorted() && self.all(k, self.exists_one(other, other == k))
                       validity:
                         default: 87600h
-                        description: How long a chain certificate holds, such as `87600h` (ten years).
+                        description: The validity period of a chain certificate, such as `87600h` (ten years).
                         maxLength: 32
                         minLength: 2
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
@@ -134,8 +136,8 @@ spec:
                     type: object
                   secretName:
                     description: |-
-                      A Secret of this namespace with `tls.key` and `tls.crt`, bought from a certificate authority. Naming another one rolls the
-                      chain certificate over: list the new certificate in `spec.trust.certificates` before, and the old one after.
+                      A Secret in this namespace with `tls.key` and `tls.crt` from an external certificate authority. Changing the name rolls the chain
+                      certificate over: list the new certificate in `spec.trust.certificates` before the change, and the old one after it.
                     maxLength: 253
                     minLength: 1
                     nullable: true
@@ -146,7 +148,9 @@ spec:
                 - message: exactly one of managed and secretName must be given
                   rule: has(self.managed) != has(self.secretName)
               revocations:
-                description: The registrar's signed, growing list of what is no longer trusted.
+                description: >-
+                  The registrar's signed list of revoked nodes, agencies and certificates.
+                  Entries cannot be removed.
                 nullable: true
                 properties:
                   agencies:
@@ -159,8 +163,8 @@ spec:
                     type: array
                   force:
                     description: |-
-                      Cuts sealers off before a vote has removed them: each of them counts as down at once, and a group that cannot spare it stands
-                      still. For emergencies.
+                      Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
+                      For emergencies only.
                     type: boolean
                   nodeIds:
                     description: Revoked nodeIDs, 128 hex digits each.
@@ -172,7 +176,7 @@ spec:
                     maxItems: 1024
                     type: array
                   sequence:
-                    description: Grows with every change.
+                    description: The version of the list. Increase it with every change.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -187,7 +191,9 @@ spec:
                     maxItems: 1024
                     type: array
                   signature:
-                    description: "r and s of the chain key's signature over the list, 128 hex digits. Absent where the registrar is: it signs."
+                    description: >-
+                      r and s of the chain key's signature over the list, 128 hex digits. Omit it in
+                      the registrar's namespace, where the operator signs.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -198,14 +204,14 @@ spec:
                 type: object
               template:
                 description: |-
-                  Metadata and placement of the objects made for it and its agencies, groups and nodes. A change restarts nodes in turn.
-                  Ignored by `althing up`.
+                  Metadata and scheduling of the objects created for the consortium and its agencies, groups and nodes. A change restarts nodes one at
+                  a time. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the same objects, of 1,024 bytes each at most.
+                    description: Annotations of every created object, each at most 1,024 bytes.
                     maxProperties: 32
                     type: object
                   imagePullSecrets:
@@ -228,7 +234,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of every object that is made, pods included.
+                    description: Labels of every created object, including pods.
                     maxProperties: 32
                     type: object
                   nodeSelector:
@@ -247,28 +253,30 @@ spec:
                   tolerations:
                     description: Taints of machines that pods tolerate.
                     items:
-                      description: A toleration as a pod has it, with bounds.
+                      description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given."
+                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
                           type: string
                         key:
-                          description: The key of the taint; every key unless given, which needs the operator `Exists`.
+                          description: >-
+                            The key of the taint. If unset, every key matches and `operator` must be
+                            `Exists`.
                           maxLength: 317
                           minLength: 1
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` unless given, or `Exists`, which takes no value."
+                          description: "`Equal` (the default) or `Exists`, which takes no value."
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
                           type: string
                         tolerationSeconds:
-                          description: "With `NoExecute`: seconds until the pod is evicted; never unless given."
+                          description: "With `NoExecute`: seconds until the pod is evicted. If unset, it is never evicted."
                           format: int64
                           maximum: 31536000.0
                           minimum: 0.0
@@ -294,8 +302,8 @@ spec:
                   certificates:
                     default: []
                     description: >-
-                      Chain certificates in PEM, beside the registrar's own; several while the chain
-                      certificate rolls over.
+                      Chain certificates in PEM, in addition to the registrar's own. There are
+                      several during a rollover.
                     items:
                       maxLength: 8192
                       minLength: 64
@@ -304,20 +312,24 @@ spec:
                     type: array
                   issuing:
                     description: >-
-                      SHA-256 fingerprint (DER), 64 hex digits, of the certificate that signs now.
-                      Needed when there are several.
+                      SHA-256 fingerprint (DER) of the current issuing certificate, 64 hex digits.
+                      Required when there are several.
                     maxLength: 64
                     minLength: 64
                     nullable: true
                     pattern: ^[0-9a-f]{64}$
                     type: string
                   waivers:
-                    description: "The agencies that a rollover does not wait for, each until a deadline: whose nodes are silent, or do not follow."
+                    description: |-
+                      Agencies that a rollover does not wait for, each until a deadline. Use it when an agency's nodes do not report or do not adopt the
+                      new certificate.
                     items:
-                      description: "An agency that a rollover of the chain certificate does not wait for: its nodes may be left behind as strangers."
+                      description: >-
+                        An agency that a rollover of the chain certificate does not wait for. Its nodes
+                        may be disconnected.
                       properties:
                         agency:
-                          description: The Agency of this namespace.
+                          description: The name of the Agency in this namespace.
                           maxLength: 40
                           minLength: 1
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -361,17 +373,19 @@ spec:
             nullable: true
             properties:
               certificate:
-                description: The chain certificate that signs now, in PEM.
+                description: The current issuing chain certificate in PEM.
                 maxLength: 8192
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: Its last moment.
+                description: The expiry time of the chain certificate.
                 format: date-time
                 nullable: true
                 type: string
               conditions:
-                description: Ready, Reconciling, Stalled, CertificatesValid, InSync, RenewalNeeded.
+                description: >-
+                  The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+                  RenewalNeeded.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -423,7 +437,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               fingerprint:
-                description: Its SHA-256 fingerprint (DER), 64 hex digits.
+                description: The SHA-256 fingerprint (DER) of `certificate`, 64 hex digits.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -433,7 +447,7 @@ spec:
                 nullable: true
                 type: integer
               revocations:
-                description: "Where the registrar is: its list with the chain key's signature, for other namespaces' `spec.revocations`."
+                description: "In the registrar's namespace: the signed revocation list, which other namespaces copy into `spec.revocations`."
                 nullable: true
                 properties:
                   agencies:
@@ -446,8 +460,8 @@ spec:
                     type: array
                   force:
                     description: |-
-                      Cuts sealers off before a vote has removed them: each of them counts as down at once, and a group that cannot spare it stands
-                      still. For emergencies.
+                      Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
+                      For emergencies only.
                     type: boolean
                   nodeIds:
                     description: Revoked nodeIDs, 128 hex digits each.
@@ -459,7 +473,7 @@ spec:
                     maxItems: 1024
                     type: array
                   sequence:
-                    description: Grows with every change.
+                    description: The version of the list. Increase it with every change.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -474,7 +488,9 @@ spec:
                     maxItems: 1024
                     type: array
                   signature:
-                    description: "r and s of the chain key's signature over the list, 128 hex digits. Absent where the registrar is: it signs."
+                    description: >-
+                      r and s of the chain key's signature over the list, 128 hex digits. Omit it in
+                      the registrar's namespace, where the operator signs.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -484,9 +500,9 @@ spec:
                 - sequence
                 type: object
               trusted:
-                description: |-
-                  Every chain certificate that is trusted now, in PEM, the one that signs first: what goes into other namespaces'
-                  `spec.trust.certificates`.
+                description: >-
+                  All trusted chain certificates in PEM, the issuing one first. Other namespaces
+                  copy them into `spec.trust.certificates`.
                 items:
                   maxLength: 8192
                   type: string

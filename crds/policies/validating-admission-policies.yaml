@@ -25,7 +25,7 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: "the node takes part in live groups: make it a free node of them first, or annotate it althing.dev/allow-delete=true"
-    messageExpression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, role: Free). If it is to go all the same: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, role: Free). To delete it anyway: kubectl annotate ledgernode ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "!has(oldObject.spec.external) && has(oldObject.status) && has(oldObject.status.groups) && size(oldObject.status.groups) > 0"
@@ -73,7 +73,7 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: "the group is live: without its manifest the operator no longer changes its nodes; annotate it althing.dev/allow-delete=true"
-    messageExpression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when the record of its genesis says that it has ended (docs/operations/install.md). If it is to go: kubectl annotate ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: kubectl annotate ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: >-
@@ -123,9 +123,9 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: >-
-      with the definition every object of its kind goes, in every namespace; annotate
-      it althing.dev/allow-delete=true
-    messageExpression: "'with the definition of ' + oldObject.spec.names.kind + ' every ' + oldObject.spec.names.kind + ' of this cluster goes, and every node that it runs stops. If that is wanted: kubectl annotate crd ' + oldObject.metadata.name + ' althing.dev/allow-delete=true, then delete it again'"
+      deleting the definition deletes every object of its kind, in every namespace;
+      annotate it althing.dev/allow-delete=true
+    messageExpression: "'deleting the definition of ' + oldObject.spec.names.kind + ' deletes every ' + oldObject.spec.names.kind + ' of this cluster and stops their nodes. To delete it anyway: kubectl annotate crd ' + oldObject.metadata.name + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: oldObject.spec.group == 'althing.dev'
@@ -177,7 +177,7 @@ spec:
     message: >-
       the private key in it is never made again; annotate it
       althing.dev/allow-delete=true
-    messageExpression: "'Secret ' + oldObject.metadata.name + ' holds a private key that is never made again: without a backup whoever it belongs to is lost. If it is to go all the same: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'Secret ' + oldObject.metadata.name + ' holds a private key that is never made again: without a backup its identity is lost. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "true"
@@ -227,9 +227,9 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: >-
-      with it goes a node's ledger, and what the node has voted for; annotate it
+      the claim holds a node's ledger and vote log; annotate it
       althing.dev/allow-delete=true
-    messageExpression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and what its node has voted for. Without it a group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. Read docs/operations/lost.md first. If it is to go all the same: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a group of two or three sealers stops for good, and a larger one may if its other sealers are not all in sync. Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "!has(oldObject.metadata.deletionTimestamp) && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')"
@@ -281,7 +281,7 @@ spec:
     message: >-
       it is the record of a group's genesis, and no node starts without it; annotate
       it althing.dev/allow-delete=true
-    messageExpression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. If it is to go all the same: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "true"
@@ -331,9 +331,9 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: >-
-      with the namespace every key and every ledger in it goes; annotate it
+      deleting the namespace deletes every key and every ledger in it; annotate it
       althing.dev/allow-delete=true
-    messageExpression: "'with the namespace ' + oldObject.metadata.name + ' every key and every ledger in it goes. To stop what runs there, delete its ledgernodes and ledgergroups. If everything is to go: kubectl annotate namespace ' + oldObject.metadata.name + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'deleting the namespace ' + oldObject.metadata.name + ' deletes every key and every ledger in it. To stop its nodes, delete its ledgernodes and ledgergroups. To delete everything: kubectl annotate namespace ' + oldObject.metadata.name + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "!has(oldObject.metadata.deletionTimestamp)"

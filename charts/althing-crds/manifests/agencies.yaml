@@ -16,33 +16,33 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Its consortium
+    - description: The consortium of the agency
       jsonPath: .spec.consortium
       name: Consortium
       type: string
-    - description: Its governance account
+    - description: The governance account of the agency
       jsonPath: .status.governanceAccount
       name: Account
       type: string
-    - description: Whether this namespace's part is done
+    - description: Whether the object is reconciled in this namespace
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Why it is or is not
+    - description: The reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
-    - description: First end of its certificates
+    - description: The earliest expiry of the agency's certificates
       jsonPath: .status.certificateNotAfter
       name: Expires
       priority: 1
       type: string
-    - description: What is done, waited for or wrong
+    - description: The message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
       type: string
-    - description: Time since it was made
+    - description: Time since creation
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -62,31 +62,33 @@ spec:
                 nullable: true
                 type: string
               certificate:
-                description: "Own agency whose chain key is elsewhere: the signed answer to `status.certificateSigningRequest`, in PEM."
+                description: |-
+                  The agency certificate in PEM, as the registrar issued it for `status.certificateSigningRequest`. Only for a local agency of a
+                  consortium whose chain key is elsewhere.
                 maxLength: 16384
                 minLength: 64
                 nullable: true
                 type: string
               consortium:
-                description: The Consortium of this namespace. Immutable.
+                description: The name of the Consortium in this namespace. Immutable.
                 maxLength: 40
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               external:
-                description: "Somebody else's agency: public facts only."
+                description: Marks the agency as managed outside this namespace, and holds its public data.
                 nullable: true
                 properties:
                   attestation:
                     description: >-
-                      Its signature over these facts. Needed beside a certificate; a request is
-                      confirmed by its fingerprint.
+                      The agency's signature over this data. Required with `certificate`; a signing
+                      request is confirmed by its fingerprint instead.
                     nullable: true
                     properties:
                       sequence:
                         description: >-
-                          Grows with every change the agency signs; a lower number than one already seen
-                          is refused.
+                          Increases with every change that the agency signs. A number below the last
+                          accepted one is refused.
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 1.0
@@ -102,21 +104,21 @@ spec:
                     - signature
                     type: object
                   certificate:
-                    description: Its agency certificate in PEM.
+                    description: The agency certificate in PEM.
                     maxLength: 16384
                     minLength: 64
                     nullable: true
                     type: string
                   certificateSigningRequest:
-                    description: Its certificate signing request in PEM, before it has a certificate.
+                    description: The agency's certificate signing request in PEM, until it has a certificate.
                     maxLength: 16384
                     minLength: 64
                     nullable: true
                     type: string
                   genesis:
                     description: >-
-                      The genesis documents it computed, of the groups it shares with this namespace,
-                      each signed by itself.
+                      The genesis documents that the agency computed for the groups it shares with
+                      this namespace, each with its own signature.
                     items:
                       description: The genesis of one group as an agency computed it.
                       properties:
@@ -125,8 +127,8 @@ spec:
                           properties:
                             sequence:
                               description: >-
-                                Grows with every change the agency signs; a lower number than one already seen
-                                is refused.
+                                Increases with every change that the agency signs. A number below the last
+                                accepted one is refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -142,7 +144,7 @@ spec:
                           - signature
                           type: object
                         document:
-                          description: The canonical document, so that a difference can be named by its field.
+                          description: The canonical genesis document, used to report which field differs.
                           maxLength: 65536
                           minLength: 2
                           nullable: true
@@ -170,7 +172,7 @@ spec:
                     - group
                     x-kubernetes-list-type: map
                   governanceAccount:
-                    description: Its account on the chain, `0x` and 40 hex digits.
+                    description: The agency's account on the chain, `0x` and 40 hex digits.
                     maxLength: 42
                     minLength: 42
                     nullable: true
@@ -183,15 +185,17 @@ spec:
                     nullable: true
                     properties:
                       certificates:
-                        description: SHA-256 over the set of chain certificates they trust, `0x` and 64 hex digits.
+                        description: >-
+                          SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
+                          hex digits.
                         maxLength: 66
                         minLength: 66
                         pattern: ^0x[0-9a-f]{64}$
                         type: string
                       issuer:
                         description: >-
-                          SHA-256 of the agency certificate (DER) that issued those they show, `0x` and
-                          64 hex digits.
+                          SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
+                          `0x` and 64 hex digits.
                         maxLength: 66
                         minLength: 66
                         pattern: ^0x[0-9a-f]{64}$
@@ -208,12 +212,12 @@ spec:
                       description: "An agency's requests to one group: roles for its nodes, or a committee seat for itself."
                       properties:
                         attestation:
-                          description: The agency's signature over all of it.
+                          description: The agency's signature over these requests.
                           properties:
                             sequence:
                               description: >-
-                                Grows with every change the agency signs; a lower number than one already seen
-                                is refused.
+                                Increases with every change that the agency signs. A number below the last
+                                accepted one is refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -235,21 +239,23 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         members:
-                          description: Roles of its nodes, as `spec.agreed.members` has them.
+                          description: >-
+                            The requested roles of the agency's nodes, in the format of
+                            `spec.agreed.members`.
                           items:
                             description: The role a node should have.
                             properties:
                               change:
-                                description: "The number of this change of this subject: one more than the chain has counted."
+                                description: "The sequence number of this change: one more than the chain's count of changes to this node."
                                 format: int64
                                 maximum: 9007199254740991.0
                                 minimum: 1.0
                                 type: integer
                               force:
-                                description: Passes without the liveness checks; always needs a person's approval.
+                                description: Skips the liveness checks. Always requires a person's approval.
                                 type: boolean
                               node:
-                                description: The Node of this namespace.
+                                description: The name of the Node in this namespace.
                                 maxLength: 40
                                 minLength: 1
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -272,11 +278,11 @@ spec:
                           - node
                           x-kubernetes-list-type: map
                         seat:
-                          description: The weight of its seat, as `spec.agreed.committee` has it.
+                          description: The requested committee seat.
                           nullable: true
                           properties:
                             change:
-                              description: The number of this change of this subject.
+                              description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -306,14 +312,14 @@ spec:
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
               template:
                 description: |-
-                  Metadata and placement of the objects made for it and its nodes, over the Consortium's. A change restarts nodes in turn.
-                  Ignored by `althing up`.
+                  Metadata and scheduling of the objects created for the agency and its nodes; overrides the Consortium's. A change restarts nodes one
+                  at a time. Ignored by `althing up`.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the same objects, of 1,024 bytes each at most.
+                    description: Annotations of every created object, each at most 1,024 bytes.
                     maxProperties: 32
                     type: object
                   imagePullSecrets:
@@ -336,7 +342,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of every object that is made, pods included.
+                    description: Labels of every created object, including pods.
                     maxProperties: 32
                     type: object
                   nodeSelector:
@@ -355,28 +361,30 @@ spec:
                   tolerations:
                     description: Taints of machines that pods tolerate.
                     items:
-                      description: A toleration as a pod has it, with bounds.
+                      description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given."
+                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
                           type: string
                         key:
-                          description: The key of the taint; every key unless given, which needs the operator `Exists`.
+                          description: >-
+                            The key of the taint. If unset, every key matches and `operator` must be
+                            `Exists`.
                           maxLength: 317
                           minLength: 1
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` unless given, or `Exists`, which takes no value."
+                          description: "`Equal` (the default) or `Exists`, which takes no value."
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
                           type: string
                         tolerationSeconds:
-                          description: "With `NoExecute`: seconds until the pod is evicted; never unless given."
+                          description: "With `NoExecute`: seconds until the pod is evicted. If unset, it is never evicted."
                           format: int64
                           maximum: 31536000.0
                           minimum: 0.0
@@ -399,9 +407,9 @@ spec:
             x-kubernetes-validations:
             - message: spec.consortium is immutable
               rule: self.consortium == oldSelf.consortium
-            - message: "spec.external: an own agency cannot become somebody else's, nor the other way round"
+            - message: "spec.external: an agency cannot change between local and external"
               rule: has(self.external) == has(oldSelf.external)
-            - message: "spec.external excludes spec.certificate and spec.approval: they belong to an own agency"
+            - message: "spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"
               rule: "!has(self.external) || (!has(self.certificate) && !has(self.approval))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
@@ -410,13 +418,15 @@ spec:
             nullable: true
             properties:
               attestation:
-                description: "Own agency: its signature over its public facts. Somebody else's: the newest that was accepted."
+                description: >-
+                  The agency's signature over its public data. For an external agency, the latest
+                  accepted one.
                 nullable: true
                 properties:
                   sequence:
                     description: >-
-                      Grows with every change the agency signs; a lower number than one already seen
-                      is refused.
+                      Increases with every change that the agency signs. A number below the last
+                      accepted one is refused.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -438,8 +448,8 @@ spec:
                 type: string
               certificateNotAfter:
                 description: >-
-                  The last moment of the agency certificate, or of the client authority's where
-                  that is sooner.
+                  The expiry time of the agency certificate or of the client authority's,
+                  whichever is earlier.
                 format: date-time
                 nullable: true
                 type: string
@@ -452,13 +462,13 @@ spec:
                 type: string
               clientAuthority:
                 description: |-
-                  Own agency where `cryptography` is SM: the certificate of its client authority in PEM. Applications, browsers and scrapers trust
-                  its nodes' listeners by it; its sdk and admin certificates are under it.
+                  For a local agency in the SM edition: the certificate of its client authority in PEM. Clients verify the agency's nodes against it,
+                  and it issues the sdk and admin certificates.
                 maxLength: 16384
                 nullable: true
                 type: string
               conditions:
-                description: Ready, Reconciling, Stalled, CertificatesValid.
+                description: The condition types are Ready, Reconciling, Stalled, CertificatesValid.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -510,7 +520,9 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               csrFingerprint:
-                description: "SHA-256 of the request (DER), 64 hex digits: what the registrar's `admit` names."
+                description: >-
+                  SHA-256 of the signing request (DER), 64 hex digits. The registrar lists it in
+                  `spec.registrar.admit`.
                 maxLength: 64
                 nullable: true
                 type: string
@@ -523,7 +535,9 @@ spec:
                 additionalProperties:
                   format: int64
                   type: integer
-                description: "Of a partner: the newest accepted attestation sequence of each of its Nodes. It outlives the Node, so that an older bundle stays refused."
+                description: |-
+                  For an external agency: the highest accepted attestation sequence of each of its Nodes. An entry outlives its Node, so that an older
+                  bundle stays refused.
                 maxProperties: 256
                 type: object
               observedGeneration:
@@ -532,19 +546,21 @@ spec:
                 nullable: true
                 type: integer
               trust:
-                description: "Own agency: what all of its running nodes trust and show."
+                description: "For a local agency: the certificates that all of its running nodes trust and present."
                 nullable: true
                 properties:
                   certificates:
-                    description: SHA-256 over the set of chain certificates they trust, `0x` and 64 hex digits.
+                    description: >-
+                      SHA-256 over the set of chain certificates that the nodes trust, `0x` and 64
+                      hex digits.
                     maxLength: 66
                     minLength: 66
                     pattern: ^0x[0-9a-f]{64}$
                     type: string
                   issuer:
                     description: >-
-                      SHA-256 of the agency certificate (DER) that issued those they show, `0x` and
-                      64 hex digits.
+                      SHA-256 of the agency certificate (DER) that issued the nodes' certificates,
+                      `0x` and 64 hex digits.
                     maxLength: 66
                     minLength: 66
                     pattern: ^0x[0-9a-f]{64}$

@@ -20,15 +20,15 @@ spec:
       jsonPath: .spec.groupId
       name: Group ID
       type: integer
-    - description: How blocks are agreed on
+    - description: The consensus protocol
       jsonPath: .spec.genesis.consensus.type
       name: Consensus
       type: string
-    - description: How many sealers may fail
+    - description: The number of sealers that can fail without stopping the group
       jsonPath: .status.faultsTolerated
-      name: Faults
+      name: Faults tolerated
       type: integer
-    - description: Whether this namespace's part is done
+    - description: Whether the object is reconciled in this namespace
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -36,21 +36,21 @@ spec:
       jsonPath: .status.conditions[?(@.type=="InSync")].status
       name: In sync
       type: string
-    - description: Why it is or is not ready
+    - description: The reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
-    - description: The hash of its genesis
+    - description: The hash of the genesis document
       jsonPath: .status.genesisHash
       name: Genesis
       priority: 1
       type: string
-    - description: What is done, waited for or wrong
+    - description: The message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
       type: string
-    - description: Time since it was made
+    - description: Time since creation
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -74,19 +74,19 @@ spec:
                       description: The weight an agency's vote should have.
                       properties:
                         agency:
-                          description: The Agency of this namespace.
+                          description: The name of the Agency in this namespace.
                           maxLength: 40
                           minLength: 1
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         change:
-                          description: The number of this change of this subject.
+                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         weight:
-                          description: The weight; 0 takes the seat away.
+                          description: The voting weight; 0 removes the seat.
                           format: int32
                           maximum: 1000000.0
                           minimum: 0.0
@@ -107,16 +107,16 @@ spec:
                       description: The role a node should have.
                       properties:
                         change:
-                          description: "The number of this change of this subject: one more than the chain has counted."
+                          description: "The sequence number of this change: one more than the chain's count of changes to this node."
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
                           type: integer
                         force:
-                          description: Passes without the liveness checks; always needs a person's approval.
+                          description: Skips the liveness checks. Always requires a person's approval.
                           type: boolean
                         node:
-                          description: The Node of this namespace.
+                          description: The name of the Node in this namespace.
                           maxLength: 40
                           minLength: 1
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -144,7 +144,7 @@ spec:
                       description: The value a system-configuration key should have.
                       properties:
                         change:
-                          description: The number of this change of this subject.
+                          description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
@@ -172,19 +172,19 @@ spec:
                     x-kubernetes-list-type: map
                 type: object
               consortium:
-                description: The Consortium of this namespace. Immutable.
+                description: The name of the Consortium in this namespace. Immutable.
                 maxLength: 40
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               genesis:
                 description: >-
-                  The fixed config, rendered once into a canonical document. From then on
-                  immutable as a whole, but for a hash that is added.
+                  The configuration of block 0. Once the operator has recorded it, it is
+                  immutable, except that `hash` may be added.
                 properties:
                   blockBytes:
                     default: 4194304
-                    description: Bytes a block may have; 4 MiB unless given.
+                    description: The maximum size of a block in bytes. Defaults to 4 MiB.
                     format: int64
                     maximum: 33554432.0
                     minimum: 65536.0
@@ -198,17 +198,17 @@ spec:
                       seats:
                         description: The agencies that vote.
                         items:
-                          description: One agency's voice.
+                          description: The committee seat of one agency.
                           properties:
                             agency:
-                              description: The Agency of this namespace.
+                              description: The name of the Agency in this namespace.
                               maxLength: 40
                               minLength: 1
                               pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                               type: string
                             weight:
                               default: 1
-                              description: The weight of its vote.
+                              description: The voting weight of the seat.
                               format: int32
                               maximum: 1000000.0
                               minimum: 1.0
@@ -224,7 +224,9 @@ spec:
                         x-kubernetes-list-type: map
                       threshold:
                         default: 50
-                        description: A change passes strictly above this percentage of the weight; at least 50.
+                        description: >-
+                          A change passes when its votes exceed this percentage of the total weight; at
+                          least 50.
                         format: int32
                         maximum: 99.0
                         minimum: 50.0
@@ -237,12 +239,12 @@ spec:
                       maxTransactions: 1000
                       timeout: 3s
                       type: PBFT
-                    description: How blocks are agreed on.
+                    description: The consensus protocol and its parameters.
                     properties:
                       heartbeat:
                         description: >-
-                          Seal an empty block after this much idleness, such as `10s`; blocks only on
-                          demand unless given. Aura needs it.
+                          The idle time after which an empty block is sealed, such as `10s`. If unset,
+                          blocks are sealed only on demand. Required for Aura.
                         maxLength: 16
                         minLength: 2
                         nullable: true
@@ -250,7 +252,7 @@ spec:
                         type: string
                       maxTransactions:
                         default: 1000
-                        description: Transactions a block may have.
+                        description: The maximum number of transactions in a block.
                         format: int32
                         maximum: 100000.0
                         minimum: 1.0
@@ -264,7 +266,7 @@ spec:
                         type: string
                       type:
                         default: PBFT
-                        description: The protocol.
+                        description: The consensus protocol. Only `PBFT` is implemented so far.
                         enum:
                         - PBFT
                         - Raft
@@ -275,7 +277,7 @@ spec:
                     - message: "Aura needs heartbeat: its blocks are made by the clock"
                       rule: self.type != 'Aura' || has(self.heartbeat)
                   evmChainId:
-                    description: The chain id Ethereum clients see; `chainId · 32768 + groupId` unless given.
+                    description: The chain id Ethereum clients see. Defaults to `chainId · 32768 + groupId`.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -283,22 +285,22 @@ spec:
                     type: integer
                   evmHash:
                     default: Keccak256
-                    description: The hash inside the EVM.
+                    description: The hash function that the EVM uses.
                     enum:
                     - Keccak256
                     - SM3
                     type: string
                   gasLimit:
                     default: 300000000
-                    description: Gas a transaction may be given and a block may use.
+                    description: The maximum gas of a transaction and of a block.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 100000.0
                     type: integer
                   hash:
                     description: |-
-                      The hash the canonical document must have, `0x` and 64 hex digits; may be added later, once. Nothing starts when it
-                      differs. Needed when sealers are other agencies', to say that everybody computed the same document.
+                      The expected hash of the canonical genesis document, `0x` and 64 hex digits; may be added later, once. The group does not start if
+                      it differs. Required when external agencies have sealers, to confirm that all computed the same document.
                     maxLength: 66
                     minLength: 66
                     nullable: true
@@ -317,7 +319,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   sealers:
-                    description: The first sealers, by the names of their Nodes in this namespace; at least one.
+                    description: The initial sealers, as names of Nodes in this namespace; at least one.
                     items:
                       maxLength: 40
                       minLength: 1
@@ -349,13 +351,13 @@ spec:
                 minimum: 1.0
                 type: integer
               local:
-                description: This namespace's own business; never travels to others.
+                description: Settings of this namespace only; not exported in bundles.
                 nullable: true
                 properties:
                   pauseUntil:
                     description: >-
-                      Until this moment own nodes may be restarted although the group stands still
-                      meanwhile.
+                      Until this time, local nodes may be restarted even if the group produces no
+                      blocks during the restart.
                     format: date-time
                     nullable: true
                     type: string
@@ -406,14 +408,14 @@ spec:
                   settings:
                     additionalProperties:
                       type: string
-                    description: "Settings of `group.N.ini` of every own node, as `section.key: value`, such as `tx_pool.limit: \"150000\"`."
+                    description: "Settings of `group.N.ini` for every local node, as `section.key: value`, such as `tx_pool.limit: \"150000\"`."
                     maxProperties: 64
                     type: object
                 type: object
               recovery:
                 description: |-
-                  The document by which this group goes on that lost its quorum for ever, as `althing recover` makes it and the committee signed
-                  it. The nodes follow it when it names their newest block; once the chain holds it, it can be taken out.
+                  The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
+                  Nodes apply it if it names their latest block. It can be removed once it is on the chain.
                 maxLength: 131072
                 minLength: 1
                 nullable: true
@@ -433,21 +435,21 @@ spec:
             nullable: true
             properties:
               attestations:
-                description: The own agencies' signatures over the genesis hash.
+                description: The local agencies' signatures over the genesis hash.
                 items:
-                  description: One own agency's signature over a group's genesis hash.
+                  description: A local agency's signature over a group's genesis hash.
                   properties:
                     agency:
-                      description: The Agency of this namespace.
+                      description: The name of the Agency in this namespace.
                       maxLength: 40
                       type: string
                     attestation:
-                      description: Its signature.
+                      description: The agency's signature over the genesis hash.
                       properties:
                         sequence:
                           description: >-
-                            Grows with every change the agency signs; a lower number than one already seen
-                            is refused.
+                            Increases with every change that the agency signs. A number below the last
+                            accepted one is refused.
                           format: int64
                           maximum: 9007199254740991.0
                           minimum: 1.0
@@ -472,7 +474,7 @@ spec:
                 - agency
                 x-kubernetes-list-type: map
               changes:
-                description: Changes that are open.
+                description: Proposed changes that have not taken effect yet.
                 items:
                   description: A change that is voted on.
                   properties:
@@ -490,15 +492,15 @@ spec:
                       maxLength: 66
                       type: string
                     needed:
-                      description: The weight it needs.
+                      description: The weight required for the change to pass.
                       format: int64
                       type: integer
                     state:
-                      description: Where it stands.
+                      description: The current stage of the change.
                       maxLength: 32
                       type: string
                     subject:
-                      description: The nodeID, seat or key it changes.
+                      description: The nodeID, seat or configuration key to be changed.
                       maxLength: 160
                       type: string
                     to:
@@ -506,7 +508,7 @@ spec:
                       maxLength: 64
                       type: string
                     votes:
-                      description: The weight that voted for it.
+                      description: The total weight of the votes in favour.
                       format: int64
                       type: integer
                   required:
@@ -525,8 +527,8 @@ spec:
                 x-kubernetes-list-type: map
               conditions:
                 description: >-
-                  Ready, Reconciling, Stalled, QuorumAtRisk, InSync; VotedOut while an own node
-                  is removed against this manifest.
+                  The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync;
+                  VotedOut while `votedOut` is not empty.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -578,7 +580,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               faultsTolerated:
-                description: How many sealers may fail.
+                description: The number of sealers that can fail without stopping the group.
                 format: int32
                 nullable: true
                 type: integer
@@ -606,7 +608,7 @@ spec:
                 type: array
               votedOut:
                 description: >-
-                  The own Nodes that the group has removed although `spec.agreed.members` does
+                  The local Nodes that the group has removed although `spec.agreed.members` does
                   not give them the role Free.
                 items:
                   type: string
@@ -614,8 +616,8 @@ spec:
                 type: array
               votedOutBy:
                 description: >-
-                  The agencies that voted for those removals; an account stands for an agency
-                  without a manifest here.
+                  The agencies that voted for the removals in `votedOut`. An agency without a
+                  manifest here is listed by its account.
                 items:
                   type: string
                 maxItems: 256
@@ -628,19 +630,19 @@ spec:
                   description: The requests that one agency of this namespace makes to a group.
                   properties:
                     agency:
-                      description: The Agency of this namespace.
+                      description: The name of the Agency in this namespace.
                       maxLength: 40
                       type: string
                     wishes:
                       description: The requested roles and seat, signed by the agency.
                       properties:
                         attestation:
-                          description: The agency's signature over all of it.
+                          description: The agency's signature over these requests.
                           properties:
                             sequence:
                               description: >-
-                                Grows with every change the agency signs; a lower number than one already seen
-                                is refused.
+                                Increases with every change that the agency signs. A number below the last
+                                accepted one is refused.
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -662,21 +664,23 @@ spec:
                           pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                           type: string
                         members:
-                          description: Roles of its nodes, as `spec.agreed.members` has them.
+                          description: >-
+                            The requested roles of the agency's nodes, in the format of
+                            `spec.agreed.members`.
                           items:
                             description: The role a node should have.
                             properties:
                               change:
-                                description: "The number of this change of this subject: one more than the chain has counted."
+                                description: "The sequence number of this change: one more than the chain's count of changes to this node."
                                 format: int64
                                 maximum: 9007199254740991.0
                                 minimum: 1.0
                                 type: integer
                               force:
-                                description: Passes without the liveness checks; always needs a person's approval.
+                                description: Skips the liveness checks. Always requires a person's approval.
                                 type: boolean
                               node:
-                                description: The Node of this namespace.
+                                description: The name of the Node in this namespace.
                                 maxLength: 40
                                 minLength: 1
                                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
@@ -699,11 +703,11 @@ spec:
                           - node
                           x-kubernetes-list-type: map
                         seat:
-                          description: The weight of its seat, as `spec.agreed.committee` has it.
+                          description: The requested committee seat.
                           nullable: true
                           properties:
                             change:
-                              description: The number of this change of this subject.
+                              description: "The sequence number of this change: one more than the chain's count of changes to the same subject."
                               format: int64
                               maximum: 9007199254740991.0
                               minimum: 1.0
@@ -741,7 +745,7 @@ spec:
           rule: >-
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-        - message: "spec.genesis is immutable as a whole: block 0 holds it for ever; only its own hash (status.genesisHash) may be added"
+        - message: "spec.genesis is immutable as a whole: it is stored in block 0; only its own hash (status.genesisHash) may be added"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true

@@ -16,67 +16,67 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Its agency
+    - description: The agency that owns the node
       jsonPath: .spec.agency
       name: Agency
       type: string
-    - description: The groups it takes part in
+    - description: The groups that the node takes part in
       jsonPath: .status.groups
       name: Groups
       type: string
-    - description: Whether this namespace's part is done
+    - description: Whether the object is reconciled in this namespace
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
-    - description: Whether it is in sync and connected
+    - description: Whether the node is in sync and connected
       jsonPath: .status.conditions[?(@.type=="InSync")].status
       name: In sync
       type: string
-    - description: Why it is or is not ready
+    - description: The reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       type: string
-    - description: End of its certificate
+    - description: The expiry of the node's certificate
       jsonPath: .status.certificateNotAfter
       name: Expires
       priority: 1
       type: string
-    - description: Its public key
+    - description: The public key of the node
       jsonPath: .status.nodeId
       name: Node ID
       priority: 1
       type: string
-    - description: What is done, waited for or wrong
+    - description: The message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 1
       type: string
-    - description: Time since it was made
+    - description: Time since creation
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: One running ledger process with one identity.
+        description: "A ledger node: one process with its own key and certificate."
         properties:
           spec:
-            description: One running ledger process with one identity.
+            description: "A ledger node: one process with its own key and certificate."
             properties:
               agency:
-                description: The Agency of this namespace whose node it is. Immutable.
+                description: The name of the Agency in this namespace that owns the node. Immutable.
                 maxLength: 40
                 minLength: 1
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               channel:
-                description: FISCO's channel protocol.
+                description: The port for FISCO's channel protocol.
                 nullable: true
                 properties:
                   port:
                     description: >-
-                      The port; channel 20200, metrics 9545 unless given (on one machine plus the
-                      node's place).
+                      The port number. Defaults to 20200 for channel and 9545 for metrics; `althing
+                      up` adds an offset for each node.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -91,24 +91,24 @@ spec:
                 nullable: true
                 type: string
               external:
-                description: "Somebody else's node: public facts only."
+                description: Marks the node as managed outside this namespace, and holds its public data.
                 nullable: true
                 properties:
                   address:
-                    description: The `host:port` it is dialled at.
+                    description: The `host:port` at which peers reach the node.
                     maxLength: 261
                     minLength: 3
                     nullable: true
                     pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                     type: string
                   attestation:
-                    description: Its agency's signature over these facts.
+                    description: The agency's signature over this data.
                     nullable: true
                     properties:
                       sequence:
                         description: >-
-                          Grows with every change the agency signs; a lower number than one already seen
-                          is refused.
+                          Increases with every change that the agency signs. A number below the last
+                          accepted one is refused.
                         format: int64
                         maximum: 9007199254740991.0
                         minimum: 1.0
@@ -124,13 +124,13 @@ spec:
                     - signature
                     type: object
                   certificate:
-                    description: Its certificate in PEM.
+                    description: The node's certificate in PEM.
                     maxLength: 16384
                     minLength: 64
                     nullable: true
                     type: string
                   nodeId:
-                    description: Its public key, 128 hex digits. Written once.
+                    description: The node's public key, 128 hex digits. Immutable once accepted.
                     maxLength: 128
                     minLength: 128
                     nullable: true
@@ -139,7 +139,7 @@ spec:
                 type: object
               image:
                 description: >-
-                  The container image; the operator's own version unless given. Ignored by
+                  The container image. Defaults to the operator's own version. Ignored by
                   `althing up`.
                 maxLength: 512
                 minLength: 1
@@ -150,7 +150,7 @@ spec:
                 nullable: true
                 properties:
                   level:
-                    description: How much is written.
+                    description: The minimum severity of logged messages.
                     enum:
                     - Trace
                     - Debug
@@ -160,7 +160,7 @@ spec:
                     nullable: true
                     type: string
                   maxFileSizeMb:
-                    description: Megabytes of one log file before the next is begun; 200 unless given.
+                    description: The size in megabytes at which the log file is rotated. Defaults to 200.
                     format: int32
                     maximum: 4096.0
                     minimum: 1.0
@@ -168,13 +168,13 @@ spec:
                     type: integer
                 type: object
               metrics:
-                description: Metrics and health.
+                description: The listener for metrics and health probes.
                 nullable: true
                 properties:
                   port:
                     description: >-
-                      The port; channel 20200, metrics 9545 unless given (on one machine plus the
-                      node's place).
+                      The port number. Defaults to 20200 for channel and 9545 for metrics; `althing
+                      up` adds an offset for each node.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -182,18 +182,20 @@ spec:
                     type: integer
                 type: object
               p2p:
-                description: Node to node.
+                description: Settings of the connections to other nodes.
                 nullable: true
                 properties:
                   advertise:
-                    description: The `host:port` other agencies dial; the Service's own address unless given.
+                    description: The `host:port` other agencies dial. Defaults to the Service's own address.
                     maxLength: 261
                     minLength: 3
                     nullable: true
                     pattern: ^(\[[0-9a-fA-F:.]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$
                     type: string
                   allow:
-                    description: "When not empty: the only nodeIDs that are let in. `deny` goes first."
+                    description: >-
+                      If not empty, only peers with these nodeIDs are accepted. `deny` takes
+                      precedence.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -203,7 +205,7 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   deny:
-                    description: NodeIDs that are never let in.
+                    description: The nodeIDs of peers that are refused.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -213,13 +215,17 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                   listen:
-                    description: "On one machine: the IP address at which it accepts peers, such as 0.0.0.0; 127.0.0.1 unless given. A pod listens on all of its addresses."
+                    description: |-
+                      For `althing up`: the IP address on which the node accepts peers, such as 0.0.0.0. Defaults to 127.0.0.1. A pod listens on all of
+                      its addresses.
                     maxLength: 45
                     minLength: 2
                     nullable: true
                     type: string
                   port:
-                    description: The port; 30300 unless given (on one machine 30300 plus the node's place).
+                    description: >-
+                      The port for peers. Defaults to 30300; `althing up` adds an offset for each
+                      node.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -351,7 +357,7 @@ spec:
                     type: object
                 type: object
               rpc:
-                description: JSON-RPC over HTTP and WebSocket.
+                description: The listener for JSON-RPC over HTTP and WebSocket.
                 nullable: true
                 properties:
                   clientNamespaces:
@@ -365,8 +371,8 @@ spec:
                     type: array
                   dnsNames:
                     description: >-
-                      Further names or IPv4 addresses in its certificate, such as that of a load
-                      balancer. Ignored by `althing up`.
+                      Additional DNS names or IPv4 addresses for the node's certificate, such as a
+                      load balancer's. Ignored by `althing up`.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -375,7 +381,7 @@ spec:
                     maxItems: 16
                     type: array
                   port:
-                    description: The port; 8545 unless given (on one machine plus the node's place).
+                    description: The JSON-RPC port. Defaults to 8545; `althing up` adds an offset for each node.
                     format: int32
                     maximum: 65535.0
                     minimum: 1.0
@@ -383,7 +389,7 @@ spec:
                     type: integer
                 type: object
               storage:
-                description: Where the ledger's data lies.
+                description: The volume that holds the node's ledgers.
                 nullable: true
                 properties:
                   engine:
@@ -393,7 +399,7 @@ spec:
                     nullable: true
                     type: string
                   size:
-                    description: The size of the volume, such as `20Gi`; it can grow.
+                    description: The size of the volume, such as `20Gi`. It can be increased but not decreased.
                     maxLength: 32
                     minLength: 1
                     nullable: true
@@ -401,23 +407,23 @@ spec:
                     type: string
                   storageClassName:
                     description: >-
-                      The storage class of the volume; the cluster's default unless given. A volume
-                      that is there keeps its class.
+                      The storage class of the volume. Defaults to the cluster's default class. An
+                      existing volume keeps its class.
                     maxLength: 253
                     minLength: 1
                     nullable: true
                     type: string
                 type: object
               template:
-                description: >-
-                  Metadata and placement of the objects made for it, over the Agency's. A change
-                  restarts nodes in turn. Ignored by `althing up`.
+                description: |-
+                  Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
+                  by `althing up`.
                 nullable: true
                 properties:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: Annotations of the same objects, of 1,024 bytes each at most.
+                    description: Annotations of every created object, each at most 1,024 bytes.
                     maxProperties: 32
                     type: object
                   imagePullSecrets:
@@ -440,7 +446,7 @@ spec:
                   labels:
                     additionalProperties:
                       type: string
-                    description: Labels of every object that is made, pods included.
+                    description: Labels of every created object, including pods.
                     maxProperties: 32
                     type: object
                   nodeSelector:
@@ -459,28 +465,30 @@ spec:
                   tolerations:
                     description: Taints of machines that pods tolerate.
                     items:
-                      description: A toleration as a pod has it, with bounds.
+                      description: A pod toleration, with limits on its values.
                       properties:
                         effect:
-                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`; all unless given."
+                          description: "`NoSchedule`, `PreferNoSchedule` or `NoExecute`. If unset, every effect matches."
                           maxLength: 16
                           nullable: true
                           pattern: ^(NoSchedule|PreferNoSchedule|NoExecute)$
                           type: string
                         key:
-                          description: The key of the taint; every key unless given, which needs the operator `Exists`.
+                          description: >-
+                            The key of the taint. If unset, every key matches and `operator` must be
+                            `Exists`.
                           maxLength: 317
                           minLength: 1
                           nullable: true
                           type: string
                         operator:
-                          description: "`Equal` unless given, or `Exists`, which takes no value."
+                          description: "`Equal` (the default) or `Exists`, which takes no value."
                           maxLength: 6
                           nullable: true
                           pattern: ^(Equal|Exists)$
                           type: string
                         tolerationSeconds:
-                          description: "With `NoExecute`: seconds until the pod is evicted; never unless given."
+                          description: "With `NoExecute`: seconds until the pod is evicted. If unset, it is never evicted."
                           format: int64
                           maximum: 31536000.0
                           minimum: 0.0
@@ -503,9 +511,9 @@ spec:
             x-kubernetes-validations:
             - message: "spec.agency is immutable: the node's certificate is the agency's"
               rule: self.agency == oldSelf.agency
-            - message: "spec.external: an own node cannot become somebody else's, nor the other way round"
+            - message: "spec.external: a node cannot change between local and external"
               rule: has(self.external) == has(oldSelf.external)
-            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they belong to an own node"
+            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they apply only to a local node"
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
@@ -521,19 +529,21 @@ spec:
             properties:
               address:
                 description: >-
-                  The `host:port` at which others dial it; of somebody else's node the one that
-                  was accepted last.
+                  The `host:port` at which peers reach the node. For an external node, the latest
+                  accepted one.
                 maxLength: 261
                 nullable: true
                 type: string
               attestation:
-                description: "Own node: its agency's signature over its public facts. Somebody else's: the newest that was accepted."
+                description: >-
+                  The agency's signature over the node's public data. For an external node, the
+                  latest accepted one.
                 nullable: true
                 properties:
                   sequence:
                     description: >-
-                      Grows with every change the agency signs; a lower number than one already seen
-                      is refused.
+                      Increases with every change that the agency signs. A number below the last
+                      accepted one is refused.
                     format: int64
                     maximum: 9007199254740991.0
                     minimum: 1.0
@@ -549,22 +559,28 @@ spec:
                 - signature
                 type: object
               blockedBy:
-                description: The disruption rule that blocks a pending restart or eviction, such as `QuorumFirst`.
+                description: >-
+                  The disruption rule that blocks a pending restart or eviction, such as
+                  `QuorumFirst`.
                 maxLength: 63
                 nullable: true
                 type: string
               certificate:
-                description: Its certificate in PEM; of somebody else's node the one that was accepted last.
+                description: The node's certificate in PEM. For an external node, the latest accepted one.
                 maxLength: 16384
                 nullable: true
                 type: string
               certificateNotAfter:
-                description: The last moment of its certificate, or of its listener's where that is sooner.
+                description: >-
+                  The expiry time of the node's certificate or of its listener's, whichever is
+                  earlier.
                 format: date-time
                 nullable: true
                 type: string
               conditions:
-                description: Ready, Reconciling, Stalled, CertificatesValid, InSync, RestartPending.
+                description: >-
+                  The condition types are Ready, Reconciling, Stalled, CertificatesValid, InSync,
+                  RestartPending.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -616,13 +632,13 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               groups:
-                description: The names of the groups it takes part in.
+                description: The names of the groups that the node takes part in.
                 items:
                   type: string
                 maxItems: 1024
                 type: array
               nodeId:
-                description: Its public key, 128 hex digits.
+                description: The node's public key, 128 hex digits.
                 maxLength: 128
                 nullable: true
                 type: string

@@ -96,27 +96,27 @@ pub async fn run(
     options: &RecoverArgs,
     format: Format,
 ) -> anyhow::Result<bool> {
-    let scene = RecoveryContext::fetch(backend, index, options).await?;
+    let context = RecoveryContext::fetch(backend, index, options).await?;
     let mut document = match options.documents.is_empty() {
-        true => scene.create(options)?,
-        false => merge(&options.documents, scene.genesis.genesis.cryptography)?,
+        true => context.create(options)?,
+        false => merge(&options.documents, context.genesis.genesis.cryptography)?,
     };
-    scene.check(&document)?;
+    context.check(&document)?;
     // Checking an existing document without signing it is always allowed.
     if !options.force && (options.documents.is_empty() || !options.agencies.is_empty()) {
         check_preconditions(
             backend,
-            &scene.index,
+            &context.index,
             &document,
-            scene.survivor.1.governance.fault_model(),
+            context.survivor.1.governance.fault_model(),
         )
         .await?;
     }
     for agency in &options.agencies {
-        scene.sign(backend, agency, &mut document).await?;
+        context.sign(backend, agency, &mut document).await?;
     }
-    let (_, view, _) = &scene.survivor;
-    let cryptography = scene.genesis.genesis.cryptography;
+    let (_, view, _) = &context.survivor;
+    let cryptography = context.genesis.genesis.cryptography;
     RecoveryReport::of(&document, &view.governance, cryptography)?.show(format)?;
     Ok(true)
 }

@@ -195,9 +195,9 @@ enum CountedStep {
 impl CountedStep {
     const fn of(step: &Step) -> Option<Self> {
         match step {
-            Step::MakeKey(_) => Some(Self::Key),
-            Step::MakeRequest(_) => Some(Self::Request),
-            Step::IssueCertificate(_) | Step::KeepCertificate { .. } => Some(Self::Certificate),
+            Step::CreateKey(_) => Some(Self::Key),
+            Step::CreateRequest(_) => Some(Self::Request),
+            Step::IssueCertificate(_) | Step::StoreCertificate { .. } => Some(Self::Certificate),
             Step::Attest(_) => Some(Self::Attestation),
             Step::WriteFile(_) => Some(Self::File),
             _ => None,

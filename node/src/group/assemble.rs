@@ -91,7 +91,8 @@ impl From<ExecutionError> for AssembleError {
         match error {
             ExecutionError::Cancelled => Self::Cancelled,
             ExecutionError::State(_) => Self::Fatal(HaltReason::storage(error)),
-            ExecutionError::Internal(_) => Self::Fatal(HaltReason::internal(error)),
+            // The EVM passes a failed read of a system contract on as text.
+            ExecutionError::Internal(_) => Self::Fatal(HaltReason::system_or(HaltCause::Internal, error)),
             ExecutionError::InvalidTransaction { .. } | ExecutionError::OverLimit { .. } => {
                 Self::Invalid(error.to_string())
             }

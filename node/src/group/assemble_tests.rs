@@ -579,3 +579,10 @@ fn peer_gains_one_transaction_when_it_invents_clients() {
         offer.charge(clients[expected], 60_000);
     }
 }
+
+#[test]
+fn shortage_is_recognised_when_a_system_contract_cannot_read() {
+    let error = althing_execution::ExecutionError::Internal("IO error: Too many open files".to_owned());
+    let reason = AssembleError::from(error).of_certified_block();
+    assert_eq!(reason.cause, althing_types::HaltCause::TooManyOpenFiles);
+}

@@ -70,6 +70,7 @@ impl OpenGroupError {
                 source: StorageError::Locked(_),
                 ..
             }) => HaltCause::Locked,
+            Self::Ledger(OpenError::Format { .. }) => HaltCause::Format,
             Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
             Self::Unsupported { .. } => HaltCause::Configuration,
         }

@@ -15,6 +15,8 @@ pub enum HaltCause {
     Locked,
     /// The ledger or the vote log is damaged, or belongs to another node or group.
     Storage,
+    /// Another version of the program wrote the ledger. The data are intact.
+    Format,
     /// The group's files are refused.
     Configuration,
     /// A certified block has another result on this node.
@@ -24,12 +26,13 @@ pub enum HaltCause {
 }
 
 impl HaltCause {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::DiskFull,
         Self::DiskReadOnly,
         Self::TooManyOpenFiles,
         Self::Locked,
         Self::Storage,
+        Self::Format,
         Self::Configuration,
         Self::Divergence,
         Self::Internal,
@@ -42,6 +45,7 @@ impl HaltCause {
             Self::TooManyOpenFiles => "too_many_open_files",
             Self::Locked => "locked",
             Self::Storage => "storage",
+            Self::Format => "format",
             Self::Configuration => "configuration",
             Self::Divergence => "divergence",
             Self::Internal => "internal",

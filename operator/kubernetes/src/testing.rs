@@ -161,13 +161,13 @@ impl Fixture {
 
     fn execute(&mut self, step: &Step) {
         match step {
-            Step::MakeKey(order) => {
+            Step::CreateKey(order) => {
                 let key = PrivateKey::generate(order.kind, &mut self.entropy()).unwrap();
                 let observed = self.observed.identities.entry(order.identity.clone()).or_default();
                 observed.key = KeyState::Present(key.public());
                 self.keys.insert(order.identity.clone(), key);
             }
-            Step::MakeRequest(order) => {
+            Step::CreateRequest(order) => {
                 let pem = request::make(order, &self.keys[&order.identity]).unwrap();
                 self.observed
                     .identities
@@ -176,7 +176,7 @@ impl Fixture {
                     .request = Some(pem);
             }
             Step::IssueCertificate(order) => self.issue(order),
-            Step::KeepCertificate { subject, certificate } => {
+            Step::StoreCertificate { subject, certificate } => {
                 let observed = self.observed.identities.entry(subject.clone()).or_default();
                 observed.certificate = Some(certificate.clone());
             }

@@ -86,7 +86,7 @@ pub enum Call {
     /// An approved change that gave way to others is looked at again.
     Advance(ChangeId),
     /// The right to disturb a node is asked for, asked for again, or marked as one that is given back; over the lease that was seen.
-    AskLease(LeaseRequest),
+    RequestLease(LeaseRequest),
     /// That right is given back.
     ReturnLease {
         node: NodeId,
@@ -102,7 +102,7 @@ impl Call {
             Self::Vote { ballot, seen } => abi::vote(ballot, *seen),
             Self::Withdraw { subject, voted_in } => abi::withdraw(subject, *voted_in),
             Self::Advance(id) => abi::advance(*id),
-            Self::AskLease(request) => abi::ask_lease(request),
+            Self::RequestLease(request) => abi::ask_lease(request),
             Self::ReturnLease { node, asked_in } => abi::return_lease(node, *asked_in),
         }
     }
@@ -121,7 +121,7 @@ impl Call {
             Self::Vote { ballot, seen } => chain.vote(now, account, ballot, *seen),
             Self::Withdraw { subject, voted_in } => chain.withdraw(now, account, subject, *voted_in),
             Self::Advance(id) => chain.advance(now, account, *id),
-            Self::AskLease(request) => chain.ask_lease(now, account, request),
+            Self::RequestLease(request) => chain.ask_lease(now, account, request),
             Self::ReturnLease { node, asked_in } => chain.return_lease(now, account, *node, *asked_in),
         }
     }
@@ -145,10 +145,10 @@ impl fmt::Display for Act {
             }
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
-            Call::AskLease(request) if request.reason == RETURNING => {
+            Call::RequestLease(request) if request.reason == RETURNING => {
                 write!(f, "{agency} marks the lease of {group} for {subject} for return")
             }
-            Call::AskLease(request) => {
+            Call::RequestLease(request) => {
                 write!(
                     f,
                     "{agency} asks for the lease of {group} for {subject}: {}",

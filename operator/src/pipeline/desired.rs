@@ -26,8 +26,8 @@ pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, 
 
 /// Keys before requests before certificates before what is signed over them.
 fn order_steps(orders: Orders) -> Vec<Step> {
-    let keys = orders.keys.into_iter().map(Step::MakeKey);
-    let requests = orders.requests.into_iter().map(Step::MakeRequest);
+    let keys = orders.keys.into_iter().map(Step::CreateKey);
+    let requests = orders.requests.into_iter().map(Step::CreateRequest);
     let certificates = orders.certificates.into_iter().map(Step::IssueCertificate);
     let attestations = orders.attestations.into_iter().map(Step::Attest);
     let made = keys.chain(requests).chain(certificates).chain(orders.kept);

@@ -14,13 +14,13 @@ use crate::plan::{
 #[serde(rename_all = "camelCase")]
 pub enum Step {
     /// Make a key, once.
-    MakeKey(KeyOrder),
+    CreateKey(KeyOrder),
     /// Make a certificate signing request.
-    MakeRequest(RequestOrder),
+    CreateRequest(RequestOrder),
     /// Issue a certificate and keep it beside the key.
     IssueCertificate(CertificateOrder),
     /// Keep a certificate that somebody else issued for a key of this namespace.
-    KeepCertificate {
+    StoreCertificate {
         subject: crate::plan::Identity,
         /// The certificate in PEM.
         certificate: String,
@@ -45,10 +45,10 @@ pub enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::MakeKey(order) => write!(f, "make key {}", order.identity),
-            Self::MakeRequest(order) => write!(f, "make certificate request of {}", order.identity),
+            Self::CreateKey(order) => write!(f, "make key {}", order.identity),
+            Self::CreateRequest(order) => write!(f, "make certificate request of {}", order.identity),
             Self::IssueCertificate(order) => write!(f, "issue certificate of {} by {}", order.subject, order.issuer),
-            Self::KeepCertificate { subject, .. } => write!(f, "keep certificate of {subject}"),
+            Self::StoreCertificate { subject, .. } => write!(f, "keep certificate of {subject}"),
             Self::Attest(order) => {
                 let objects: Vec<_> = order.unsigned.iter().map(|wanted| wanted.object.as_str()).collect();
                 write!(f, "attest for {}: {}", order.signer, objects.join(", "))

@@ -110,7 +110,7 @@ fn stalled(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
 
 fn makes_key(plan: &NamespacePlan, identity: &Identity) -> bool {
     let mut steps = plan.steps.iter();
-    steps.any(|step| matches!(step, Step::MakeKey(order) if order.identity == *identity))
+    steps.any(|step| matches!(step, Step::CreateKey(order) if order.identity == *identity))
 }
 
 fn years(count: i64) -> Timestamp {

@@ -18,7 +18,7 @@ fn stalled(plan: &NamespacePlan, object: &ObjectRef) -> Condition {
 fn makes_key(plan: &NamespacePlan, identity: &Identity) -> bool {
     plan.steps
         .iter()
-        .any(|step| matches!(step, Step::MakeKey(order) if order.identity == *identity))
+        .any(|step| matches!(step, Step::CreateKey(order) if order.identity == *identity))
 }
 
 fn lose_key(edge: &mut MemoryEdge, identity: &Identity) {

@@ -223,14 +223,14 @@ impl Place for MemoryEdge {
 impl Apply for MemoryEdge {
     fn apply(&mut self, _: &Namespace, step: &Step, _: Timestamp) -> Result<(), MemoryError> {
         match step {
-            Step::MakeKey(order) => self.make_key(order)?,
-            Step::MakeRequest(order) => {
+            Step::CreateKey(order) => self.make_key(order)?,
+            Step::CreateRequest(order) => {
                 let key = self.keys.get(&order.identity).ok_or_else(|| failed("no key"))?;
                 let pem = request::make(order, key).map_err(failed)?;
                 self.identity(&order.identity).request = Some(pem);
             }
             Step::IssueCertificate(order) => self.issue(order)?,
-            Step::KeepCertificate { subject, certificate } => {
+            Step::StoreCertificate { subject, certificate } => {
                 self.identity(subject).certificate = Some(certificate.clone());
             }
             Step::Attest(order) => {

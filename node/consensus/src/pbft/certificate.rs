@@ -2,9 +2,9 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::Suite;
-use althing_types::{CommitCertificate, FaultModel, SealerSet, certificate::SealerSignature};
+use althing_types::{CommitCertificate, SealerSet, certificate::SealerSignature};
 
-use super::{Phase, SignedBy, Tag};
+use super::{FAULT_MODEL, Phase, SignedBy, Tag};
 use crate::{CertificateError, Domains, Slot};
 
 /// PREPARE or COMMIT signatures for one block of one round, ascending by sealer and each sealer at most once.
@@ -85,7 +85,7 @@ pub fn verify_certificate(
         block,
         ref signatures,
     } = *certificate;
-    let quorum = FaultModel::Byzantine.quorum(sealers.len());
+    let quorum = FAULT_MODEL.quorum(sealers.len());
     if signatures.len() < quorum {
         return Err(CertificateError::TooFew {
             height,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use alloy_primitives::B256;
 use althing_crypto::{HashFn, NodeKey};
-use althing_types::{FaultModel, NodeId, SealerSet};
+use althing_types::{NodeId, SealerSet};
 
 use super::faults::Faults;
 use super::future::FutureMessages;
@@ -13,8 +13,8 @@ use super::reasons::WorkReasons;
 use super::round::{Round, SentMessage, SentRoundChange};
 use super::timers::Timers;
 use super::{
-    Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote, VoteCertificate,
-    encode_message,
+    FAULT_MODEL, Message, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedBy, SignedRecord, Tag, Vote,
+    VoteCertificate, encode_message,
 };
 use crate::{
     Consensus, ConsensusStatus, Domains, Head, Input, Now, Output, PersistId, Record, Refusal, Settings, Slot, Timer,
@@ -178,12 +178,12 @@ impl Pbft {
     // Queries shared by the rules.
 
     pub(super) fn quorum(&self) -> usize {
-        FaultModel::Byzantine.quorum(self.sealers.len()) - usize::from(self.faults.quorum_too_small)
+        FAULT_MODEL.quorum(self.sealers.len()) - usize::from(self.faults.quorum_too_small)
     }
 
     /// f + 1: enough that one of them is honest.
     pub(super) fn weak_quorum(&self) -> usize {
-        FaultModel::Byzantine.faults_tolerated(self.sealers.len()) + 1
+        FAULT_MODEL.faults_tolerated(self.sealers.len()) + 1
     }
 
     pub(super) fn leader(&self) -> Option<NodeId> {
@@ -356,7 +356,7 @@ impl Consensus for Pbft {
             view,
             leader: self.leader(),
             sealers: self.sealers.clone(),
-            fault_model: FaultModel::Byzantine,
+            fault_model: FAULT_MODEL,
             sealing: self.sealers.contains(&self.me),
             connected: self.connected.iter().copied().collect(),
             abstaining_through: self.abstain_through.filter(|through| height <= *through),

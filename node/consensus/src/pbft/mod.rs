@@ -47,3 +47,5 @@ pub use record::{RecordError, SignedRecord};
 pub use tag::{Phase, Tag};
 pub use verify::{VerifyError, verify_message};
 pub use wire::{WireError, decode_message, encode_message, message_bytes_max};
+
+const FAULT_MODEL: althing_types::FaultModel = althing_types::genesis::ConsensusKind::Pbft.fault_model();

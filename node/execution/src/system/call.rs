@@ -33,6 +33,9 @@ pub(super) struct Call<'b, 'a> {
     pub context: &'b mut Host<'a>,
     pub gas: &'b mut Gas,
     pub is_static: bool,
+    /// `msg.sender`: the account or contract that calls.
+    #[cfg_attr(not(test), allow(dead_code, reason = "the contracts of FISCO use the signer"))]
+    pub(super) caller: Address,
     pub suite: &'b dyn Suite,
     /// The limits of the current block.
     pub in_force: &'b SystemConfig,
@@ -62,7 +65,8 @@ impl<'a> Call<'_, 'a> {
         }
     }
 
-    /// The signer of the transaction, also when a contract calls, as in FISCO.
+    /// The signer of the transaction, also when a contract calls, as in FISCO. Any code that the signer runs acts in its name, so a new
+    /// contract should authorise `caller` instead.
     pub(super) fn signer(&self) -> Address {
         self.context.tx().caller()
     }

@@ -64,6 +64,7 @@ impl Contracts {
             context,
             gas,
             is_static: inputs.is_static,
+            caller: inputs.caller,
             suite: &*self.suite,
             in_force: &self.in_force,
             is_first_transaction: self.is_first_transaction,

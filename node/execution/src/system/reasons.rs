@@ -55,3 +55,19 @@ pub(super) fn of_lapse(reason: &LapseReason) -> String {
         LapseReason::Recovered => "Recovered".into(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    /// Nodes with different identifiers would compute different blocks. The page is the published list.
+    #[test]
+    fn every_reason_is_the_documented_one() {
+        let page = include_str!("../../../../docs/membership.md");
+        let code = include_str!("reasons.rs").split("#[cfg(test)]").next().unwrap();
+        let reasons: Vec<&str> = code.split('"').skip(1).step_by(2).collect();
+        assert!(reasons.len() > 30, "{reasons:?}");
+        for reason in reasons {
+            let without_values: String = reason.split(['{', '}']).step_by(2).collect();
+            assert!(page.contains(&format!("`{without_values}`")), "{reason}");
+        }
+    }
+}

@@ -93,10 +93,10 @@ impl StepExecutor<'_> {
 
     async fn execute(&self, signer: &Signer<'_>, step: &Step) -> Result<(), WriteError> {
         match step {
-            Step::MakeKey(order) => self.make_key(order).await,
-            Step::MakeRequest(order) => self.make_request(signer, order).await,
+            Step::CreateKey(order) => self.make_key(order).await,
+            Step::CreateRequest(order) => self.make_request(signer, order).await,
             Step::IssueCertificate(order) => self.issue(signer, order).await,
-            Step::KeepCertificate { subject, certificate } => self.store_certificate(subject, certificate).await,
+            Step::StoreCertificate { subject, certificate } => self.store_certificate(subject, certificate).await,
             Step::Attest(order) => self.attest(signer, order).await,
             Step::RecordGenesis(record) => self.record(record).await,
             _ => Ok(()),
@@ -219,10 +219,10 @@ impl StepExecutor<'_> {
 /// The object of a step that is written by itself.
 pub fn object_of(step: &Step) -> Option<ObjectRef> {
     match step {
-        Step::MakeKey(order) => Some(names::owner_of(&order.identity)),
-        Step::MakeRequest(order) => Some(names::owner_of(&order.identity)),
+        Step::CreateKey(order) => Some(names::owner_of(&order.identity)),
+        Step::CreateRequest(order) => Some(names::owner_of(&order.identity)),
         Step::IssueCertificate(order) => Some(names::owner_of(&order.subject)),
-        Step::KeepCertificate { subject, .. } => Some(names::owner_of(subject)),
+        Step::StoreCertificate { subject, .. } => Some(names::owner_of(subject)),
         Step::Attest(order) => Some(names::owner_of(&order.signer)),
         Step::RecordGenesis(record) => Some(ObjectRef::Group(record.group.clone())),
         _ => None,

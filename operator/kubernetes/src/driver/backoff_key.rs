@@ -44,13 +44,13 @@ impl BackoffKey {
     /// `None` for the steps of files and processes, which are lowered to children.
     pub(super) fn of_step(step: &Step) -> Option<Self> {
         Some(match step {
-            Step::MakeKey(order) => Self::CreateKey(order.identity.clone()),
-            Step::MakeRequest(order) => Self::CreateRequest(order.identity.clone()),
+            Step::CreateKey(order) => Self::CreateKey(order.identity.clone()),
+            Step::CreateRequest(order) => Self::CreateRequest(order.identity.clone()),
             Step::IssueCertificate(order) => Self::IssueCertificate {
                 subject: order.subject.clone(),
                 issuer: order.issuer.clone(),
             },
-            Step::KeepCertificate { subject, .. } => Self::StoreCertificate(subject.clone()),
+            Step::StoreCertificate { subject, .. } => Self::StoreCertificate(subject.clone()),
             Step::Attest(order) => Self::Attest(order.signer.clone()),
             Step::RecordGenesis(record) => Self::RecordGenesis(record.group.clone(), record.hash),
             Step::WriteFile(_)
@@ -69,7 +69,7 @@ impl BackoffKey {
             },
             Call::Withdraw { subject, .. } => CallKey::Withdraw(subject.clone()),
             Call::Advance(id) => CallKey::Advance(*id),
-            Call::AskLease(request) => CallKey::RequestLease(request.node),
+            Call::RequestLease(request) => CallKey::RequestLease(request.node),
             Call::ReturnLease { node, .. } => CallKey::ReturnLease(*node),
         };
         Self::Call(act.group.clone(), act.agency.clone(), call)

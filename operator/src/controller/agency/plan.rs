@@ -330,7 +330,7 @@ fn certificate_from_elsewhere(
     }
     // Compared by fingerprint, because the text around a PEM block may differ.
     if kept.is_none_or(|kept| kept.facts.fingerprint != answer.facts.fingerprint) {
-        orders.kept.push(Step::KeepCertificate {
+        orders.kept.push(Step::StoreCertificate {
             subject: identity,
             certificate: answer.pem.clone(),
         });

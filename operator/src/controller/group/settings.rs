@@ -1,29 +1,32 @@
 //! `spec.local.settings` → the configuration of `group.N.ini`.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
-use althing_types::config::{GroupConfig, parse_group_config};
+use althing_types::config::{GroupConfig, group_settings, parse_group_config};
 use althing_types::ini_file::IniWriter;
 
 use crate::controller::{Hold, Outcome};
 use crate::status::Reason;
 
-/// The sections of `group.N.ini` that a Group's `spec.local.settings` may name.
-const SECTIONS: [&str; 5] = ["consensus", "tx_pool", "sync", "storage", "tx_execute"];
-/// Sections of FISCO's whose keys the node's reader refuses, with the reason.
-const UNSUPPORTED_SECTIONS: [&str; 2] = ["flow_control", "sdk_allowlist"];
 /// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
 const KEY_CHARACTERS_MAX: usize = 64;
 
 /// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
 pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
+    // Every reconciliation asks, and describing the table renders all of its rows.
+    static SECTIONS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        let mut sections: Vec<_> = group_settings().iter().map(|setting| setting.section).collect();
+        sections.dedup();
+        sections
+    });
     let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
     for (name, value) in settings {
         let field = format!("spec.local.settings[{name:?}]");
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
         let wrong = || Hold::field(&field, "no key of group.N.ini", &accepted);
         let (section, key) = name.split_once('.').ok_or_else(wrong)?;
-        let mut known = SECTIONS.into_iter().chain(UNSUPPORTED_SECTIONS);
+        let mut known = SECTIONS.iter().copied();
         let section = known.find(|known| *known == section).ok_or_else(wrong)?;
         let is_key = key.len() <= KEY_CHARACTERS_MAX
             && key.starts_with(|c: char| c.is_ascii_alphabetic())

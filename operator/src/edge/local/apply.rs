@@ -17,8 +17,8 @@ pub(super) fn apply(
 ) -> Result<(), LocalError> {
     let layout = &supervisor.layout;
     match step {
-        Step::MakeKey(order) => make_key(supervisor, namespace, order),
-        Step::MakeRequest(order) => {
+        Step::CreateKey(order) => make_key(supervisor, namespace, order),
+        Step::CreateRequest(order) => {
             let request = certificates::request(layout, namespace, order)?;
             durable::replace(
                 &layout.request(namespace, &order.identity),
@@ -34,7 +34,7 @@ pub(super) fn apply(
                 Mode::Public,
             )
         }
-        Step::KeepCertificate { subject, certificate } => durable::replace(
+        Step::StoreCertificate { subject, certificate } => durable::replace(
             &layout.certificate(namespace, subject),
             certificate.as_bytes(),
             Mode::Public,

@@ -130,7 +130,7 @@ fn file(path: &str, content: FileContent) -> File {
 }
 
 fn key_step() -> Step {
-    Step::MakeKey(KeyOrder {
+    Step::CreateKey(KeyOrder {
         identity: Identity::Node(node()),
         kind: KeyKind::P256,
     })

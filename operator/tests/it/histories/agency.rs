@@ -91,7 +91,7 @@ impl Agency {
                     let pending = state.pending(now).into_iter().find(|found| found.id == *id);
                     Subject::Node(pending.ok_or_else(|| TestCaseError::fail(format!("{act}")))?.node)
                 }
-                Call::AskLease { .. } | Call::ReturnLease { .. } => {
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => {
                     return Err(TestCaseError::fail(format!("{act}: nobody disturbs anything")));
                 }
             };
@@ -114,7 +114,7 @@ impl Agency {
                     );
                 }
                 Call::Advance(_) => prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", act),
-                Call::AskLease { .. } | Call::ReturnLease { .. } => {}
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => {}
             }
             let outcome = act.call.simulate(&mut simulated, now, self.account);
             prop_assert!(outcome.is_ok(), "{act}: {outcome:?}");

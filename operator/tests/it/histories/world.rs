@@ -181,7 +181,7 @@ impl World {
                 let subject = match &act.call {
                     Call::Vote { ballot, .. } => ballot.request.subject(),
                     Call::Withdraw { subject, .. } => subject.clone(),
-                    Call::Advance(_) | Call::AskLease { .. } | Call::ReturnLease { .. } => Subject::Threshold,
+                    Call::Advance(_) | Call::RequestLease { .. } | Call::ReturnLease { .. } => Subject::Threshold,
                 };
                 if !self.call(who, &act.call)? {
                     refused.push(subject);

@@ -232,7 +232,7 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.members[0].outdated = false;
     let (_, taken) = world.turn(0, 0, 9);
     assert!(
-        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::AskLease(request) if request.reason == RETURNING)),
+        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::RequestLease(request) if request.reason == RETURNING)),
         "{taken:?}"
     );
     world.block(5_000, |_| true);
@@ -299,7 +299,7 @@ fn lease_is_limited_to_pause_when_group_tolerates_no_fault() {
     world.groups[0].pause_until = Some(minutes(7));
     let (_, taken) = world.turn(0, 0, 9);
     let [act] = &taken.acts[..] else { panic!("{taken:?}") };
-    let Call::AskLease(request) = &act.call else {
+    let Call::RequestLease(request) = &act.call else {
         panic!("{act}")
     };
     assert_eq!((request.until_ms, request.pause), (FIRST_MS + 7 * 60_000, true));

@@ -89,7 +89,7 @@ impl Fixture {
                 Call::Vote { .. } | Call::Withdraw { .. } | Call::Advance(_) => {
                     act.call.simulate(&mut self.chain, self.now, account).unwrap();
                 }
-                Call::AskLease { .. } | Call::ReturnLease { .. } => panic!("{act}: nobody disturbs anything"),
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => panic!("{act}: nobody disturbs anything"),
             }
         }
         self.publish_reports();

@@ -28,8 +28,8 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let slot = |account: Address| slot_of(&[account.as_slice()]);
     let output = match ExampleCalls::abi_decode(input) {
         Ok(ExampleCalls::set(set)) => {
-            let signer = call.signer();
-            call.storage().write(ADDRESS, slot(signer), set.value)?;
+            let caller = call.caller;
+            call.storage().write(ADDRESS, slot(caller), set.value)?;
             vec![]
         }
         Ok(ExampleCalls::get(get)) => call.storage().read(ADDRESS, slot(get.account))?.abi_encode(),

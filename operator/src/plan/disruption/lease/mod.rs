@@ -237,7 +237,7 @@ impl<'a> ChainLeases<'a> {
         }
         let act = self
             .context
-            .act(shared.name, shared.chain, requester, node, Call::AskLease(request));
+            .act(shared.name, shared.chain, requester, node, Call::RequestLease(request));
         self.acts.insert(shared.name.clone(), act);
         Err(LeaseWait::blocked(messages::requested(
             shared.name,

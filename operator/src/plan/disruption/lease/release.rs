@@ -92,7 +92,7 @@ fn release(context: &LeaseContext<'_>, group: &GroupName, chain: GroupChain<'_>,
     let asked_in = asked.height;
     let call = match found.is_marked {
         true => Call::ReturnLease { node, asked_in },
-        false => Call::AskLease(LeaseRequest {
+        false => Call::RequestLease(LeaseRequest {
             node,
             reason: RETURNING.to_owned(),
             until_ms,
