@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use althing_ledger::LedgerError;
+use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_types::HaltCause;
 
@@ -52,6 +53,15 @@ impl HaltReason {
     }
 }
 
+pub(crate) const fn cause_of(error: &StorageError) -> HaltCause {
+    match error {
+        StorageError::Full(_) => HaltCause::DiskFull,
+        StorageError::ReadOnly(_) => HaltCause::DiskReadOnly,
+        StorageError::Locked(_) => HaltCause::Locked,
+        StorageError::Corrupt(_) | StorageError::Engine(_) => HaltCause::Storage,
+    }
+}
+
 impl From<VoteLogError> for HaltReason {
     fn from(error: VoteLogError) -> Self {
         Self::storage(error)
@@ -60,7 +70,10 @@ impl From<VoteLogError> for HaltReason {
 
 impl From<LedgerError> for HaltReason {
     fn from(error: LedgerError) -> Self {
-        Self::storage(error)
+        match &error {
+            LedgerError::Storage { source, .. } => Self::system_or(cause_of(source), &error),
+            _ => Self::storage(error),
+        }
     }
 }
 
@@ -69,6 +82,19 @@ mod tests {
     use rustix::io::Errno;
 
     use super::*;
+
+    #[test]
+    fn cause_follows_the_engine_when_its_wording_is_unknown() {
+        let source = StorageError::Full("table is full".to_owned());
+        assert_eq!(
+            HaltReason::from(LedgerError::Storage {
+                action: "write",
+                source
+            })
+            .cause,
+            HaltCause::DiskFull
+        );
+    }
 
     #[test]
     fn cause_follows_the_error_number_when_a_write_fails() {

@@ -116,8 +116,6 @@ pub enum Output {
     },
     /// Drop a candidate's overlay. A running execution of it may be cancelled.
     Discard(B256),
-    /// Aura only: the tip that reads shall see, which is not final.
-    Head(B256),
     /// Write this block to the ledger, irrevocably: receipts are released, `safe` and `finalized` move. All later outputs depend on it. It
     /// has no effect if sync has already written the block.
     Commit {

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use althing_crypto::Suite;
-use althing_types::genesis::EvmHash;
+use althing_types::genesis::{EvmHash, PROTOCOL_VERSION};
 use althing_types::{Address, B256, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
@@ -24,7 +24,9 @@ const PREVRANDAO: B256 = B256::ZERO;
 
 /// A protocol version this code does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("protocol version {0} is not known; this program supports version 1, a newer one may support more")]
+#[error(
+    "protocol version {0} is not known; this program supports up to {PROTOCOL_VERSION}, a newer one may support more"
+)]
 pub struct UnknownProtocolVersion(pub u32);
 
 /// The rules of execution under one protocol version.
@@ -49,7 +51,7 @@ impl Rules {
     /// The rules of a protocol version, in an edition, with a hash inside the EVM.
     pub fn of_version(version: u32, suite: Arc<dyn Suite>, evm_hash: EvmHash) -> Result<Self, UnknownProtocolVersion> {
         match version {
-            1 => Ok(Self {
+            1..=PROTOCOL_VERSION => Ok(Self {
                 version,
                 spec: SpecId::OSAKA,
                 code_bytes_max: CODE_BYTES_MAX,
@@ -134,9 +136,9 @@ mod tests {
 
     #[test]
     fn an_unknown_protocol_version_is_refused_by_number() {
-        let error = Rules::of_version(2, Arc::new(StandardSuite), EvmHash::Keccak256).unwrap_err();
-        assert_eq!(error, UnknownProtocolVersion(2));
-        assert!(error.to_string().starts_with("protocol version 2 is not known"));
+        let error = Rules::of_version(99, Arc::new(StandardSuite), EvmHash::Keccak256).unwrap_err();
+        assert_eq!(error, UnknownProtocolVersion(99));
+        assert!(error.to_string().starts_with("protocol version 99 is not known"));
     }
 
     #[test]

@@ -219,7 +219,7 @@ mod tests {
     #[test]
     fn another_protocol_version_is_named() {
         let mut bytes = BytesMut::from(sample().encode().as_ref());
-        bytes[1] = 9;
+        bytes[1] += 1;
         assert_eq!(
             Hello::decode(bytes.freeze()).unwrap_err().reason,
             RefusalReason::ProtocolVersion

@@ -38,7 +38,9 @@ fn refuse_over_long(call: &Call<'_>) -> Answer {
     ))
 }
 
-static TABLE: LazyLock<HashMap<&'static str, Method>> = LazyLock::new(|| {
+static TABLE: LazyLock<HashMap<&'static str, Method>> = LazyLock::new(|| rows().collect());
+
+fn rows() -> impl Iterator<Item = (&'static str, Method)> {
     let open = crate::eth::METHODS.iter().chain(crate::fisco::METHODS);
     let open = open.chain(GENERATED).map(|row| (row, false));
     let closed = crate::administration::METHODS
@@ -54,10 +56,19 @@ static TABLE: LazyLock<HashMap<&'static str, Method>> = LazyLock::new(|| {
         };
         (*name, method)
     })
-    .collect()
-});
+}
 
 /// The method with this name.
 pub(crate) fn method(name: &str) -> Option<Method> {
     TABLE.get(name).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn method_names_are_unique() {
+        assert_eq!(TABLE.len(), rows().count());
+    }
 }

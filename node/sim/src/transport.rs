@@ -2,7 +2,7 @@
 
 use alloy_primitives::Bytes;
 use althing_consensus::pbft::{Message, decode_message};
-use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To};
+use althing_consensus::{Input, MessageRefusal, PersistId, Slot, To, open_envelope};
 use althing_types::genesis::ConsensusKind;
 
 use crate::byzantine::{Liar, LiarContext, Outbox, Recipient};
@@ -118,8 +118,9 @@ impl Cluster {
         match packet {
             Packet::Consensus(bytes) => {
                 let (reader, suite) = (self.reader(), self.suite.as_ref());
-                let message = self.plan.protocol.read_message(&bytes, LIMITS);
-                let verified = match message.and_then(|it| it.verify(None, &reader, suite, self.genesis.into())) {
+                let (recovery, payload) = open_envelope(&bytes);
+                let message = self.plan.protocol.read_message(&payload, LIMITS);
+                let verified = match message.and_then(|it| it.verify(recovery, &reader, suite, self.genesis.into())) {
                     Ok(verified) => verified,
                     Err(refusal) => {
                         self.oracle.counts.unsigned += u64::from(matches!(refusal, MessageRefusal::Invalid { .. }));

@@ -82,7 +82,7 @@ impl AssembleError {
 
 impl From<LedgerError> for AssembleError {
     fn from(error: LedgerError) -> Self {
-        Self::Fatal(HaltReason::storage(error))
+        Self::Fatal(error.into())
     }
 }
 

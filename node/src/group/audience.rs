@@ -52,7 +52,7 @@ impl Audience {
     }
 
     /// Whether a peer's votes and transactions are accepted, by the same rule as [`Self::receives_status`].
-    pub(crate) fn may_send(&self, peer: &NodeId) -> bool {
+    pub(crate) fn accepts_from(&self, peer: &NodeId) -> bool {
         self.receives_status(peer)
     }
 

@@ -148,7 +148,7 @@ impl Group {
         );
         let adopted = AdoptedRecovery::in_log(&records, ledger.head().height, &*suite);
         let consensus = protocol.create(key, suite.hash_fn(), ledger.genesis_hash(), settings);
-        let consensus_status = Arc::new(ArcSwap::from_pointee(starting_status(&ledger, &spec.own)));
+        let consensus_status = Arc::new(ArcSwap::from_pointee(starting_status(&ledger, &spec.own, &records)));
         let sync_view = Arc::new(ArcSwap::from_pointee(SyncView::default()));
         let voted = Arc::new(AtomicBool::new(records.iter().any(Record::is_signed)));
 
@@ -415,7 +415,9 @@ fn genesis_block(ledger: &Ledger) -> B256 {
     }
 }
 
-fn starting_status(ledger: &Ledger, own: &NodeId) -> ConsensusStatus {
+fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusStatus {
+    // Otherwise a node that is about to abstain would be ready until its consensus has started.
+    let abstention = Record::abstention(log).unwrap_or(u64::MAX);
     let head = ledger.head();
     ConsensusStatus {
         head: Head {
@@ -430,7 +432,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId) -> ConsensusStatus {
         sealers: head.next_sealers.clone(),
         sealing: head.next_sealers.contains(own),
         connected: Vec::new(),
-        abstaining_through: None,
+        abstaining_through: (abstention > head.height).then_some(abstention),
         halted: false,
     }
 }

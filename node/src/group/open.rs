@@ -6,7 +6,6 @@ use std::sync::Arc;
 use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
 use althing_execution::genesis_changes;
-use althing_ledger::storage::StorageError;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
 use althing_types::config::GroupConfig;
@@ -16,6 +15,7 @@ use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
 use super::recovery::RecoveryFile;
+use crate::halt_reason::cause_of;
 use crate::metrics::Metrics;
 
 /// The inputs for opening a group.
@@ -66,10 +66,7 @@ pub enum OpenGroupError {
 impl OpenGroupError {
     pub const fn cause(&self) -> HaltCause {
         match self {
-            Self::Ledger(OpenError::Storage {
-                source: StorageError::Locked(_),
-                ..
-            }) => HaltCause::Locked,
+            Self::Ledger(OpenError::Storage { source, .. }) => cause_of(source),
             Self::Ledger(OpenError::Format { .. }) => HaltCause::Format,
             Self::Ledger(_) | Self::VoteLog(_) | Self::Record { .. } => HaltCause::Storage,
             Self::Unsupported { .. } => HaltCause::Configuration,

@@ -123,11 +123,11 @@ pub(crate) struct MembersOnly<F> {
 
 impl<F: Fn() + Send + Sync + 'static> Listener for MembersOnly<F> {
     fn accepts(&self, peer: &NodeId) -> bool {
-        let may_send = self.audience.may_send(peer);
-        if !may_send {
+        let accepts_from = self.audience.accepts_from(peer);
+        if !accepts_from {
             self.metrics.message_refused("no_member");
         }
-        may_send
+        accepts_from
     }
 
     fn wake(&self) {

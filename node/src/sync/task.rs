@@ -377,11 +377,11 @@ impl SyncTask {
     /// The heights from `from` that a peer may read, up to one response. Members may read all blocks, and former members those of their
     /// membership. That includes the block that removed a sealer (spec/ledger.md 4) or an observer, which a leaving sealer becomes first.
     fn readable<'t>(&'t self, peer: &'t NodeId, from: u64) -> impl Iterator<Item = u64> + use<'t> {
-        let is_member = self.context.outlet.audience().receives(peer);
+        let may_fetch_all = self.context.outlet.audience().receives(peer);
         let through = from
             .saturating_add(BLOCKS_PER_REQUEST - 1)
             .min(self.context.ledger.head().height);
-        (from..=through).take_while(move |height| is_member || self.was_member(peer, *height))
+        (from..=through).take_while(move |height| may_fetch_all || self.was_member(peer, *height))
     }
 
     fn was_member(&self, peer: &NodeId, height: u64) -> bool {

@@ -212,7 +212,7 @@ impl Pool {
         let sender = newest.ok_or(PoolError::Full)?;
         let queue = self.senders.get(&sender);
         let ids: Vec<U256> = queue.iter().flat_map(|it| it.unordered.keys().copied()).collect();
-        ids.into_iter().for_each(|id| self.remove_random_id(sender, id));
+        ids.into_iter().for_each(|id| self.remove_by_random_id(sender, id));
         self.truncate(sender, 0);
         Ok(())
     }
@@ -372,13 +372,13 @@ impl Pool {
         for (sender, slot) in taken {
             match slot {
                 Slot::Nonce(nonce) => self.advance(sender, nonce + 1),
-                Slot::RandomId(id) => self.remove_random_id(sender, id),
+                Slot::RandomId(id) => self.remove_by_random_id(sender, id),
             }
         }
         let open = (height.saturating_add(1), Address::ZERO, U256::ZERO);
         let open = self.block_limits.split_off(&open);
         for (_, sender, id) in std::mem::replace(&mut self.block_limits, open) {
-            self.remove_random_id(sender, id);
+            self.remove_by_random_id(sender, id);
         }
     }
 
@@ -402,7 +402,7 @@ impl Pool {
     }
 
     /// Drops the transaction with this randomid. No other transaction depends on it.
-    fn remove_random_id(&mut self, sender: Address, id: U256) {
+    fn remove_by_random_id(&mut self, sender: Address, id: U256) {
         let Some(queue) = self.senders.get_mut(&sender) else {
             return;
         };
@@ -457,7 +457,7 @@ impl Pool {
     fn remove_at(&mut self, sender: Address, slot: Slot) {
         match slot {
             Slot::Nonce(nonce) => self.truncate(sender, nonce),
-            Slot::RandomId(id) => self.remove_random_id(sender, id),
+            Slot::RandomId(id) => self.remove_by_random_id(sender, id),
         }
     }
 

@@ -54,6 +54,9 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     let removal = json!({"members": [{"node": "node-2", "role": "Free", "change": 1}]});
     a.declare("group-1", &removal).await?;
     a.agrees("group-1").await?;
+    b.case
+        .condition("althing.dev/v1alpha1/Group", "group-1", "VotedOut", CONVERGENCE)
+        .await?;
     Object::group(&b.case, "group-1").wait_for_event("VotedOut").await?;
     doctor_says(b, REMOVED).await?;
     // After a restart the node no longer runs the group, and the report must outlast that.

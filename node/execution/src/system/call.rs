@@ -22,9 +22,9 @@ pub(super) struct Contract {
 
 pub(super) enum Reply {
     /// The output of a call that leaves the governance value as it is.
-    View(Vec<u8>),
-    /// The output of a call after which the governance value is written.
-    Changed(Vec<u8>),
+    Output(Vec<u8>),
+    /// An output that makes `governance_state::update` write the governance value.
+    GovernanceChanged(Vec<u8>),
     /// An unknown function or malformed arguments: the frame ends as an exception.
     Unknown,
 }

@@ -15,8 +15,8 @@ pub(super) const NO_ACCOUNT: i32 = -52_009;
 
 pub(super) fn reply(outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
     match outcome {
-        Ok(_) => Reply::Changed(encode_code(code(outcome))),
-        Err(_) => Reply::View(encode_code(code(outcome))),
+        Ok(_) => Reply::GovernanceChanged(encode_code(code(outcome))),
+        Err(_) => Reply::Output(encode_code(code(outcome))),
     }
 }
 

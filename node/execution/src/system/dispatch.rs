@@ -70,7 +70,7 @@ impl Contracts {
             is_first_transaction: self.is_first_transaction,
         };
         match (contract.run)(&mut call, input)? {
-            Reply::View(output) | Reply::Changed(output) => Ok(output),
+            Reply::Output(output) | Reply::GovernanceChanged(output) => Ok(output),
             Reply::Unknown => Err(ContractError::Halt(InstructionResult::PrecompileError)),
         }
     }

@@ -26,7 +26,7 @@ pub(super) fn load(call: &mut Call<'_, '_>) -> Result<Governance, ContractError>
     Ok(read(call.context, call.gas)?.0)
 }
 
-/// Runs `change` on the value, and writes it back after [`Reply::Changed`].
+/// Runs `change` on the value, and writes it back after [`Reply::GovernanceChanged`].
 pub(super) fn update(
     call: &mut Call<'_, '_>,
     change: impl FnOnce(&mut Governance, &mut Call<'_, '_>) -> Result<Reply, StateError>,
@@ -34,7 +34,7 @@ pub(super) fn update(
     let (mut governance, before) = read(call.context, call.gas)?;
     let accounts = AccountSnapshot::of(&governance);
     let reply = change(&mut governance, call)?;
-    if let Reply::Changed(_) = reply {
+    if let Reply::GovernanceChanged(_) = reply {
         if call.is_static {
             return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
         }

@@ -101,3 +101,14 @@ fn contracts_of_version_1_never_change() {
     let released = [0x1000, 0x1003, 0x1005, 0x1007, 0x1008, 0x5006, 0x1100];
     assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
 }
+
+#[test]
+fn every_contract_is_in_a_version_that_groups_can_have() {
+    // The example is the only one beyond.
+    let newest = contracts(althing_types::genesis::PROTOCOL_VERSION);
+    assert_eq!(
+        newest.count() + 1,
+        contracts(u32::MAX).count(),
+        "raise PROTOCOL_VERSION"
+    );
+}

@@ -146,3 +146,26 @@ fn folder_is_locked_while_open_and_keeps_its_data() {
         assert_eq!(first_bytes(storage.iterate(Column::Slots, &[])), [7, 7], "{name}");
     }
 }
+
+/// Otherwise a changed `[storage] type` would start an empty ledger beside the existing one.
+#[test]
+fn folder_opens_only_with_the_engine_that_wrote_it() {
+    let engines = Engines::default();
+    let select = |storage| {
+        engines.select(&GroupConfig {
+            storage,
+            ..GroupConfig::default()
+        })
+    };
+    for &(_, writer) in StorageEngine::NAMES {
+        let folder = tempfile::tempdir().unwrap();
+        drop(select(writer).open(folder.path()).unwrap());
+        for &(_, reader) in StorageEngine::NAMES {
+            assert_eq!(
+                select(reader).open(folder.path()).is_ok(),
+                reader == writer,
+                "{reader:?} opens the folder of {writer:?}"
+            );
+        }
+    }
+}

@@ -1,6 +1,8 @@
 //! Certificate quorum: every block that an honest node writes has a certificate from a quorum of that height's sealers, verified with the
 //! suite that has no injected bug (spec/ledger.md 3).
 
+use std::collections::BTreeSet;
+
 use alloy_primitives::B256;
 use althing_consensus::Protocol;
 use althing_types::SealerSet;
@@ -43,6 +45,12 @@ impl CertificateQuorum {
                 "the certificate is for {} of height {}",
                 certificate.block, certificate.height
             ));
+        }
+        // Counted here too, because the protocol's own check is under test.
+        let signers: BTreeSet<u64> = certificate.signatures.iter().map(|it| it.sealer).collect();
+        let quorum = protocol.fault_model().quorum(sealers.len());
+        if signers.len() < quorum {
+            return broken(format!("{} sealers signed, the quorum is {quorum}", signers.len()));
         }
         match protocol.verify_certificate(certificate, self.crypto.suite.as_ref(), self.genesis.into(), sealers) {
             Ok(()) => Ok(()),

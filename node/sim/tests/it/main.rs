@@ -183,6 +183,13 @@ fn every_protocol_keeps_the_invariants() {
             protocol,
             ..Options::toy()
         };
+        let (key, hash) = (options.crypto.keys[0].clone(), options.crypto.suite.hash_fn());
+        let machine = protocol.create(key, hash, hash(&[]), althing_consensus::Settings::default());
+        assert_eq!(
+            machine.status().fault_model,
+            protocol.kind().fault_model(),
+            "{protocol:?}"
+        );
         for seed in 0..50 {
             assert_eq!(run(seed, &options).violation, None, "{protocol:?}, seed {seed}");
         }

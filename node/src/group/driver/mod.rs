@@ -12,7 +12,7 @@ mod heartbeat;
 mod outputs;
 mod timers;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -90,7 +90,7 @@ pub(super) struct Driver {
     heartbeat: Heartbeat,
     /// The records of the vote log that a restart of the consensus begins from.
     records: Vec<Record>,
-    peers: BTreeMap<NodeId, bool>,
+    peers: BTreeSet<NodeId>,
     reported: Vec<B256>,
     full: bool,
     /// Transactions of the last block that was written.
@@ -128,7 +128,7 @@ impl Driver {
             timers: Timers::default(),
             heartbeat: Heartbeat::default(),
             records,
-            peers: BTreeMap::new(),
+            peers: BTreeSet::new(),
             reported: Vec::new(),
             full: false,
             last_block_len: 0,
@@ -223,7 +223,7 @@ impl Driver {
         self.reported.clear();
         self.full = false;
         self.step(Input::Start(start))?;
-        let connected: Vec<NodeId> = self.peers.keys().copied().collect();
+        let connected: Vec<NodeId> = self.peers.iter().copied().collect();
         for id in connected {
             self.step(Input::Peer { id, up: true })?;
         }
@@ -248,7 +248,7 @@ impl Driver {
         match event {
             DriverEvent::Peer { id, up } => {
                 if up {
-                    self.peers.insert(id, true);
+                    self.peers.insert(id);
                 } else {
                     self.peers.remove(&id);
                 }

@@ -120,8 +120,7 @@ impl Driver {
                     format!("block {height} {hash} is certified, and this node computes a different result: {reason}"),
                 ));
             }
-            // PBFT's head is its last commit; only Aura moves it ahead.
-            Output::Head(_) | Output::Persist { .. } | Output::Send { .. } => {}
+            Output::Persist { .. } | Output::Send { .. } => {}
         }
         Ok(())
     }

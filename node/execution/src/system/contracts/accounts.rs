@@ -43,8 +43,8 @@ pub(super) fn decode_request(
     if let ChangeRequest::Frozen(account, _) = request {
         let is_known = governance.frozen().contains(&account) || governance.seats().contains_key(&account);
         match env.address_kind(account)? {
-            AddressKind::Empty if !is_known => return Ok(Err(Reply::View(encode_code(ACCOUNT_MISSING)))),
-            AddressKind::Contract | AddressKind::System => return Ok(Err(Reply::View(encode_code(NO_ACCOUNT)))),
+            AddressKind::Empty if !is_known => return Ok(Err(Reply::Output(encode_code(ACCOUNT_MISSING)))),
+            AddressKind::Contract | AddressKind::System => return Ok(Err(Reply::Output(encode_code(NO_ACCOUNT)))),
             AddressKind::Empty | AddressKind::Account => {}
         }
     }

@@ -33,29 +33,29 @@ const OUT_OF_RANGE: i32 = -52_003;
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     Ok(match selector(input) {
-        Some(Accounts::listOperatorsCall::SELECTOR) => Reply::View(accounts::operators(governance).abi_encode()),
+        Some(Accounts::listOperatorsCall::SELECTOR) => Reply::Output(accounts::operators(governance).abi_encode()),
         Some(Accounts::getAccountStatusCall::SELECTOR) => {
             let Ok(call) = Accounts::getAccountStatusCall::abi_decode(input) else {
                 return Ok(Reply::Unknown);
             };
             let status = accounts::status(governance, env, call.account)?;
-            Reply::View(status.to_owned().abi_encode())
+            Reply::Output(status.to_owned().abi_encode())
         }
-        Some(listCommitteeMembersCall::SELECTOR) => Reply::View(list(governance).abi_encode()),
-        Some(queryThresholdCall::SELECTOR) => Reply::View(signed(governance.threshold()).abi_encode()),
+        Some(listCommitteeMembersCall::SELECTOR) => Reply::Output(list(governance).abi_encode()),
+        Some(queryThresholdCall::SELECTOR) => Reply::Output(signed(governance.threshold()).abi_encode()),
         Some(queryCommitteeMemberWeightCall::SELECTOR) => {
             let Ok(call) = queryCommitteeMemberWeightCall::abi_decode(input) else {
                 return Ok(Reply::Unknown);
             };
             let weight = governance.seats().get(&call.user);
             let missing = I256::try_from(MEMBER_MISSING).unwrap_or_default();
-            Reply::View((weight.is_some(), weight.map_or(missing, |weight| signed(*weight))).abi_encode_params())
+            Reply::Output((weight.is_some(), weight.map_or(missing, |weight| signed(*weight))).abi_encode_params())
         }
         Some(queryVotesOfMemberCall::SELECTOR) => match queryVotesOfMemberCall::abi_decode(input) {
-            Ok(call) => Reply::View(votes_of_member(governance, call.user).abi_encode()),
+            Ok(call) => Reply::Output(votes_of_member(governance, call.user).abi_encode()),
             Err(_) => Reply::Unknown,
         },
-        Some(queryVotesOfThresholdCall::SELECTOR) => Reply::View(votes_of_threshold(governance).abi_encode()),
+        Some(queryVotesOfThresholdCall::SELECTOR) => Reply::Output(votes_of_threshold(governance).abi_encode()),
         _ => change(governance, env, input)?,
     })
 }
@@ -74,7 +74,7 @@ fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> 
 /// Decodes a call into the requested change, or returns the reply to an invalid request.
 fn decode_request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest, Reply> {
     let unknown = |_| Reply::Unknown;
-    let refuse = |code| Reply::View(encode_code(code));
+    let refuse = |code| Reply::Output(encode_code(code));
     let is_seat = |user: &Address| governance.seats().contains_key(user);
     match selector(input) {
         Some(grantCommitteeMemberCall::SELECTOR) => {
@@ -119,10 +119,10 @@ fn decode_request(governance: &Governance, input: &[u8]) -> Result<ChangeRequest
 fn vote_reply(request: &ChangeRequest, outcome: &Result<GovernanceOutcome, GovernanceRefusal>) -> Reply {
     match outcome {
         Err(GovernanceRefusal::NoSeat(_) | GovernanceRefusal::NoCommittee) => {
-            Reply::View(encode_code(NOT_OF_THE_COMMITTEE))
+            Reply::Output(encode_code(NOT_OF_THE_COMMITTEE))
         }
         Err(refusal) => match accounts::code(request, refusal) {
-            Some(code) => Reply::View(encode_code(code)),
+            Some(code) => Reply::Output(encode_code(code)),
             None => reply(outcome),
         },
         Ok(_) => reply(outcome),

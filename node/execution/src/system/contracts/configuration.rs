@@ -45,10 +45,10 @@ fn value(governance: &Governance, in_force: &SystemConfig, key: &str) -> Reply {
     let voted = governance.setting(key);
     let voted = voted.map(|setting| (setting.value.clone(), setting.since));
     match voted.or_else(|| Some((in_force.text(key)?, 0))) {
-        Some((value, since)) => Reply::View((value, I256::try_from(since).unwrap_or(I256::MAX)).abi_encode_params()),
+        Some((value, since)) => Reply::Output((value, I256::try_from(since).unwrap_or(I256::MAX)).abi_encode_params()),
         None => {
             let code = I256::try_from(NO_SYSTEM_CONFIG).unwrap_or_default();
-            Reply::View((String::new(), code).abi_encode_params())
+            Reply::Output((String::new(), code).abi_encode_params())
         }
     }
 }

@@ -32,13 +32,13 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
     };
     let Ok(node) = node else { return Reply::Unknown };
     let Ok(node) = node.parse::<NodeId>() else {
-        return Reply::View(encode_code(BAD_NODE_ID));
+        return Reply::Output(encode_code(BAD_NODE_ID));
     };
     let outcome = vote(governance, env, ChangeRequest::Role(node, role));
     match (&outcome, role) {
-        (Err(GovernanceRefusal::NoChange), Role::Sealer) => Reply::View(encode_code(SEALER_ALREADY)),
-        (Err(GovernanceRefusal::NoChange), Role::Observer) => Reply::View(encode_code(OBSERVER_ALREADY)),
-        (Err(GovernanceRefusal::NoChange), Role::Free) => Reply::View(encode_code(NOT_IN_GROUP)),
+        (Err(GovernanceRefusal::NoChange), Role::Sealer) => Reply::Output(encode_code(SEALER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Observer) => Reply::Output(encode_code(OBSERVER_ALREADY)),
+        (Err(GovernanceRefusal::NoChange), Role::Free) => Reply::Output(encode_code(NOT_IN_GROUP)),
         _ => reply(&outcome),
     }
 }

@@ -28,7 +28,7 @@ pub(super) const CONTRACT: Contract = Contract {
     address: CRYPTO,
     interfaces: &[CryptoCalls::SIGNATURES],
     gas: |_| CALL_GAS,
-    run: |call, input| run(call, input).map(Reply::View),
+    run: |call, input| run(call, input).map(Reply::Output),
 };
 
 /// Gas of a call, beside that of its input.

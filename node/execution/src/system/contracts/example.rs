@@ -35,5 +35,5 @@ fn run(call: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
         Ok(ExampleCalls::get(get)) => call.storage().read(ADDRESS, slot(get.account))?.abi_encode(),
         Err(_) => return Ok(Reply::Unknown),
     };
-    Ok(Reply::View(output))
+    Ok(Reply::Output(output))
 }

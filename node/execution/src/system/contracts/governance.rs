@@ -70,7 +70,7 @@ type CallResult = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'s
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
     if selector(input) == Some(stateCall::SELECTOR) {
-        return Ok(Reply::View(governance.encode().abi_encode()));
+        return Ok(Reply::Output(governance.encode().abi_encode()));
     }
     let result = match selector(input) {
         Some(aliveCall::SELECTOR) => match aliveCall::abi_decode(input) {
@@ -86,9 +86,9 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
     };
     Ok(match result {
         None => Reply::Unknown,
-        Some(Ok(outcome @ Ok(_))) => Reply::Changed(encode_result(code(&outcome), "")),
-        Some(Ok(Err(refusal))) => Reply::View(encode_result(refusal.code(), &reasons::of_refusal(&refusal))),
-        Some(Err((code, reason))) => Reply::View(encode_result(code, reason)),
+        Some(Ok(outcome @ Ok(_))) => Reply::GovernanceChanged(encode_result(code(&outcome), "")),
+        Some(Ok(Err(refusal))) => Reply::Output(encode_result(refusal.code(), &reasons::of_refusal(&refusal))),
+        Some(Err((code, reason))) => Reply::Output(encode_result(code, reason)),
     })
 }
 

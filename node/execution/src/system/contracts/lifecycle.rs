@@ -84,7 +84,7 @@ fn manager_slot(contract: Address, index: u64) -> U256 {
 }
 
 fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
-    let code = |code| Ok(Reply::View(encode_code(code)));
+    let code = |code| Ok(Reply::Output(encode_code(code)));
     match selector(input) {
         Some(freezeCall::SELECTOR) => match freezeCall::abi_decode(input) {
             Ok(call) => code(set_frozen(governance, storage, call.target, true)?),
@@ -105,7 +105,7 @@ fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> 
         Some(getStatusCall::SELECTOR) => match getStatusCall::abi_decode(input) {
             Ok(call) => {
                 let text = status(storage, call.target)?.to_owned();
-                Ok(Reply::View((I256::ZERO, text).abi_encode_params()))
+                Ok(Reply::Output((I256::ZERO, text).abi_encode_params()))
             }
             Err(_) => Ok(Reply::Unknown),
         },
@@ -301,7 +301,7 @@ fn list(storage: &mut Storage<'_, '_>, contract: Address) -> Result<Reply, Contr
         Err(code) => (code, vec![]),
     };
     let code = I256::try_from(code).unwrap_or_default();
-    Ok(Reply::View((code, managers).abi_encode_params()))
+    Ok(Reply::Output((code, managers).abi_encode_params()))
 }
 
 #[cfg(test)]

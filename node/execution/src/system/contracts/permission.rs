@@ -43,7 +43,7 @@ const ROWS_BY_SEATS: u64 = 768;
 const ROWS_OF_A_CONTRACT: u64 = 64;
 
 fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
-    let code = |code| Ok(Reply::View(encode_code(code)));
+    let code = |code| Ok(Reply::Output(encode_code(code)));
     match selector(input) {
         Some(insertCall::SELECTOR) => match insertCall::abi_decode(input) {
             Ok(call) => code(insert(governance, storage, &call.table, &call.account)?),
@@ -54,7 +54,7 @@ fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> 
             Err(_) => Ok(Reply::Unknown),
         },
         Some(queryByNameCall::SELECTOR) => match queryByNameCall::abi_decode(input) {
-            Ok(call) => Ok(Reply::View(by_name(governance, storage, &call.table)?.abi_encode())),
+            Ok(call) => Ok(Reply::Output(by_name(governance, storage, &call.table)?.abi_encode())),
             Err(_) => Ok(Reply::Unknown),
         },
         Some(grantWriteCall::SELECTOR) => match grantWriteCall::abi_decode(input) {
@@ -68,7 +68,7 @@ fn run(governance: &Governance, storage: &mut Storage<'_, '_>, input: &[u8]) -> 
         Some(queryPermissionCall::SELECTOR) => match queryPermissionCall::abi_decode(input) {
             Ok(call) => {
                 let rows = Table::contract(call.target).rows(storage)?;
-                Ok(Reply::View(json(&format!("c_{:x}", call.target), &rows).abi_encode()))
+                Ok(Reply::Output(json(&format!("c_{:x}", call.target), &rows).abi_encode()))
             }
             Err(_) => Ok(Reply::Unknown),
         },

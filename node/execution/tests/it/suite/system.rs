@@ -253,10 +253,7 @@ fn liveness_proof_needs_node_signature_and_known_block() {
             .contains("WrongProofHeight limit=256")
     );
     assert!(chain.group().live(now(&chain)).is_empty());
-    assert_eq!(
-        chain.prove(8).1,
-        format!("node {} is neither sealer nor observer of this group", node(8).short())
-    );
+    assert_eq!(chain.prove(8).1, "NotAMember");
     assert_eq!(chain.prove(1).0, 1);
     assert_eq!(chain.group().live(now(&chain)).len(), 1);
 }

@@ -372,7 +372,7 @@ async fn another_protocol_version_is_refused() {
     let files = house.agency.node("node-1");
     let mut raw = Raw(Dial::new(&files).tls(house.node.local_address()).await.unwrap());
     let mut other = hello(files.node_id, Lane::Bulk);
-    other[1] = 9;
+    other[1] += 1;
     raw.write(&frame(0, 1, &other)).await;
     house.node.refuses(RefusalReason::ProtocolVersion).await;
 }
