@@ -107,7 +107,7 @@ pub enum Reason {
     /// Not asked yet.
     NotObserved,
     /// The group has faults to spare.
-    FaultsTolerable,
+    FaultsTolerated,
     /// The group has faults to spare, and one machine has more of its sealers than that.
     SealersShareMachine,
     /// The group tolerates no fault at present.
@@ -172,7 +172,7 @@ impl Reason {
             Self::RevocationWaits => "RevocationWaits",
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",
-            Self::FaultsTolerable => "FaultsTolerable",
+            Self::FaultsTolerated => "FaultsTolerable",
             Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerable => "NoFaultTolerable",
             Self::NoQuorum => "NoQuorum",

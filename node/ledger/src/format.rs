@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::storage::{Column, Storage};
+use crate::storage::{Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
 /// The format this program writes and reads. Blocks in earlier formats have other gas prices or receipts, and no peer could fetch them.
@@ -32,11 +32,13 @@ pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenE
         Some(bytes) if bytes == FORMAT_VERSION.to_be_bytes() => Ok(FormatStatus::Ledger),
         Some(bytes) => match <[u8; 4]>::try_from(&bytes[..]) {
             Ok(version) => Err(wrong(u32::from_be_bytes(version).to_string())),
-            Err(_) => Err(wrong(format!("of {} unreadable bytes", bytes.len()))),
+            Err(_) => Err(failed(StorageError::Corrupt("its format marker is unreadable".into()))),
         },
         None => match storage.seek(Column::Headers, &[], &[]).map_err(failed)? {
             None => Ok(FormatStatus::Empty),
-            Some(_) => Err(wrong("missing, beside blocks".into())),
+            Some(_) => Err(failed(StorageError::Corrupt(
+                "it has blocks and no format marker".into(),
+            ))),
         },
     }
 }

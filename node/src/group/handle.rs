@@ -460,3 +460,18 @@ fn on_entered(
         let _ = driver.try_send(DriverEvent::Pool);
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::group::standard::Fixture;
+
+    #[test]
+    fn sealer_is_not_ready_at_start_when_its_vote_log_is_new() {
+        let fixture = Fixture::new();
+        let own = fixture.ledger.genesis().sealers.as_slice()[0];
+        let is_ready = |log: &[Record]| unreadiness(0, None, &starting_status(&fixture.ledger, &own, log)).is_none();
+        assert!(!is_ready(&[]));
+        assert!(is_ready(&[Record::Abstain { through: 0 }]));
+    }
+}

@@ -224,7 +224,7 @@ fn of(reason: Reason) -> Advice {
         | Reason::PartlyApplied
         | Reason::CertificatesCurrent
         | Reason::InSync
-        | Reason::FaultsTolerable
+        | Reason::FaultsTolerated
         | Reason::SealersShareMachine => ("nothing", Idle),
     };
     Advice { unblock, next }

@@ -87,7 +87,7 @@ impl StatusContext<'_> {
         let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
         let (truth, reason) = match up > snapshot.quorum() {
             true if overloaded_machine.is_some() => (ConditionStatus::False, Reason::SealersShareMachine),
-            true => (ConditionStatus::False, Reason::FaultsTolerable),
+            true => (ConditionStatus::False, Reason::FaultsTolerated),
             false => (ConditionStatus::True, Reason::NoFaultTolerable),
         };
         let mut text = format!(

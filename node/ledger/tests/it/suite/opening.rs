@@ -221,3 +221,16 @@ fn the_in_memory_engine_holds_the_same_chain_as_the_disk() {
         assert_eq!(pay(&disk, number), pay(&memory, number));
     }
 }
+
+#[test]
+fn ledger_is_corrupt_when_its_format_marker_is_unreadable() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(open(folder.path(), StateKind::Storage));
+    let mut batch = Batch::default();
+    batch.put(Column::Meta, b"format", [3]);
+    RocksDb::default().open(folder.path()).unwrap().write(batch).unwrap();
+    refused(
+        open_with(folder.path(), &genesis(StateKind::Storage), node(1)),
+        &["corrupt"],
+    );
+}
