@@ -172,7 +172,7 @@ impl Reason {
             Self::RevocationWaits => "RevocationWaits",
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",
-            Self::FaultsTolerated => "FaultsTolerable",
+            Self::FaultsTolerated => "FaultsTolerated",
             Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerable => "NoFaultTolerable",
             Self::NoQuorum => "NoQuorum",
