@@ -127,7 +127,7 @@ impl Reconciliation<'_> {
             votes::cast(self, &snapshot).await;
             return Some(self.report(&snapshot).await);
         }
-        // Somebody undoes what is written, or changes it as fast: let others have a turn.
+        // Another writer keeps changing these objects. The pause frees the worker for other namespaces.
         warn!(namespace = %self.namespace, "still writing after {ROUNDS_MAX} rounds");
         Some(Duration::from_secs(1))
     }
