@@ -1,16 +1,21 @@
 //! Objects of any kind, as text: applied to a cluster, one document after the other.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::Context;
 use kube::api::{DynamicObject, Patch, PatchParams};
+use kube::client::ClientBuilder;
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::core::GroupVersionKind;
 use kube::discovery::{Scope, pinned_kind};
 use kube::{Api, Client, Config};
+use tower::timeout::TimeoutLayer;
 
 /// Field manager for server-side apply.
 pub const FIELD_MANAGER: &str = "althing-e2e";
+/// The API server gives up a request after 60 s.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(70);
 
 /// A client of the cluster that this kubeconfig names.
 pub async fn client(kubeconfig: &Path) -> anyhow::Result<Client> {
@@ -18,7 +23,14 @@ pub async fn client(kubeconfig: &Path) -> anyhow::Result<Client> {
     let config = Config::from_custom_kubeconfig(parsed, &KubeConfigOptions::default())
         .await
         .with_context(|| format!("use {}", kubeconfig.display()))?;
-    Client::try_from(config).with_context(|| format!("use {}", kubeconfig.display()))
+    with_timeout(config, RESPONSE_TIMEOUT).with_context(|| format!("use {}", kubeconfig.display()))
+}
+
+/// kube's client has no timeout. This one covers its retries and ends with the response's head, so that a watch may be silent.
+fn with_timeout(config: Config, timeout: Duration) -> kube::Result<Client> {
+    Ok(ClientBuilder::try_from(config)?
+        .with_layer(&TimeoutLayer::new(timeout))
+        .build())
 }
 
 /// Applies every document of this YAML by server-side apply. Those of a namespaced kind that name no namespace go into
@@ -95,6 +107,15 @@ mod tests {
             .filter_map(|object| object.metadata.name)
             .collect();
         assert_eq!(names, ["one", "two"]);
+    }
+
+    #[tokio::test]
+    async fn request_fails_when_the_server_never_responds() {
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}", silent.local_addr().unwrap());
+        let client = with_timeout(Config::new(url.parse().unwrap()), Duration::from_millis(50)).unwrap();
+        let ended = tokio::time::timeout(Duration::from_secs(20), client.apiserver_version()).await;
+        assert!(ended.expect("the request has no timeout").is_err());
     }
 
     #[test]

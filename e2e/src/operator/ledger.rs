@@ -28,6 +28,8 @@ const PORT: u16 = 8545;
 const RECEIPT_PATIENCE: Duration = Duration::from_secs(8);
 /// The address of a deleted pod does not answer at all, and a watchdog counts the wait as a pause of the group.
 const CONNECT_PATIENCE: Duration = Duration::from_secs(3);
+/// A request that is in flight while a case kills the API server must not hold up the next attempt.
+const LOOKUP_PATIENCE: Duration = Duration::from_secs(15);
 
 /// One group.
 #[derive(Clone, Debug)]
@@ -149,7 +151,8 @@ impl Ledger {
         loop {
             for member in &self.members {
                 let (at, begun) = (Timestamp::now(), Instant::now());
-                let rpc = self.rpc(member).await;
+                let rpc = tokio::time::timeout(LOOKUP_PATIENCE, self.rpc(member)).await;
+                let rpc = rpc.context("ask the API server for its address").flatten();
                 let lookup = begun.elapsed();
                 let result = async { commit_on(&rpc?, account).await }.await;
                 attempts.push(format!(

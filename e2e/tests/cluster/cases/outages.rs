@@ -52,18 +52,26 @@ pub(crate) async fn lost_or_drained_machines_and_a_restored_store_stop_no_group(
         let places: BTreeSet<String> = park.places().await?.into_values().collect();
         ensure!(places.len() == 4, "four sealers are on the machines {places:?}");
         let watchdog = Watchdog::start(&park.scene.ledger).await?;
-        park.power_is_cut().await.context("power cut")?;
-        park.a_closed_machine_keeps_its_node().await.context("cordon")?;
-        park.a_small_machine_keeps_its_node().await.context("requests")?;
-        park.a_drain_is_made_way_for().await.context("drain")?;
-        park.wires_are_cut().await.context("cut off")?;
-        let put_back = park.store_is_put_back().await;
-        put_back.with_context(|| format!("restore; the operator's log ends:\n{}", park.scene.operator.log_tail()))?;
-        watchdog.finish(PAUSE).await?;
-        park.sealers_are_spread_over_zones().await.context("zones")?;
-        park.scene.ends_well().await
+        step("power cut", park.power_is_cut()).await?;
+        step("cordon", park.a_closed_machine_keeps_its_node()).await?;
+        step("requests", park.a_small_machine_keeps_its_node()).await?;
+        step("drain", park.a_drain_is_made_way_for()).await?;
+        step("cut off", park.wires_are_cut()).await?;
+        let put_back = step("restore", park.store_is_put_back()).await;
+        put_back.with_context(|| format!("the operator's log ends:\n{}", park.scene.operator.log_tail()))?;
+        step("watchdog", watchdog.finish(PAUSE)).await?;
+        step("zones", park.sealers_are_spread_over_zones()).await?;
+        step("audit", park.scene.ends_well()).await
     })
     .await
+}
+
+/// Names the step that fails or hangs. The timeout of the whole case names none, and collects evidence from the wrong cluster.
+async fn step<T>(name: &'static str, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    tokio::time::timeout(2 * CONVERGED, work)
+        .await
+        .context(name)?
+        .context(name)
 }
 
 struct Park {
