@@ -34,7 +34,7 @@ export -f integration_tests computing_tests
 export programs computing
 
 scripts_of_python() {
-  python3 -m doctest scripts/build.py scripts/cycles.py scripts/prose.py scripts/references.py
+  python3 -m doctest scripts/build.py scripts/cycles.py scripts/prose.py scripts/references.py scripts/settings.py
   scripts/features.py
 }
 
@@ -45,6 +45,7 @@ step 'install the dependency checkers' scripts/setup.sh checks
 step 'formatting' cargo fmt --all --check
 step 'comments, pages and names of tests' scripts/prose.py
 step 'references to pages' scripts/references.py
+step 'unused settings' scripts/settings.py
 step 'import cycles' scripts/cycles.py
 step "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
 step 'licences and sources of dependencies' scripts/supply_chain.sh deny
