@@ -1,5 +1,8 @@
 //! Builds an explanation from an object's state, the nodes' reports and related objects. Pure.
 
+use std::collections::BTreeSet;
+
+use althing_crds::v1alpha1::Group;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::disruption::Rule;
@@ -156,23 +159,14 @@ impl EvidenceContext<'_> {
         lines.extend(self.missing_secrets());
         match subject {
             ObjectRef::Node(name) => lines.extend(self.node(name)),
-            ObjectRef::Group(name) => {
-                let members = self
-                    .snapshot
-                    .manifests
-                    .groups
-                    .get(name)
-                    .map(|group| group.spec.genesis.sealers.clone());
-                let members = members
-                    .unwrap_or_default()
-                    .into_iter()
-                    .filter_map(|member| NodeName::new(member).ok());
-                lines.extend(members.flat_map(|member| self.node_problems(&member)));
-                lines.extend(self.refused_recoveries(name));
-            }
+            ObjectRef::Group(name) => lines.extend(self.refused_recoveries(name)),
             ObjectRef::Consortium(_) | ObjectRef::Agency(_) => {}
         }
-        lines.extend(self.named_nodes(subject, state));
+        lines.extend(
+            self.dependencies(subject, state)
+                .iter()
+                .flat_map(|name| self.node_problems(name)),
+        );
         lines.extend(self.related.warnings.iter().cloned());
         lines.dedup();
         lines
@@ -221,10 +215,11 @@ impl EvidenceContext<'_> {
                 let seats = spec.genesis.committee.iter().flat_map(|committee| &committee.seats);
                 let seats = seats.filter_map(|seat| agency(&seat.agency));
                 let sealers = spec.genesis.sealers.iter().filter_map(|sealer| node(sealer));
+                // Founders may leave once the genesis is recorded.
+                let is_new = group.status.as_ref().is_none_or(|status| status.genesis_hash.is_none());
                 consortium(&spec.consortium)
                     .into_iter()
-                    .chain(seats)
-                    .chain(sealers)
+                    .chain(seats.chain(sealers).filter(|_| is_new))
                     .collect()
             }),
         };
@@ -336,23 +331,63 @@ impl EvidenceContext<'_> {
         lines
     }
 
-    /// The problems of the other nodes that the message names.
-    fn named_nodes(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
-        let message = state.message.as_deref().unwrap_or_default();
-        let is_part = |c: char| c.is_ascii_alphanumeric() || c == '-';
-        let words: std::collections::BTreeSet<&str> = message.split(|c| !is_part(c)).collect();
-        let named = self
-            .snapshot
-            .manifests
-            .nodes
-            .keys()
-            .filter(|name| words.contains(name.as_str()));
-        let others = named.filter(|name| *subject != ObjectRef::Node((*name).clone()));
-        let of_group = matches!(subject, ObjectRef::Group(_));
-        others
-            .filter(|_| !of_group)
-            .flat_map(|name| self.node_problems(name))
-            .collect()
+    /// The nodes that the subject may be waiting for.
+    fn dependencies(&self, subject: &Subject, state: &ObjectState) -> BTreeSet<&NodeName> {
+        let manifests = &self.snapshot.manifests;
+        match subject {
+            ObjectRef::Group(name) => manifests
+                .groups
+                .get(name)
+                .into_iter()
+                .flat_map(|group| self.sealers(group))
+                .collect(),
+            // Any other state of a node has a cause of its own.
+            ObjectRef::Node(name) if state.state == Phase::NotInSync || blocking_rule(manifests, subject).is_some() => {
+                let status = manifests.nodes.get(name).and_then(|node| node.status.as_ref());
+                let groups = status.into_iter().flat_map(|status| &status.groups);
+                let groups = groups.filter_map(|group| manifests.groups.get(group.as_str()));
+                groups
+                    .flat_map(|group| self.sealers(group))
+                    .filter(|other| *other != name)
+                    .collect()
+            }
+            // A change of trust waits for every node.
+            ObjectRef::Consortium(name) if state.state == Phase::NotInSync => {
+                let is_member = |agency: &str| {
+                    manifests
+                        .agencies
+                        .get(agency)
+                        .is_some_and(|it| it.spec.consortium == name.as_str())
+                };
+                let members = manifests.nodes.iter().filter(|(_, node)| is_member(&node.spec.agency));
+                members.map(|(name, _)| name).collect()
+            }
+            _ => BTreeSet::new(),
+        }
+    }
+
+    /// The sealers on the chain, or the founders while the chain has not been read.
+    fn sealers(&self, group: &Group) -> Vec<&NodeName> {
+        let on_chain = group
+            .status
+            .as_ref()
+            .map(|status| &status.sealers)
+            .filter(|ids| !ids.is_empty());
+        let sealers = self.snapshot.manifests.nodes.iter().filter(|(name, node)| {
+            match (
+                on_chain,
+                node.status.as_ref().and_then(|status| status.node_id.as_ref()),
+            ) {
+                (Some(ids), Some(id)) => ids.contains(id),
+                _ => group
+                    .spec
+                    .genesis
+                    .sealers
+                    .iter()
+                    .any(|founder| founder == name.as_str()),
+            }
+        });
+        sealers.map(|(name, _)| name).collect()
     }
 }
 
@@ -460,6 +495,27 @@ mod tests {
                 "? node-1 could not be asked: you may not"
             ]
         );
+    }
+
+    #[test]
+    fn deleted_founder_is_named_only_before_the_record() {
+        let (mut snapshot, reports) = healthy();
+        let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
+        snapshot.manifests.nodes.remove("node-3");
+        for (hash, lines) in [(None, 1), (Some("0x11".to_owned()), 0)] {
+            let status = snapshot
+                .manifests
+                .groups
+                .get_mut("group-1")
+                .unwrap()
+                .status
+                .as_mut()
+                .unwrap();
+            status.conditions = vec![condition("Ready", "False", "NoQuorum", "no quorum")];
+            status.genesis_hash = hash;
+            let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
+            assert_eq!(found.evidence.len(), lines, "{found:?}");
+        }
     }
 
     #[test]
