@@ -115,6 +115,19 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
         place.apply(&manifests(1)).await?;
     }
     let before = identities(&case).await?;
+    // Partners refuse a bundle whose counter has started again.
+    let first = counter(&case).await?;
+    let moved = json!({"spec": {"p2p": {"advertise": "moved.example:30300"}}});
+    Object::node(&case, "node-0").change(&moved).await?;
+    let is_signed_again = async |place: &Case| {
+        ensure!(
+            counter(place).await? > first,
+            "the counter of bundles is at most {first}"
+        );
+        Ok(())
+    };
+    case.eventually("the address to be signed", CONVERGENCE, || is_signed_again(&case))
+        .await?;
 
     let folder = tempfile::tempdir()?;
     let [identity, file] = ["identity", "backup"].map(|name| folder.path().join(name).display().to_string());
@@ -143,6 +156,7 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     keys_first.apply(&git).await?;
     for place in [&git_first, &keys_first] {
         ensure!(identities(place).await? == before, "{place:?}");
+        is_signed_again(place).await?;
         ledger(place, 1).advance(CONVERGENCE).await?;
     }
 
@@ -150,6 +164,16 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     ensure!(refused.err.contains("nothing was restored"), "{refused:?}");
     ensure!(identities(&other).await? != before);
     operator.stop().await
+}
+
+async fn counter(case: &Case) -> anyhow::Result<u64> {
+    case.eventually("node-0 to be attested", CONVERGENCE, || async {
+        let node = Object::node(case, "node-0").get().await?;
+        node["status"]["attestation"]["sequence"]
+            .as_u64()
+            .context("no attestation")
+    })
+    .await
 }
 
 async fn identities(case: &Case) -> anyhow::Result<Vec<Value>> {

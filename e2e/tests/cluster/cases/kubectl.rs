@@ -328,7 +328,7 @@ impl Plugin {
     }
 
     /// The same for whoever has this token.
-    fn as_holder_of(&self, token: &str) -> anyhow::Result<Self> {
+    pub(crate) fn as_holder_of(&self, token: &str) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(&self.kubeconfig)?;
         let mut config: Value = serde_yaml::from_str(&text).context("the kubeconfig")?;
         let user = config.pointer_mut("/users/0/user").context("it names a user")?;

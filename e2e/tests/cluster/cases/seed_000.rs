@@ -125,7 +125,7 @@ async fn d_joins(b: &Home, c: &Home, d: &Home) -> anyhow::Result<()> {
     }
     let seat = seat_asked_for(b).await?;
     for (home, says) in [(b, "recorded: 1 of 2"), (c, "passed: agency-d is to be 1")] {
-        let voted = home.plugin.run(&["vote", &seat]).await?;
+        let voted = home.voter().await?.run(&["vote", &seat]).await?;
         ensure!(voted.code == Some(0) && voted.out.contains(says), "{voted:?}");
     }
     for home in [b, c, d] {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use althing_e2e::Edition;
 use althing_e2e::cluster::Case;
@@ -56,6 +57,36 @@ impl Home {
             nodes,
             reach,
         })
+    }
+
+    /// The plugin for an account that has only the rights that docs/operations/install.md gives to a voter.
+    pub(crate) async fn voter(&self) -> anyhow::Result<Plugin> {
+        let page = std::fs::read_to_string(althing_e2e::repository().join("docs/operations/install.md"))?;
+        let commands: Vec<_> = page
+            .lines()
+            .filter(|line| line.contains("kubectl -n trade create role"))
+            .collect();
+        let suffix = match self.edition {
+            Edition::Standard => "certificate",
+            Edition::Sm => "tls",
+        };
+        let names = |suffix: &str| {
+            let names: Vec<_> = self.nodes.iter().map(|node| format!("{node}-{suffix}")).collect();
+            names.join(" --resource-name ")
+        };
+        let namespace = self.case.namespace();
+        let script = commands
+            .join("\n")
+            .replace("agency-a", self.agency)
+            .replace("node-0-certificate", &names(suffix))
+            .replace("node-0-0", &names("0"))
+            .replace("-n trade", &format!("-n {namespace}"))
+            .replace("--user alice", &format!("--serviceaccount {namespace}:default"));
+        let mut shell = althing_e2e::Shell::new()?;
+        self.case.install_kubectl(&mut shell)?;
+        shell.run_commands(&script, Duration::from_secs(120)).await?;
+        let token = self.case.kubectl(&["create", "token", "default"]).await?;
+        self.plugin.as_holder_of(token.trim())
     }
 
     /// Writes its nodes' manifests, with the addresses at which others reach them.
