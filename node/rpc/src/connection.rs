@@ -26,7 +26,7 @@ use crate::body;
 use crate::client::{Access, ClientRegistration, ListenerTls, LiveClients};
 use crate::error::{INVALID_REQUEST, RpcError, UNAVAILABLE};
 use crate::flow_control::{FlowControl, FlowControlled};
-use crate::http_error::refusal;
+use crate::http_error::{refusal, refuse_connection};
 use crate::metrics::{ConnectionRefusal, Metrics};
 use crate::permits::{ClientId, Permit};
 use crate::request::prepare;
@@ -114,7 +114,16 @@ impl Connection {
         peer: SocketAddr,
     ) {
         let metrics = self.context.metrics.clone();
-        let accepting = TlsAcceptor::from(tls.server_config()).accept(stream);
+        let accepting = async {
+            // An HTTP method begins with a capital letter, and a TLS record never does.
+            let mut first = [0];
+            if stream.peek(&mut first).await? > 0 && first[0].is_ascii_uppercase() {
+                let error = RpcError::new(INVALID_REQUEST, "this port requires TLS: use https:// or wss://");
+                refuse_connection(stream, StatusCode::BAD_REQUEST, &error).await;
+                return Err(std::io::Error::other(error));
+            }
+            TlsAcceptor::from(tls.server_config()).accept(stream).await
+        };
         match tokio::time::timeout(self.context.limits.arrival_timeout, accepting).await {
             Ok(Ok(stream)) => match self.authenticate(&*tls, clients, stream.get_ref().1.peer_certificates()) {
                 Ok(()) => self.serve(stream, cors).await,

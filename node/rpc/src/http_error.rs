@@ -1,7 +1,12 @@
 //! HTTP responses for requests that never reach the JSON-RPC transport.
 
+use std::io;
+use std::time::Duration;
+
 use http::{HeaderValue, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpResponse};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 
 use crate::error::{OVERSIZED, RpcError};
 
@@ -25,4 +30,27 @@ pub(crate) fn error_json(error: &RpcError) -> String {
 pub(crate) fn unreadable(limit: u32) -> HttpResponse {
     let error = format!("the body is longer than {limit} bytes, or its chunks are malformed");
     refusal(StatusCode::PAYLOAD_TOO_LARGE, &RpcError::new(OVERSIZED, error))
+}
+
+/// Responds to the first request of a plain connection without parsing it, and closes the connection.
+pub(crate) async fn refuse_connection(mut stream: TcpStream, status: StatusCode, error: &RpcError) {
+    let body = error_json(error);
+    let answer = format!(
+        "HTTP/1.1 {status}\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{body}",
+        body.len()
+    );
+    let mut unread = [0; 4096];
+    let exchange = async {
+        // Clients read a response only after their request, and lose it when what they sent was not read.
+        let received = stream.read(&mut unread).await?;
+        if received == 0 {
+            return Ok(());
+        }
+        stream.write_all(answer.as_bytes()).await?;
+        stream.shutdown().await?;
+        while stream.read(&mut unread).await? > 0 {}
+        io::Result::Ok(())
+    };
+    // Best effort: a client that takes longer than a second gets no response.
+    let _ = tokio::time::timeout(Duration::from_secs(1), exchange).await;
 }

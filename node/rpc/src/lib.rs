@@ -51,6 +51,7 @@ mod work;
 
 pub use client::{Client, ListenerTls};
 pub use limits::Limits;
+pub use methods::method_names;
 pub use origins::Origins;
 pub use server::{ServeConfig, ServeError, ServerHandle, serve};
 pub use token::AdminToken;

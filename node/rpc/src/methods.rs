@@ -58,6 +58,11 @@ fn rows() -> impl Iterator<Item = (&'static str, Method)> {
     })
 }
 
+/// The names of all methods, in the order of their tables.
+pub fn method_names() -> impl Iterator<Item = &'static str> {
+    rows().map(|(name, _)| name)
+}
+
 /// The method with this name.
 pub(crate) fn method(name: &str) -> Option<Method> {
     TABLE.get(name).copied()

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use http::{HeaderValue, Method};
+use http::{HeaderValue, Method, StatusCode};
 use jsonrpsee::core::middleware::RpcServiceBuilder;
 use jsonrpsee::server::{
     BatchRequestConfig, Methods, PingConfig, RegisterMethodError, ServerBuilder, ServerConfig, StopHandle, stop_channel,
 };
 use prometheus_client::registry::Registry;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio_util::sync::CancellationToken;
@@ -28,7 +27,7 @@ use crate::dispatch::Dispatch;
 use crate::error::{RpcError, UNAVAILABLE};
 use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
 use crate::flow_control::FlowControl;
-use crate::http_error::error_json;
+use crate::http_error::refuse_connection;
 use crate::limits::Limits;
 use crate::metrics::{ConnectionRefusal, Metrics};
 use crate::origins::Origins;
@@ -297,27 +296,7 @@ const READ_AHEAD_BYTES: usize = 256 << 10;
 const CONCURRENT_REJECTIONS: usize = 64;
 
 /// Answers a plain client with 503 and the connection limit.
-async fn reject(mut stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
-    let body = error_json(&RpcError::new(
-        UNAVAILABLE,
-        format!("too many connections, at most {limit} are served"),
-    ));
-    let answer = format!(
-        "HTTP/1.1 503 Service Unavailable\r\ncontent-type: application/json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n{body}",
-        body.len()
-    );
-    let mut unread = [0; 4096];
-    let exchange = async {
-        // Clients read a response only after their request, and lose it when what they sent was not read.
-        let received = stream.read(&mut unread).await?;
-        if received == 0 {
-            return Ok(());
-        }
-        stream.write_all(answer.as_bytes()).await?;
-        stream.shutdown().await?;
-        while stream.read(&mut unread).await? > 0 {}
-        io::Result::Ok(())
-    };
-    // Best effort: a client that takes longer than a second gets no response.
-    let _ = tokio::time::timeout(Duration::from_secs(1), exchange).await;
+async fn reject(stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
+    let error = RpcError::new(UNAVAILABLE, format!("too many connections, at most {limit} are served"));
+    refuse_connection(stream, StatusCode::SERVICE_UNAVAILABLE, &error).await;
 }

@@ -81,86 +81,6 @@ async fn malformed_requests_are_errors_and_never_end_the_listener() {
     assert!(server.result("eth_chainId", json!([])).await.is_string());
 }
 
-/// Every method this listener promises.
-const METHODS: &[&str] = &[
-    "web3_clientVersion",
-    "web3_sha3",
-    "net_version",
-    "net_listening",
-    "net_peerCount",
-    "eth_chainId",
-    "eth_protocolVersion",
-    "eth_syncing",
-    "eth_accounts",
-    "eth_coinbase",
-    "eth_mining",
-    "eth_hashrate",
-    "eth_blockNumber",
-    "eth_getBlockByNumber",
-    "eth_getBlockByHash",
-    "eth_getBlockTransactionCountByNumber",
-    "eth_getBlockTransactionCountByHash",
-    "eth_getUncleCountByBlockNumber",
-    "eth_getUncleCountByBlockHash",
-    "eth_getUncleByBlockNumberAndIndex",
-    "eth_getUncleByBlockHashAndIndex",
-    "eth_getBlockReceipts",
-    "eth_sendRawTransaction",
-    "eth_getTransactionByHash",
-    "eth_getTransactionByBlockHashAndIndex",
-    "eth_getTransactionByBlockNumberAndIndex",
-    "eth_getRawTransactionByHash",
-    "eth_getTransactionReceipt",
-    "eth_getBalance",
-    "eth_getTransactionCount",
-    "eth_getCode",
-    "eth_getStorageAt",
-    "eth_getProof",
-    "eth_call",
-    "eth_estimateGas",
-    "eth_createAccessList",
-    "eth_gasPrice",
-    "eth_maxPriorityFeePerGas",
-    "eth_feeHistory",
-    "eth_getLogs",
-    "eth_newFilter",
-    "eth_newBlockFilter",
-    "eth_newPendingTransactionFilter",
-    "eth_getFilterChanges",
-    "eth_getFilterLogs",
-    "eth_uninstallFilter",
-    "txpool_status",
-    "txpool_content",
-    "txpool_contentFrom",
-    "txpool_inspect",
-    "getClientVersion",
-    "getGroupList",
-    "getNodeIDList",
-    "getPeers",
-    "getGroupPeers",
-    "getSealerList",
-    "getObserverList",
-    "getPbftView",
-    "getConsensusStatus",
-    "getSyncStatus",
-    "getSystemConfigByKey",
-    "getBlockNumber",
-    "getBlockByNumber",
-    "getBlockByHash",
-    "getBlockHashByNumber",
-    "getTotalTransactionCount",
-    "getCode",
-    "getTransactionByHash",
-    "getTransactionByBlockHashAndIndex",
-    "getTransactionByBlockNumberAndIndex",
-    "getTransactionReceipt",
-    "getPendingTransactions",
-    "getPendingTxSize",
-    "call",
-    "sendRawTransaction",
-    "althing_status",
-];
-
 #[tokio::test]
 async fn no_method_fails_on_parameters_of_the_wrong_kind() {
     let server = start(Limits {
@@ -184,7 +104,7 @@ async fn no_method_fails_on_parameters_of_the_wrong_kind() {
         json!(["é".repeat(100), "0xé", {"address": ["0xé"], "topics": [[[]]]}]),
         json!([{"fromBlock": "0xffffffffffffffff", "toBlock": "0xffffffffffffffff"}]),
     ];
-    for method in METHODS {
+    for method in althing_rpc::method_names() {
         for params in &odd {
             let answer = server.ask_at("/", method, params.clone()).await;
             let code = answer["error"]["code"].as_i64().unwrap_or_default();
@@ -363,6 +283,19 @@ async fn tls_1_2_and_1_3_are_served_where_tls_is_configured() {
         stream.read_to_string(&mut answer).await.unwrap();
         assert!(answer.contains(&format!("\"result\":\"{CHAIN_ID}\"")), "{answer}");
     }
+}
+
+#[tokio::test]
+async fn plain_client_is_told_when_the_port_requires_tls() {
+    let with_tls = ServeConfig {
+        tls: Some(Arc::new(FixedTls(Arc::new(tls(&[&rustls::version::TLS13]).0)))),
+        ..config(Limits::default())
+    };
+    let server = try_start(with_tls).await.unwrap();
+    let url = format!("http://{}/group/1", server.handle.local_addr);
+    let response = server.client.post(url).body("{}").send().await.unwrap();
+    assert_eq!(response.status(), 400);
+    assert!(response.text().await.unwrap().contains("use https://"));
 }
 
 #[tokio::test]
