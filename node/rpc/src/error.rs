@@ -1,5 +1,6 @@
 //! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
+use althing_types::transaction::DUPLICATE;
 use jsonrpsee::types::ErrorObjectOwned;
 
 use crate::backend::{BackendError, CallFailure, GroupUnavailable, SubmitError};
@@ -110,7 +111,11 @@ impl From<SubmitError> for RpcError {
             SubmitError::NotReady(_) => UNAVAILABLE,
             _ => SERVER,
         };
-        Self::new(code, error.to_string())
+        let is_duplicate = matches!(error, SubmitError::AlreadyKnown | SubmitError::RandomIdUsed(_));
+        Self {
+            data: is_duplicate.then(|| DUPLICATE.to_owned()),
+            ..Self::new(code, error.to_string())
+        }
     }
 }
 
@@ -147,6 +152,17 @@ mod tests {
     use althing_types::Bytes;
 
     use super::*;
+
+    #[test]
+    fn refusal_has_an_identifier_only_for_a_duplicate() {
+        let data = |error: SubmitError| RpcError::from(error).data;
+        assert_eq!(data(SubmitError::AlreadyKnown).unwrap(), "Duplicate");
+        assert_eq!(
+            data(SubmitError::RandomIdUsed(Default::default())).unwrap(),
+            "Duplicate"
+        );
+        assert_eq!(data(SubmitError::PoolFull), None);
+    }
 
     #[test]
     fn revert_carries_text_reason_and_hex_data() {

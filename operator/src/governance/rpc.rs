@@ -4,16 +4,13 @@ use alloy_primitives::{Bytes, LogData, U64};
 use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{BlockTime, abi};
 use althing_types::genesis::Cryptography;
+use althing_types::transaction::DUPLICATE;
 use althing_types::{B256, HashFn};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
-
-/// The errors for a transaction that is in the pool or in a block. Ethereum's JSON-RPC has one code for all refusals of a pool, so these
-/// prefixes are their identifiers on the wire.
-const DUPLICATE_ERRORS: [&str; 2] = ["already known", "randomid already used"];
 
 /// The range that a node allows for one `eth_getLogs` by default.
 const LOG_BLOCKS: u64 = 10_000;
@@ -92,10 +89,9 @@ pub fn send(transactions: &[SignedTransaction]) -> Value {
 /// has its randomid.
 pub fn parse_submission(response: &Value, count: usize) -> Result<(), ResponseError> {
     for id in 0..count {
-        match parse_result::<Value>(response, id) {
-            Err(ResponseError::Refused { message }) if DUPLICATE_ERRORS.iter().any(|error| message.contains(error)) => {
-            }
-            other => drop(other?),
+        let data = find_call(response, id).and_then(|call| call.pointer("/error/data"));
+        if data.is_none_or(|data| data != DUPLICATE) {
+            parse_result::<Value>(response, id)?;
         }
     }
     Ok(())
@@ -108,14 +104,19 @@ fn batch(calls: &[(&str, Value)]) -> Value {
     calls.collect()
 }
 
-/// The result of one call of a batch, whose answers may come in any order.
+/// The responses of a batch may come in any order.
+fn find_call(response: &Value, id: usize) -> Option<&Value> {
+    response
+        .as_array()?
+        .iter()
+        .find(|call| call.get("id").is_some_and(|found| found == id))
+}
+
 fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, ResponseError> {
     let other = |found: &Value| ResponseError::Other {
         found: found.to_string().chars().take(200).collect(),
     };
-    let of_it = |one: &&Value| one.get("id").and_then(Value::as_u64) == u64::try_from(id).ok();
-    let one = response.as_array().and_then(|all| all.iter().find(of_it));
-    let one = one.ok_or_else(|| other(response))?;
+    let one = find_call(response, id).ok_or_else(|| other(response))?;
     match (one.get("result"), one.get("error")) {
         (_, Some(error)) if !error.is_null() => Err(ResponseError::Refused {
             message: error
@@ -155,12 +156,9 @@ mod tests {
 
     #[test]
     fn a_transaction_that_is_known_already_is_as_good_as_sent() {
-        let used = "randomid already used: the account has another transaction with randomid 7";
-        for message in ["already known", used] {
-            let known = json!([{"id": 0, "error": {"code": -32000, "message": message}}]);
-            parse_submission(&known, 1).unwrap();
-            assert!(parse_submission(&known, 2).is_err());
-        }
+        let known = json!([{"id": 0, "error": {"code": -32000, "message": "any text", "data": "Duplicate"}}]);
+        parse_submission(&known, 1).unwrap();
+        assert!(parse_submission(&known, 2).is_err());
         let refused = json!([{"id": 0, "error": {"code": -32000, "message": "txpool is full"}}]);
         assert_eq!(
             parse_submission(&refused, 1).unwrap_err().to_string(),
