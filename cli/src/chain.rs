@@ -7,7 +7,6 @@ use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc,
 use althing_operator::name::{GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::NodeReport;
-use althing_operator::plan::report::TlsReport;
 use althing_types::{B256, GroupId};
 use anyhow::Context;
 use serde_json::{Value, json};
@@ -35,11 +34,11 @@ pub(crate) async fn fetch_chains(
     Ok(chains)
 }
 
-/// The certificates that each running node presents and trusts. Omits nodes that do not respond.
-pub(crate) async fn fetch_certificates(
+/// The status of each running node. Omits nodes that do not respond.
+pub(crate) async fn fetch_reports(
     view: &LocalView,
     namespace: &Namespace,
-) -> anyhow::Result<BTreeMap<NodeName, TlsReport>> {
+) -> anyhow::Result<BTreeMap<NodeName, NodeReport>> {
     let request = json!({"jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": []});
     let mut all = BTreeMap::new();
     for node in running(view, namespace)? {
@@ -49,7 +48,7 @@ pub(crate) async fn fetch_certificates(
             continue;
         };
         if let Ok(report) = serde_json::from_value::<NodeReport>(answer["result"].take()) {
-            all.insert(node.process.node, report.tls);
+            all.insert(node.process.node, report);
         }
     }
     Ok(all)

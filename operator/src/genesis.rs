@@ -8,8 +8,8 @@ use althing_crds::v1alpha1::{
     ConsensusType, EvmHash as SpecEvmHash, GroupGenesis, Predeploy as SpecPredeploy, StateType,
 };
 use althing_types::genesis::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, Genesis, PROTOCOL_VERSION, Predeploy, Seat,
-    StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, Genesis, PROTOCOL_VERSION_DEFAULT, Predeploy,
+    Seat, StateKind, canonical_document, default_evm_chain_id, differences, parse_canonical,
 };
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use jiff::SignedDuration;
@@ -78,14 +78,9 @@ impl GenesisDocument {
         (!found.is_empty()).then(|| descriptions.collect::<Vec<_>>().join("; "))
     }
 
-    /// In which fields another genesis differs, in words; none when it does not. The protocol version is not compared:
-    /// the record has the one of its day.
+    /// In which fields another genesis differs, in words; none when it does not.
     pub fn difference(&self, other: &Genesis) -> Option<String> {
-        let other = Genesis {
-            protocol_version: self.genesis.protocol_version,
-            ..other.clone()
-        };
-        let found = differences(&self.genesis, &other);
+        let found = differences(&self.genesis, other);
         let descriptions = found
             .iter()
             .map(|d| format!("{}: recorded {}, manifest {}", d.field, d.left, d.right));
@@ -127,8 +122,11 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
             return Err(Hold::field("spec.genesis.evmHash", "SM3", accepted));
         }
     };
+    let protocol_version = spec.protocol_version.map_or(Ok(PROTOCOL_VERSION_DEFAULT), |version| {
+        u32::try_from(version).map_err(|_| Hold::field("spec.genesis.protocolVersion", version, "1 to 65535"))
+    })?;
     Ok(Genesis {
-        protocol_version: PROTOCOL_VERSION,
+        protocol_version,
         chain_id: inputs.chain_id,
         group_id: inputs.group_id,
         cryptography: inputs.cryptography,

@@ -111,7 +111,7 @@ pub enum Reason {
     /// The group has faults to spare, and one machine has more of its sealers than that.
     SealersShareMachine,
     /// The group tolerates no fault at present.
-    NoFaultTolerable,
+    NoFaultTolerated,
     /// Fewer sealers are live than must agree: the group makes no block.
     NoQuorum,
     /// A vote or a recovery has removed an own node.
@@ -174,7 +174,7 @@ impl Reason {
             Self::NotObserved => "NotObserved",
             Self::FaultsTolerated => "FaultsTolerated",
             Self::SealersShareMachine => "SealersShareMachine",
-            Self::NoFaultTolerable => "NoFaultTolerable",
+            Self::NoFaultTolerated => "NoFaultTolerated",
             Self::NoQuorum => "NoQuorum",
             Self::VotedOut => "VotedOut",
             Self::GroupUndeclared => "GroupUndeclared",

@@ -13,11 +13,12 @@ use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, Signature, TxKind, U256, keccak256};
 use althing_crypto::{StandardSuite, Suite};
+use althing_execution::PROTOCOL_VERSION_MAX;
 use althing_execution::{
     BlockContext, BlockLimits, ChainIds, ExecutionError, RandomIds, Rules, execute_block, genesis_changes, status,
 };
 use althing_ledger::{Ledger, RocksDb};
-use althing_types::genesis::{PROTOCOL_VERSION, parse_genesis};
+use althing_types::genesis::parse_genesis;
 use althing_types::{Account, ChangeSet, Genesis, NodeId, RecoveredTransaction, StateReader, Transaction};
 use anyhow::{Context, ensure};
 use clap::Args;
@@ -198,7 +199,7 @@ impl Fixture {
              [tx]\ngas_limit=300000000\n[group]\nid=1\ntimestamp=1767225600000\n[chain]\nid=20260\nsm_crypto=false\n"
         );
         let genesis: Genesis = parse_genesis("group.1.genesis", &text)?;
-        let rules = Rules::of_version(PROTOCOL_VERSION, Arc::clone(&suite), genesis.evm_hash)?;
+        let rules = Rules::of_version(PROTOCOL_VERSION_MAX, Arc::clone(&suite), genesis.evm_hash)?;
         let mut changes = state_with_rights(&genesis, &rules)?;
         for (number, case) in cases.iter().enumerate() {
             let code_hash = keccak256(&case.code);
@@ -269,7 +270,7 @@ impl Fixture {
             .map(|receipt| receipt.consensus_bytes())
             .collect();
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
-        self.ledger.prepare(None, PROTOCOL_VERSION, &executed.changes)?;
+        self.ledger.prepare(None, PROTOCOL_VERSION_MAX, &executed.changes)?;
         // One transaction uses a part of a block.
         let whole = block.limits.block_gas_max() as f64 / executed.gas_used as f64;
         Ok(BlockTiming {

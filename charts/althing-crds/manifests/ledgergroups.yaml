@@ -292,10 +292,12 @@ spec:
                     type: string
                   gasLimit:
                     default: 300000000
-                    description: The maximum gas of a transaction and of a block.
+                    description: >-
+                      The maximum gas of a transaction and of a block. Votes and proofs of life may
+                      need 10,000,000.
                     format: int64
                     maximum: 9007199254740991.0
-                    minimum: 100000.0
+                    minimum: 10000000.0
                     type: integer
                   hash:
                     description: |-
@@ -318,6 +320,15 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: set
+                  protocolVersion:
+                    description: |-
+                      The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
+                      member.
+                    format: int32
+                    maximum: 65535.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   sealers:
                     description: The initial sealers, as names of Nodes in this namespace; at least one.
                     items:
@@ -745,8 +756,8 @@ spec:
           rule: >-
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-        - message: "spec.genesis is immutable as a whole: it is stored in block 0; only its own hash (status.genesisHash) may be added"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+        - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

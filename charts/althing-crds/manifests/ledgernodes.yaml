@@ -70,7 +70,7 @@ spec:
                 pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
                 type: string
               channel:
-                description: The port for FISCO's channel protocol.
+                description: The port reserved for FISCO's channel protocol, which is not implemented yet.
                 nullable: true
                 properties:
                   port:
@@ -160,7 +160,9 @@ spec:
                     nullable: true
                     type: string
                   maxFileSizeMb:
-                    description: The size in megabytes at which the log file is rotated. Defaults to 200.
+                    description: >-
+                      The size in megabytes at which the log file is rotated. Defaults to 200. Only
+                      nodes of `althing up` write log files.
                     format: int32
                     maximum: 4096.0
                     minimum: 1.0
@@ -517,6 +519,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.storage.engine is immutable: one engine cannot read the files of another"
+              rule: "(has(self.storage) && has(self.storage.engine) ? self.storage.engine : 'RocksDB') == (has(oldSelf.storage) && has(oldSelf.storage.engine) ? oldSelf.storage.engine : 'RocksDB')"
             - message: "spec.resources: at most 16 entries each in limits, requests and claims"
               rule: "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) && (!has(self.resources.requests) || size(self.resources.requests) <= 16) && (!has(self.resources.claims) || size(self.resources.claims) <= 16))"
             - message: >-

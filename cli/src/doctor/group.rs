@@ -247,6 +247,8 @@ mod tests {
         );
         assert!(full.why.contains("No space left"));
         assert!(full.advice.contains("leave them where they are") && full.advice.contains("kill 4711"));
+        let reworded = halted_by(HaltCause::DiskFull, "any text");
+        assert_eq!(reworded.advice, full.advice);
         let older = halted_by(HaltCause::Format, "the ledger has format 2");
         assert!(older.advice.contains("leave them where they are"), "{older}");
         let damaged = halted_by(HaltCause::Storage, "the data is corrupt: checksum mismatch");

@@ -57,7 +57,7 @@ pub(super) async fn converge(
         for namespace in manifests.namespaces.values() {
             let reports = LocalReports {
                 chains: chain::fetch_chains(&view, &namespace.namespace).await?,
-                tls: chain::fetch_certificates(&view, &namespace.namespace).await?,
+                nodes: chain::fetch_reports(&view, &namespace.namespace).await?,
             };
             edge.set_reports(&namespace.namespace, reports);
             let mut crashing = None;
@@ -71,7 +71,7 @@ pub(super) async fn converge(
                 crashing = count_start(&mut starts, step).or_else(|| crashing.take());
             });
             for (kind, count) in counts {
-                progress.done(&format!("{count} {}", kind.label()));
+                progress.done(&format!("{}: {count}", kind.label()));
             }
             let plan = round?;
             if let Some(node) = crashing {

@@ -21,6 +21,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state \
     && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes \
     && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash \
+    && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) \
+    && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) \
     && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) \
     && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) \
     && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) \
@@ -45,7 +47,7 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     doc = "One ledger, with its own genesis, members, consensus, state and storage.",
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
-    validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: it is stored in block 0; only its own hash (status.genesisHash) may be added"),
+    validation = Rule::new(GENESIS_IS_IMMUTABLE).message("spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"),
     printcolumn(name = "Group ID", type_ = "integer", json_path = ".spec.groupId", description = "The group's number"),
     printcolumn(name = "Consensus", type_ = "string", json_path = ".spec.genesis.consensus.type", description = "The consensus protocol"),
     printcolumn(name = "Faults tolerated", type_ = "integer", json_path = ".status.faultsTolerated", description = "The number of sealers that can fail without stopping the group"),
@@ -105,6 +107,11 @@ pub struct GroupGenesis {
     )]
     #[x_kube(merge_strategy = ListMerge::Set)]
     pub sealers: Vec<String>,
+    /// The version of the EVM rules, gas prices and system contracts. Defaults to 1. A later one must be supported by the image of every
+    /// member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 65_535))]
+    pub protocol_version: Option<i32>,
     /// The consensus protocol and its parameters.
     #[serde(default)]
     pub consensus: GenesisConsensus,
@@ -115,9 +122,9 @@ pub struct GroupGenesis {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub evm_chain_id: Option<i64>,
-    /// The maximum gas of a transaction and of a block.
+    /// The maximum gas of a transaction and of a block. Votes and proofs of life may need 10,000,000.
     #[serde(default = "gas_limit")]
-    #[schemars(range(min = 100_000, max = 9_007_199_254_740_991_i64))]
+    #[schemars(range(min = 10_000_000, max = 9_007_199_254_740_991_i64))]
     pub gas_limit: i64,
     /// The maximum size of a block in bytes. Defaults to 4 MiB.
     #[serde(default = "block_bytes")]

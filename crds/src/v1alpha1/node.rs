@@ -30,6 +30,9 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     || oldSelf.spec.external.nodeId.lowerAscii() != oldSelf.status.nodeId.lowerAscii() \
     || (has(self.spec.external.nodeId) && self.spec.external.nodeId.lowerAscii() == oldSelf.spec.external.nodeId.lowerAscii())";
 
+const ENGINE_IS_IMMUTABLE: &str = "(has(self.storage) && has(self.storage.engine) ? self.storage.engine : 'RocksDB') \
+    == (has(oldSelf.storage) && has(oldSelf.storage.engine) ? oldSelf.storage.engine : 'RocksDB')";
+
 /// A ledger node: one process with its own key and certificate.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
 #[kube(
@@ -65,6 +68,7 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))")
         .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new(ENGINE_IS_IMMUTABLE).message("spec.storage.engine is immutable: one engine cannot read the files of another"),
     validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
@@ -93,7 +97,7 @@ pub struct NodeSpec {
     /// The listener for JSON-RPC over HTTP and WebSocket.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rpc: Option<NodeRpc>,
-    /// The port for FISCO's channel protocol.
+    /// The port reserved for FISCO's channel protocol, which is not implemented yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel: Option<NodeListener>,
     /// The listener for metrics and health probes.
@@ -145,7 +149,7 @@ pub struct NodeStorage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253))]
     pub storage_class_name: Option<String>,
-    /// The storage engine. `RocksDB` is the only value and the default.
+    /// The storage engine. Defaults to `RocksDB`. Immutable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<StorageEngine>,
 }
@@ -247,7 +251,7 @@ pub struct NodeLog {
     /// The minimum log level. Defaults to `Info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<LogLevel>,
-    /// The size in megabytes at which the log file is rotated. Defaults to 200.
+    /// The size in megabytes at which the log file is rotated. Defaults to 200. Only nodes of `althing up` write log files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 4096))]
     pub max_file_size_mb: Option<i32>,

@@ -140,9 +140,10 @@ values:
     genesis.consensus.type: {usual: Raft, wrong: Aura}
     genesis.evmChainId: {usual: 31337, others: "$ledgergroup/group-1/spec/groupId"}
     genesis.evmHash: {wrong: SM3}
-    genesis.gasLimit: {usual: 100000000, small: 100000, large: 9007199254740991}
+    genesis.gasLimit: {usual: 100000000, small: 10000000, large: 9007199254740991}
     genesis.hash: {wrong: *hash, others: "$ledgergroup/group-2/status/genesisHash"}
     genesis.predeploys: {usual: [multicall3], wrong: [moons]}
+    genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}

@@ -51,8 +51,8 @@ pub use receipt::status;
 pub use revert::decode_revert_reason;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover};
 pub use system::{
-    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
-    calls_recover, carried_recovery, changed_governance, check_recovery, governance, recover_call, recovery_signers,
-    system_addresses,
+    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, PROTOCOL_VERSION_MAX, SYSTEM_CONFIG,
+    alive_call, alive_digest, calls_recover, carried_recovery, changed_governance, check_recovery, governance,
+    recover_call, recovery_signers, system_addresses,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use althing_crypto::Suite;
-use althing_types::genesis::{EvmHash, PROTOCOL_VERSION};
+use althing_types::genesis::EvmHash;
 use althing_types::{Address, B256, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
@@ -14,6 +14,7 @@ use revm::primitives::eip4844::BLOB_BASE_FEE_UPDATE_FRACTION_PRAGUE;
 use revm::primitives::hardfork::SpecId;
 
 use crate::evm_hash::hash_of;
+use crate::system::PROTOCOL_VERSION_MAX;
 use crate::{BlockContext, prices};
 
 /// Contract code a version-1 account may hold: FISCO's 256 KiB.
@@ -25,7 +26,7 @@ const PREVRANDAO: B256 = B256::ZERO;
 /// A protocol version this code does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "protocol version {0} is not known; this program supports up to {PROTOCOL_VERSION}, a newer one may support more"
+    "protocol version {0} is not known; this program supports up to {PROTOCOL_VERSION_MAX}, a newer one may support more"
 )]
 pub struct UnknownProtocolVersion(pub u32);
 
@@ -51,7 +52,7 @@ impl Rules {
     /// The rules of a protocol version, in an edition, with a hash inside the EVM.
     pub fn of_version(version: u32, suite: Arc<dyn Suite>, evm_hash: EvmHash) -> Result<Self, UnknownProtocolVersion> {
         match version {
-            1..=PROTOCOL_VERSION => Ok(Self {
+            1..=PROTOCOL_VERSION_MAX => Ok(Self {
                 version,
                 spec: SpecId::OSAKA,
                 code_bytes_max: CODE_BYTES_MAX,
@@ -60,11 +61,6 @@ impl Rules {
             }),
             unknown => Err(UnknownProtocolVersion(unknown)),
         }
-    }
-
-    #[cfg(test)]
-    pub(crate) fn with_version(self, version: u32) -> Self {
-        Self { version, ..self }
     }
 
     /// The protocol version.
@@ -136,9 +132,9 @@ mod tests {
 
     #[test]
     fn an_unknown_protocol_version_is_refused_by_number() {
-        let error = Rules::of_version(99, Arc::new(StandardSuite), EvmHash::Keccak256).unwrap_err();
-        assert_eq!(error, UnknownProtocolVersion(99));
-        assert!(error.to_string().starts_with("protocol version 99 is not known"));
+        let error = Rules::of_version(9999, Arc::new(StandardSuite), EvmHash::Keccak256).unwrap_err();
+        assert_eq!(error, UnknownProtocolVersion(9999));
+        assert!(error.to_string().starts_with("protocol version 9999 is not known"));
     }
 
     #[test]

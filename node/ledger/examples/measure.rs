@@ -15,7 +15,7 @@ mod support;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use althing_types::genesis::{Cryptography, PROTOCOL_VERSION, StateKind};
+use althing_types::genesis::{Cryptography, PROTOCOL_VERSION_DEFAULT, StateKind};
 use althing_types::transaction::Transaction;
 use althing_types::{B256, ChangeSet, Log, Receipt, StateReader, U256};
 use support::{Content, account, address, assemble, contract, open, receipt, transaction};
@@ -41,7 +41,9 @@ fn main() {
     for height in 1..=blocks {
         let content = transfers(&ledger, height);
         let (start, cpu_start) = (Instant::now(), process_cpu());
-        let prepared = ledger.prepare(None, PROTOCOL_VERSION, &content.changes).unwrap();
+        let prepared = ledger
+            .prepare(None, PROTOCOL_VERSION_DEFAULT, &content.changes)
+            .unwrap();
         prepare += start.elapsed();
         let committed = assemble(&ledger, &ledger.head(), prepared, content);
         let start = Instant::now();

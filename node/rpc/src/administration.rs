@@ -17,6 +17,7 @@ pub(crate) static METHODS: &[(&str, Work)] = &[("althing_status", Work::Now(stat
 #[serde(rename_all = "camelCase")]
 struct StatusObject {
     version: String,
+    protocol_version: u32,
     node_id: NodeId,
     started_at: u64,
     certificates: CertificateStatus,
@@ -82,6 +83,7 @@ impl From<GroupStatus> for GroupObject {
 fn status(call: &Call<'_>) -> Answer {
     let NodeStatus {
         version,
+        protocol_version,
         node_id,
         started_at,
         certificates,
@@ -90,6 +92,7 @@ fn status(call: &Call<'_>) -> Answer {
     } = call.session.context.node.status();
     call.answer(&StatusObject {
         version,
+        protocol_version,
         node_id,
         started_at,
         certificates,

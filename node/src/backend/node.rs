@@ -144,6 +144,7 @@ impl NodeBackend for NodeRpc {
         let running = running.iter().map(|group| (group.id(), group.status()));
         NodeStatus {
             version: VERSION.to_owned(),
+            protocol_version: althing_execution::PROTOCOL_VERSION_MAX,
             node_id: self.facts.network.node_id(),
             started_at: self.facts.started_at,
             certificates: own_certificates(&self.facts.network),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use althing_consensus::{Protocol, Record, protocol_of};
 use althing_crypto::Suite;
-use althing_execution::genesis_changes;
+use althing_execution::{PROTOCOL_VERSION_MAX, UnknownProtocolVersion, genesis_changes};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
 use althing_types::config::GroupConfig;
@@ -190,6 +190,10 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
             what,
         })
     };
+    // Before block 0 is written: an upgraded node must not find one without the version's contracts.
+    if genesis.protocol_version > PROTOCOL_VERSION_MAX {
+        return refuse(UnknownProtocolVersion(genesis.protocol_version).to_string());
+    }
     if genesis.chain_id != spec.chain_id {
         return refuse(format!(
             "group.{}.genesis is of chain {}, config.ini [chain] id is {}; use the files of one chain. A genesis of FISCO names no chain: add [chain] id to it on every node",

@@ -6,7 +6,7 @@ use super::{Hold, Outcome};
 
 /// Reads a duration of at least `from` and at most `to`; `field` is for the error.
 pub fn parse(field: &str, text: &str, from: SignedDuration, to: SignedDuration) -> Outcome<SignedDuration> {
-    let accepted = || format!("a duration from {from:#} to {to:#}, such as 3s, 300ms, 1h30m, 10d");
+    let accepted = || format!("a duration from {from:#} to {to:#}, in whole ms, s, m, h or d");
     let duration = milliseconds(text).map(SignedDuration::from_millis);
     let duration = duration.filter(|duration| (from..=to).contains(duration));
     duration.ok_or_else(|| Hold::field(field, format!("{text:?}"), &accepted()))

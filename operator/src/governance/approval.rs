@@ -62,7 +62,7 @@ fn effect(state: &Governance, request: &ChangeRequest) -> String {
             };
             let of = |count: usize| {
                 format!(
-                    "{count} sealers, {} may fail",
+                    "{count} sealers, faults tolerated: {}",
                     state.fault_model().faults_tolerated(count)
                 )
             };

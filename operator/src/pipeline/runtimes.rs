@@ -146,8 +146,7 @@ impl Outcomes {
                 // It runs: its files stay as they are, and nothing is known to replace them with.
                 return Err(Hold::pending(Reason::DependencyNotReady, text));
             }
-            let is_recent = object.is_some_and(|it| is_recent(it, ctx.now));
-            left_out.push((Obstacle::new(obstacle.reason, text), is_recent));
+            left_out.push((Obstacle::new(obstacle.reason, text), object));
         }
         let is_up = ctx
             .observed
@@ -156,7 +155,12 @@ impl Outcomes {
             .is_some_and(|found| found.state != ProcessState::Stopped);
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
         // A node that is not there yet starts with its groups at once, rather than take them up one by one.
-        if let Some((obstacle, _)) = left_out.iter().find(|(_, is_recent)| !is_up && (is_new || *is_recent)) {
+        let waits_for = |group: Option<&Group>| {
+            // A group with a later protocol version is itself waiting for the node's report.
+            let needs_report = group.is_some_and(|it| it.spec.genesis.protocol_version > Some(1));
+            !needs_report && (is_new || group.is_some_and(|it| is_recent(it, ctx.now)))
+        };
+        if let Some((obstacle, _)) = left_out.iter().find(|(_, group)| !is_up && waits_for(*group)) {
             return Err(Hold::Pending(obstacle.clone()));
         }
         groups.sort_by_key(|group| group.group.id);

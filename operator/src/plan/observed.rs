@@ -37,6 +37,8 @@ pub struct Observed {
     pub reports: BTreeMap<NodeName, NodeReport>,
     /// The certificates that running nodes and their peers present to each other.
     pub tls: BTreeMap<NodeName, TlsReport>,
+    /// The newest protocol version that each running node supports.
+    pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The state of each chain, as reported by local nodes that are in sync. Omits groups without a report.
     pub chains: BTreeMap<GroupName, ChainView>,
     /// The removals in the ledgers of nodes that were voted out, until a status names the voters.

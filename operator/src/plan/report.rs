@@ -14,6 +14,9 @@ pub struct NodeReport {
     /// The version of the program.
     #[serde(default)]
     pub version: String,
+    /// The newest protocol version that the program can execute; 0 if it does not report one.
+    #[serde(default, rename = "protocolVersion")]
+    pub protocol_version: u32,
     /// The certificates that the node and its peers present and trust.
     #[serde(flatten)]
     pub tls: TlsReport,

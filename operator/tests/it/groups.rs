@@ -1,14 +1,14 @@
 //! Groups of running nodes: joined without a restart, read from the chain, never left because a manifest is missing.
 
 use althing_operator::manifest::{Manifests, SourceFile};
-use althing_operator::name::GroupName;
+use althing_operator::name::{GroupName, Namespace};
 use althing_operator::plan::{NamespacePlan, ProcessState, Step};
 use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::recovery::render_recovery;
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use serde_json::json;
 
-use crate::support::{changed, manifests, node, now, running, running_in_cluster, sample_files};
+use crate::support::{MemoryEdge, changed, manifests, node, now, running, running_in_cluster, sample, sample_files};
 
 fn status<'a>(plan: &'a NamespacePlan, object: &str) -> &'a ObjectStatus {
     plan.statuses
@@ -154,10 +154,49 @@ fn rule_11_a_record_that_is_missing_ends_no_group() {
     assert_eq!(held.reason, Reason::GroupUndeclared);
 }
 
+fn with_group_8(all: &Manifests, genesis: &serde_json::Value) -> Manifests {
+    changed(all, "trade", |namespace| {
+        let mut spec = json!({
+            "consortium": "trade", "groupId": 8,
+            "genesis": {"timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0"]},
+        });
+        spec["genesis"]
+            .as_object_mut()
+            .unwrap()
+            .extend(genesis.as_object().unwrap().clone());
+        let mut group = namespace.groups["group-1"].clone();
+        group.metadata.name = Some("group-8".to_owned());
+        group.spec = serde_json::from_value(spec).unwrap();
+        namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
+    })
+}
+
+fn records_genesis(plan: &NamespacePlan) -> bool {
+    plan.steps.iter().any(|step| matches!(step, Step::RecordGenesis(_)))
+}
+
+#[test]
+fn later_protocol_version_is_recorded_when_members_report_it() {
+    let mut edge = MemoryEdge::default();
+    let later = with_group_8(&sample(), &json!({"protocolVersion": 2, "sealers": ["node-5"]}));
+    let (_, plan) = edge.converge(&later, "trade", now());
+    let waits = condition(&plan, "Group/group-8", ConditionType::Ready);
+    assert_eq!(waits.reason, Reason::DependencyNotReady, "{waits:?}");
+    assert!(edge.observed.processes.contains_key("node-5"), "it must run to report");
+    edge.observed.protocol_versions.insert(node("node-5"), 2);
+    edge.converge(&later, "trade", now());
+    assert!(edge.observed.genesis.remove("group-8").is_some());
+    edge.observed.protocol_versions.clear();
+    assert!(records_genesis(&edge.plan(&later, "trade", now())), "a lost record");
+}
+
 #[test]
 fn a_group_is_not_recorded_when_no_node_could_run_it() {
     let (all, mut edge) = running();
+    edge.observed.protocol_versions.insert(node("node-0"), 1);
     for (genesis, field) in [
+        (json!({"protocolVersion": 2}), "spec.genesis.protocolVersion"),
+        (json!({"consensus": {"type": "Aura"}}), "spec.genesis.consensus.type"),
         (json!({"consensus": {"type": "Raft"}}), "spec.genesis.consensus.type"),
         (
             json!({"consensus": {"heartbeat": "10ms"}}),
@@ -165,23 +204,10 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
         ),
         (json!({"timestamp": "2062-01-01T00:00:00Z"}), "spec.genesis.timestamp"),
     ] {
-        let wrong = changed(&all, "trade", |namespace| {
-            let mut spec = json!({
-                "consortium": "trade", "groupId": 8,
-                "genesis": {"timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0"]},
-            });
-            spec["genesis"]
-                .as_object_mut()
-                .unwrap()
-                .extend(genesis.as_object().unwrap().clone());
-            let mut group = namespace.groups["group-1"].clone();
-            group.metadata.name = Some("group-8".to_owned());
-            group.spec = serde_json::from_value(spec).unwrap();
-            namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
-        });
-        let plan = edge.plan(&wrong, "trade", now());
+        let plan = edge.plan(&with_group_8(&all, &genesis), "trade", now());
         let reported = condition(&plan, "Group/group-8", ConditionType::Stalled);
         assert!(reported.message.contains(field), "{field}: {}", reported.message);
+        assert!(!records_genesis(&plan), "{field}");
     }
 }
 
@@ -432,4 +458,23 @@ fn group_names_the_field_when_a_founder_is_missing() {
         "{}",
         found.message
     );
+}
+
+#[test]
+fn manifest_is_refused_when_its_gas_is_too_little_for_votes() {
+    let read = |gas: u64| {
+        let text = json!({
+            "apiVersion": "althing.dev/v1alpha1", "kind": "Group", "metadata": {"name": "small"},
+            "spec": {"consortium": "trade", "groupId": 8,
+                "genesis": {"timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0"], "gasLimit": gas}},
+        });
+        let file = SourceFile {
+            name: "small.yaml".to_owned(),
+            text: text.to_string(),
+        };
+        althing_operator::manifest::read(&[file], &Namespace::new("trade").unwrap())
+    };
+    read(10_000_000).unwrap();
+    let error = read(9_999_999).unwrap_err()[0].to_string();
+    assert!(error.contains("spec.genesis.gasLimit"), "{error}");
 }

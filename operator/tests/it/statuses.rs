@@ -243,7 +243,7 @@ fn any_condition(kind: ConditionType) -> impl Strategy<Value = Condition> {
         Reason::GenesisHashDiffers,
         Reason::DisruptionBlocked,
         Reason::NotInSync,
-        Reason::NoFaultTolerable,
+        Reason::NoFaultTolerated,
     ]);
     let truths = prop::sample::select(vec![
         ConditionStatus::True,

@@ -348,8 +348,8 @@ Group/group-1 (1)  Ready         4        4     1                 7          0xa
     fn a_group_at_risk_says_so_under_its_line() {
         let (mut snapshot, reports) = healthy();
         let group = snapshot.manifests.groups.values_mut().next().unwrap();
-        let message = "1 of 4 sealers may fail; 1 are down and 3 must be live";
-        let risk = condition("QuorumAtRisk", "True", "NoFaultTolerable", message);
+        let message = "faults tolerated: 1 of 4 sealers; 1 are down and 3 must be live";
+        let risk = condition("QuorumAtRisk", "True", "NoFaultTolerated", message);
         group.status.as_mut().unwrap().conditions.push(risk);
         let found = build::tree(&snapshot, &reports);
         let text = text(&found, Painter::OFF);

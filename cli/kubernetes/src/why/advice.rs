@@ -80,7 +80,7 @@ const REASONS: [Reason; 37] = [
     Reason::DisruptionBlocked,
     Reason::NotRunning,
     Reason::NotInSync,
-    Reason::NoFaultTolerable,
+    Reason::NoFaultTolerated,
     Reason::GroupUndeclared,
     Reason::Halted,
     Reason::ImageCannotBePulled,
@@ -185,7 +185,7 @@ fn of(reason: Reason) -> Advice {
             "bring the named sealers back in sync; if they are lost for good: kubectl althing recover",
             Operator,
         ),
-        Reason::NoFaultTolerable => ("bring back the sealers that are down, or add sealers", Operator),
+        Reason::NoFaultTolerated => ("bring back the sealers that are down, or add sealers", Operator),
         Reason::GroupUndeclared => (
             "apply the group's manifest again; if the group is to end here, annotate the ConfigMap GROUP-genesis althing.dev/ended=true",
             User,

@@ -39,7 +39,7 @@ pub(crate) use selectors::canonical;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 pub use contracts::governance::{alive_call, alive_digest};
-pub use contracts::system_addresses;
+pub use contracts::{PROTOCOL_VERSION_MAX, system_addresses};
 pub use governance_layout::{changed_governance, governance};
 pub use recovery::{check_recovery, recovery_signers};
 pub use recovery_transaction::{calls_recover, carried_recovery, recover_call};

@@ -16,7 +16,7 @@ use crate::evm_hash::selector;
 use crate::memory::MemoryState;
 use crate::{BlockContext, BlockLimits, CallContext, CallOutcome, CallRequest, ChainIds, Rules, genesis_changes};
 
-const LATER: u32 = u32::MAX;
+const LATER: u32 = super::PROTOCOL_VERSION_MAX;
 
 fn genesis(protocol_version: u32) -> Genesis {
     let sealers = SealerSet::new(vec![NodeId::new([1; 64])]);
@@ -29,7 +29,7 @@ fn genesis(protocol_version: u32) -> Genesis {
 /// None when the call fails.
 fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
     let genesis = genesis(version);
-    let rules = Rules::of_version(1, Arc::new(StandardSuite), genesis.evm_hash).unwrap();
+    let rules = Rules::of_version(version, Arc::new(StandardSuite), genesis.evm_hash).unwrap();
     let config = SystemConfig {
         transactions: 1,
         gas: 1_000_000,
@@ -37,7 +37,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
         heartbeat_ms: 0,
     };
     let context = CallContext {
-        rules: &rules.with_version(version),
+        rules: &rules,
         state: &MemoryState::new(&genesis_changes(&genesis, B256::ZERO)),
         block: &BlockContext {
             number: 1,
@@ -100,15 +100,4 @@ fn contracts_of_version_1_never_change() {
     let found: Vec<_> = contracts(1).map(|contract| contract.address).collect();
     let released = [0x1000, 0x1003, 0x1005, 0x1007, 0x1008, 0x5006, 0x1100];
     assert_eq!(found, released.map(|number| Address::from(U160::from(number))));
-}
-
-#[test]
-fn every_contract_is_in_a_version_that_groups_can_have() {
-    // The example is the only one beyond.
-    let newest = contracts(althing_types::genesis::PROTOCOL_VERSION);
-    assert_eq!(
-        newest.count() + 1,
-        contracts(u32::MAX).count(),
-        "raise PROTOCOL_VERSION"
-    );
 }

@@ -169,3 +169,15 @@ fn folder_opens_only_with_the_engine_that_wrote_it() {
         }
     }
 }
+
+#[test]
+fn cache_has_the_largest_size_that_a_group_asks_for() {
+    let engines = Engines::default();
+    for storage_cache_mb in [900, 700] {
+        let engine = engines.select(&GroupConfig {
+            storage_cache_mb,
+            ..GroupConfig::default()
+        });
+        assert_eq!(engine.cache_bytes(), 900 << 20);
+    }
+}

@@ -129,6 +129,8 @@ pub struct Totals {
 pub struct NodeStatus {
     /// The version of the software.
     pub version: String,
+    /// The newest protocol version that a group of this node may have.
+    pub protocol_version: u32,
     pub node_id: NodeId,
     /// When it started, seconds since 1970.
     pub started_at: u64,

@@ -183,6 +183,19 @@ fn a_group_that_never_came_up_is_forgotten_with_its_files() {
 }
 
 #[test]
+fn block_0_is_not_written_when_the_version_is_unknown() {
+    let (folder, mut mount, mut running) = start();
+    let known = genesis(&[&folder.node_id], 3);
+    let unknown = known.replace("[chain]", "[chain]\nprotocol_version=9999");
+    mount.files.insert("group.3.genesis".to_owned(), unknown);
+    mount.publish();
+    running.until_said("protocol version 9999 is not known");
+    mount.files.insert("group.3.genesis".to_owned(), known);
+    mount.publish();
+    running.until("group 3 runs", |running| running.page("/readyz") == "ready\n");
+}
+
+#[test]
 fn running_nodes_seal_added_group_and_report_peers_live() {
     let one = Folder::new();
     let other = one.beside();

@@ -47,6 +47,7 @@ fn loopback_status_reports_groups_and_live_members() {
         (&status["version"], &status["nodeId"]),
         (&json!("0.1.0"), &json!(folder.node_id))
     );
+    assert_eq!(status["protocolVersion"], althing_execution::PROTOCOL_VERSION_MAX);
     assert!(status["startedAt"].as_u64().unwrap() > 1_700_000_000);
 }
 

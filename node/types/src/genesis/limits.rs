@@ -2,14 +2,14 @@
 
 use std::ops::RangeInclusive;
 
-use super::{ConsensusKind, Genesis, GenesisError, PROTOCOL_VERSION};
+use super::{ConsensusKind, Genesis, GenesisError};
 use crate::codec::{BLOCK_BYTES_MAX, SEALERS_MAX};
 
 /// Numbers that JavaScript clients read without loss.
 const SAFE_INTEGER: u64 = (1 << 53) - 1;
 
-/// Protocol versions this binary supports.
-pub(super) const PROTOCOL_VERSIONS: RangeInclusive<u32> = 1..=PROTOCOL_VERSION;
+/// The format allows more versions than a node supports; it checks its own limit when it opens the group.
+pub(super) const PROTOCOL_VERSIONS: RangeInclusive<u32> = 1..=65_535;
 /// Chain ids a consortium may have: what [`super::default_evm_chain_id`] can still turn into an EVM chain id.
 pub const CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER / 32_768;
 /// EVM chain ids wallets take.

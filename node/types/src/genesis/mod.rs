@@ -23,8 +23,8 @@ use crate::{Address, FaultModel, GroupId, SealerSet};
 
 /// The format version of the canonical document.
 pub const FORMAT_VERSION: u32 = 1;
-/// The newest protocol version this code supports: EVM specification, gas table, system contracts, digest rules.
-pub const PROTOCOL_VERSION: u32 = 1;
+/// The protocol version of a genesis that names none. It never changes, or a new release would compute another block 0 from the same file.
+pub const PROTOCOL_VERSION_DEFAULT: u32 = 1;
 /// FISCO's default gas limit, of a transaction and of a block's gas used.
 pub const GAS_LIMIT_DEFAULT: u64 = 300_000_000;
 /// FISCO's default transactions in a block.
@@ -71,7 +71,7 @@ impl Genesis {
     /// from.
     pub fn with_defaults(chain_id: u64, group_id: GroupId, sealers: SealerSet) -> Option<Self> {
         Some(Self {
-            protocol_version: PROTOCOL_VERSION,
+            protocol_version: PROTOCOL_VERSION_DEFAULT,
             chain_id,
             group_id,
             cryptography: Cryptography::Standard,

@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use super::limits::{self, rule};
 use super::{
     BLOCK_BYTES_DEFAULT, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, GAS_LIMIT_DEFAULT, Genesis,
-    PROTOCOL_VERSION, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
+    PROTOCOL_VERSION_DEFAULT, Predeploy, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT,
+    default_evm_chain_id,
 };
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
@@ -146,7 +147,7 @@ fn read_chain(mut section: SectionReader) -> Result<(u64, Cryptography, u32), In
     let version = section.value_or(
         &["protocol_version"],
         number(limits::PROTOCOL_VERSIONS),
-        PROTOCOL_VERSION,
+        PROTOCOL_VERSION_DEFAULT,
     )?;
     section.finish()?;
     Ok((id, cryptography, version))

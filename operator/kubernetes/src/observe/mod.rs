@@ -42,6 +42,12 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         processes: pods.processes(),
         reports: input.poll.reports.clone(),
         tls: shown(input),
+        protocol_versions: input
+            .poll
+            .reports
+            .iter()
+            .map(|(node, report)| (node.clone(), report.protocol_version))
+            .collect(),
         chains: input.poll.chains.clone(),
         removals: input.poll.removals.clone(),
         evictions: pods.evictions(),

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Agreed, MemberRole};
-use althing_types::genesis::render_genesis;
+use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, render_genesis};
 use althing_types::{Address, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
 use super::confirm::{conflicting_hash, unconfirmed};
+use super::inventory::groups_run;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::consortium::ChainFacts;
 use crate::controller::{Context, Hold, Outcome, edition};
@@ -72,6 +73,9 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         return Err(Hold::field("spec.genesis.timestamp", found, "a time in the past"));
     }
     check_number(ctx, &group, &genesis, is_new)?;
+    if is_new {
+        check_protocol_version(ctx, &group, genesis.genesis.protocol_version)?;
+    }
     if let Some(pin) = group.pin.filter(|pin| *pin != genesis.hash) {
         let difference = rendered.as_ref().ok().and_then(|manifest| genesis.difference(manifest));
         let difference = difference.map_or_else(
@@ -116,6 +120,34 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         gone,
         unconfirmed,
     })
+}
+
+/// Asks the members, because their image may be older than the operator, or a build with native contracts of its own (ADR 0049).
+fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u32) -> Outcome<()> {
+    const FIELD: &str = "spec.genesis.protocolVersion";
+    if version == PROTOCOL_VERSION_DEFAULT {
+        return Ok(());
+    }
+    let is_local = |name: &&NodeName| {
+        ctx.manifests
+            .nodes
+            .get(*name)
+            .is_some_and(|node| node.spec.external.is_none())
+    };
+    // A lost record is written again although a member that ran the group is down.
+    let is_new = |name: &&NodeName| !groups_run(ctx, name).contains(&group.id);
+    for node in group.members.iter().filter(is_local).filter(is_new) {
+        let Some(&newest) = ctx.observed.protocol_versions.get(node) else {
+            let text = format!("{FIELD}: Node {node} has not yet reported whether it supports version {version}");
+            return Err(Hold::pending(Reason::DependencyNotReady, text));
+        };
+        let newest = newest.max(PROTOCOL_VERSION_DEFAULT);
+        if version > newest {
+            let accepted = format!("at most {newest}, until Node {node} is upgraded");
+            return Err(Hold::field(FIELD, version, &accepted));
+        }
+    }
+    Ok(())
 }
 
 /// Whether a record is pinned, was accepted before, or is run by a node. Anybody who may create a ConfigMap can have written any other.

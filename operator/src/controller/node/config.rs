@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeSpec, StorageEngine as SpecEngine};
+use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeSpec};
 use althing_types::NodeId;
 use althing_types::config::{LogLevel, NodeConfig, StorageEngine};
 
@@ -30,10 +30,14 @@ fn set<T>(setting: &mut T, field: Option<impl TryInto<T>>) {
     }
 }
 
+/// The manifest and `[storage] type` have the same names, which a test checks.
 pub(super) fn engine(spec: &NodeSpec) -> Option<StorageEngine> {
-    Some(match spec.storage.as_ref()?.engine? {
-        SpecEngine::RocksDB => StorageEngine::RocksDb,
-    })
+    let wanted = serde_json::json!(spec.storage.as_ref()?.engine?);
+    let wanted = wanted.as_str()?;
+    let found = StorageEngine::NAMES
+        .iter()
+        .find(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    found.map(|(_, engine)| *engine)
 }
 
 const fn log_level(level: SpecLogLevel) -> LogLevel {
@@ -58,16 +62,30 @@ fn node_ids(field: &str, list: &[String]) -> Outcome<BTreeSet<NodeId>> {
 mod tests {
     use super::*;
 
+    fn schema() -> serde_json::Value {
+        let definition = althing_crds::definitions()
+            .into_iter()
+            .find(|it| it.spec.names.kind == "Node");
+        let definition = serde_json::json!(definition);
+        definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"].clone()
+    }
+
     #[test]
     fn manifest_can_select_every_engine_of_the_node() {
         let mut spec = NodeSpec::of("agency-a");
         assert_eq!(engine(&spec), None);
-        for (_, expected) in StorageEngine::NAMES {
-            spec.storage.get_or_insert_default().engine = Some(match expected {
-                StorageEngine::RocksDb => SpecEngine::RocksDB,
-            });
-            assert_eq!(engine(&spec), Some(*expected));
-        }
+        let schema = schema();
+        let names = schema["storage"]["properties"]["engine"]["enum"].as_array().unwrap();
+        let selected = names.iter().filter(|name| name.is_string()).map(|name| {
+            spec.storage.get_or_insert_default().engine = serde_json::from_value(name.clone()).unwrap();
+            engine(&spec)
+        });
+        let known: Vec<_> = StorageEngine::NAMES.iter().map(|(_, engine)| Some(*engine)).collect();
+        assert_eq!(
+            selected.collect::<Vec<_>>(),
+            known,
+            "StorageEngine of crds/src/v1alpha1/node.rs"
+        );
     }
 
     #[test]
@@ -81,11 +99,7 @@ mod tests {
 
     #[test]
     fn ranges_of_manifests_equal_those_of_the_node() {
-        let definition = althing_crds::definitions()
-            .into_iter()
-            .find(|it| it.spec.names.kind == "Node");
-        let definition = serde_json::json!(definition);
-        let spec = &definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"];
+        let spec = schema();
         let settings = althing_types::config::node_settings();
         for (object, field, key) in [
             ("log", "maxFileSizeMb", ("log", "max_log_file_size")),

@@ -45,7 +45,7 @@ use super::{Apply, Observe, Place, WriteStatus};
 use crate::governance::ChainView;
 use crate::manifest::Manifests;
 use crate::name::{GroupName, Namespace, NodeName};
-use crate::plan::report::TlsReport;
+use crate::plan::report::NodeReport;
 use crate::plan::{Observed, Placement, Ports, Step};
 use crate::status::ObjectStatus;
 use durable::Mode;
@@ -108,8 +108,8 @@ pub struct StopReport {
 pub struct LocalReports {
     /// The state of each group's chain.
     pub chains: BTreeMap<GroupName, ChainView>,
-    /// The certificates that running nodes and their peers present to each other.
-    pub tls: BTreeMap<NodeName, TlsReport>,
+    /// The status of each running node.
+    pub nodes: BTreeMap<NodeName, NodeReport>,
 }
 
 /// The local edge. It holds the lock of its state directory.
@@ -220,10 +220,14 @@ impl Observe for LocalEdge {
 
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, LocalError> {
         self.reap_children();
-        let LocalReports { chains, tls } = self.reports.get(namespace).cloned().unwrap_or_default();
+        let LocalReports { chains, nodes } = self.reports.get(namespace).cloned().unwrap_or_default();
         Ok(Observed {
             chains,
-            tls,
+            protocol_versions: nodes
+                .iter()
+                .map(|(node, report)| (node.clone(), report.protocol_version))
+                .collect(),
+            tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
             ..observe::observe(&self.supervisor, namespace)?
         })
     }

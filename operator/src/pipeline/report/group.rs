@@ -88,10 +88,10 @@ impl StatusContext<'_> {
         let (truth, reason) = match up > snapshot.quorum() {
             true if overloaded_machine.is_some() => (ConditionStatus::False, Reason::SealersShareMachine),
             true => (ConditionStatus::False, Reason::FaultsTolerated),
-            false => (ConditionStatus::True, Reason::NoFaultTolerable),
+            false => (ConditionStatus::True, Reason::NoFaultTolerated),
         };
         let mut text = format!(
-            "{tolerated} of {count} sealers may fail; {} are down and {} must be live",
+            "faults tolerated: {tolerated} of {count} sealers; {} are down and {} must be live",
             count - up,
             snapshot.quorum()
         );

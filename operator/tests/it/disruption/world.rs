@@ -152,6 +152,7 @@ impl World {
         };
         NodeReport {
             version: "1".into(),
+            protocol_version: 1,
             tls: althing_operator::plan::report::TlsReport::default(),
             groups: groups.map(|(g, ledger)| (group_id(g), group_report(ledger))).collect(),
         }

@@ -26,8 +26,20 @@ const CONTRACTS: &[(u32, Contract)] = &[
     (1, crypto::CONTRACT),
     (1, governance::CONTRACT),
     #[cfg(test)]
-    (u32::MAX, example::CONTRACT),
+    (1000, example::CONTRACT),
 ];
+
+/// The newest protocol version that this program can execute.
+pub const PROTOCOL_VERSION_MAX: u32 = {
+    let (mut newest, mut rows) = (1, CONTRACTS);
+    while let [(since, _), rest @ ..] = rows {
+        if *since > newest {
+            newest = *since;
+        }
+        rows = rest;
+    }
+    newest
+};
 
 pub(super) fn contracts(version: u32) -> impl Iterator<Item = &'static Contract> {
     CONTRACTS
@@ -53,7 +65,7 @@ pub fn system_addresses(version: u32) -> impl Iterator<Item = Address> {
 
 /// The signatures of all versions.
 pub(super) fn functions() -> impl Iterator<Item = &'static str> {
-    contracts(u32::MAX)
+    contracts(PROTOCOL_VERSION_MAX)
         .flat_map(|contract| contract.interfaces)
         .copied()
         .flatten()

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
 use althing_ledger::{Ledger, LedgerError};
-use althing_types::genesis::{PROTOCOL_VERSION, StateKind};
+use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, StateKind};
 use althing_types::{ChangeSet, SealerSet, StateReader, U256};
 
 use super::support::{
@@ -75,7 +75,9 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
     let ledger = open(folder.path(), StateKind::Storage);
     let head = ledger.head();
     let good = || {
-        let prepared = ledger.prepare(None, PROTOCOL_VERSION, &ChangeSet::default()).unwrap();
+        let prepared = ledger
+            .prepare(None, PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
+            .unwrap();
         assemble(&ledger, &head, prepared, Content::default())
     };
     type Spoil = fn(&mut althing_ledger::BlockCommit);
@@ -102,7 +104,7 @@ fn mismatched_block_is_refused_with_reason_and_not_written() {
     }
     let mut changes = ChangeSet::default();
     changes.accounts.insert(address(5), Some(account(1, 1)));
-    let other = ledger.prepare(None, PROTOCOL_VERSION, &changes).unwrap();
+    let other = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &changes).unwrap();
     let error = ledger
         .commit(althing_ledger::BlockCommit {
             prepared: other,
@@ -127,17 +129,21 @@ fn candidates_coexist_and_a_chain_of_them_commits_in_order() {
                 .insert(address(number), (value > 0).then(|| account(0, value)));
             changes
         };
-        let first = ledger.prepare(None, PROTOCOL_VERSION, &change(1, 7)).unwrap();
-        let rival = ledger.prepare(None, PROTOCOL_VERSION, &change(1, 8)).unwrap();
+        let first = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &change(1, 7)).unwrap();
+        let rival = ledger.prepare(None, PROTOCOL_VERSION_DEFAULT, &change(1, 8)).unwrap();
         assert_ne!(first.state_root(), rival.state_root());
-        let second = ledger.prepare(Some(&first), PROTOCOL_VERSION, &change(2, 9)).unwrap();
-        let third = ledger.prepare(Some(&second), PROTOCOL_VERSION, &change(1, 0)).unwrap();
+        let second = ledger
+            .prepare(Some(&first), PROTOCOL_VERSION_DEFAULT, &change(2, 9))
+            .unwrap();
+        let third = ledger
+            .prepare(Some(&second), PROTOCOL_VERSION_DEFAULT, &change(1, 0))
+            .unwrap();
         for prepared in [first, second.clone(), third] {
             let block = assemble(&ledger, &ledger.head(), prepared, Content::default());
             ledger.commit(block).unwrap();
         }
         assert!(matches!(
-            ledger.prepare(Some(&rival), PROTOCOL_VERSION, &change(3, 1)),
+            ledger.prepare(Some(&rival), PROTOCOL_VERSION_DEFAULT, &change(3, 1)),
             Err(LedgerError::Stale { .. })
         ));
         let state = ledger.state_latest();
@@ -246,7 +252,11 @@ fn ledger_refuses_blocks_after_failed_write_until_reopened() {
     };
     let ledger = open().unwrap().ledger;
     pay(&ledger, 1);
-    let content = || ledger.prepare(None, PROTOCOL_VERSION, &ChangeSet::default()).unwrap();
+    let content = || {
+        ledger
+            .prepare(None, PROTOCOL_VERSION_DEFAULT, &ChangeSet::default())
+            .unwrap()
+    };
     let block = assemble(&ledger, &ledger.head(), content(), Content::default());
     disk.full.store(true, std::sync::atomic::Ordering::SeqCst);
     let error = ledger.commit(block.clone()).unwrap_err().to_string();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use alloy_trie::{EMPTY_ROOT_HASH, KECCAK_EMPTY};
 use althing_ledger::storage::InMemory;
 use althing_ledger::{Ledger, LedgerError, OpenOptions};
-use althing_types::genesis::{PROTOCOL_VERSION, StateKind};
+use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, StateKind};
 use althing_types::{B256, Bytes, ChangeSet, StateReader, U256};
 
 use super::support::{Content, account, address, commit, contract, genesis, genesis_changes, node, open, pay, suite};
@@ -142,7 +142,12 @@ fn a_key_written_back_to_its_old_value_is_no_change() {
             .accounts
             .insert(contract(), state.account(&contract()).unwrap());
         unchanged.accounts.insert(address(500), None);
-        let root = |changes| ledger.prepare(None, PROTOCOL_VERSION, changes).unwrap().state_root();
+        let root = |changes| {
+            ledger
+                .prepare(None, PROTOCOL_VERSION_DEFAULT, changes)
+                .unwrap()
+                .state_root()
+        };
         assert_eq!(root(&unchanged), root(&ChangeSet::default()));
     }
 }

@@ -9,7 +9,7 @@ use alloy_primitives::{Signature, logs_bloom};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_ledger::{BlockCommit, Head, Ledger, OpenError, OpenedLedger, PreparedState, RocksDb};
 use althing_types::genesis::{
-    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, PROTOCOL_VERSION, Seat, StateKind,
+    Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, PROTOCOL_VERSION_DEFAULT, Seat, StateKind,
 };
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::transaction::Transaction;
@@ -50,7 +50,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         weight: 1,
     };
     Genesis {
-        protocol_version: PROTOCOL_VERSION,
+        protocol_version: PROTOCOL_VERSION_DEFAULT,
         chain_id: 20_260,
         group_id: GroupId::try_from(1).unwrap(),
         cryptography: EDITION,
@@ -211,7 +211,9 @@ pub(crate) fn assemble(ledger: &Ledger, head: &Head, prepared: PreparedState, co
 
 /// Prepares and commits a block.
 pub(crate) fn commit(ledger: &Ledger, content: Content) -> Arc<Head> {
-    let prepared = ledger.prepare(None, PROTOCOL_VERSION, &content.changes).unwrap();
+    let prepared = ledger
+        .prepare(None, PROTOCOL_VERSION_DEFAULT, &content.changes)
+        .unwrap();
     ledger
         .commit(assemble(ledger, &ledger.head(), prepared, content))
         .unwrap()

@@ -79,6 +79,7 @@ impl NodeBackend for MemoryNode {
         };
         NodeStatus {
             version: "0.1.0".into(),
+            protocol_version: 1,
             node_id: node_id(1),
             started_at: 1_767_225_600,
             certificates: CertificateStatus::default(),

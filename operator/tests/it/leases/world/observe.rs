@@ -59,6 +59,7 @@ impl World {
         };
         NodeReport {
             version: "1".into(),
+            protocol_version: 1,
             tls: althing_operator::plan::report::TlsReport::default(),
             groups: groups.map(group_report).collect(),
         }
