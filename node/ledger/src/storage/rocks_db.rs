@@ -68,6 +68,10 @@ impl RocksDb {
 
 impl Engine for RocksDb {
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
+        if is_foreign(folder) {
+            let why = "the folder has files, but none of RocksDB; set [storage] type to the engine that wrote them";
+            return Err(StorageError::Engine(why.to_owned()));
+        }
         let columns =
             Column::ALL.map(|column| ColumnFamilyDescriptor::new(column.name(), column_options(column, self)));
         let db = DB::open_cf_descriptors(&database_options(self), folder, columns).map_err(engine_error)?;
@@ -77,6 +81,13 @@ impl Engine for RocksDb {
     fn cache_bytes(&self) -> usize {
         *self.cache_bytes.lock()
     }
+}
+
+/// RocksDB would create an empty database beside another engine's files. Its own folder has one of these from the first write on.
+fn is_foreign(folder: &Path) -> bool {
+    let mut entries = folder.read_dir().into_iter().flatten().flatten();
+    entries.any(|entry| entry.path().is_file())
+        && !["LOG", "LOCK", "CURRENT"].iter().any(|own| folder.join(own).exists())
 }
 
 #[derive(Debug)]

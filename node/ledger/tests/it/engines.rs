@@ -181,3 +181,13 @@ fn cache_has_the_largest_size_that_a_group_asks_for() {
         assert_eq!(engine.cache_bytes(), 900 << 20);
     }
 }
+
+#[test]
+fn folder_is_refused_when_it_has_only_unknown_files() {
+    for (name, engine) in StorageEngine::NAMES {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("other.db"), "blocks").unwrap();
+        assert!(open(*engine, folder.path()).is_err(), "{name}");
+        assert_eq!(folder.path().read_dir().unwrap().count(), 1, "{name}");
+    }
+}
