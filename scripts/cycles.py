@@ -4,6 +4,7 @@
     scripts/cycles.py [FOLDER...]
 
 A file imports the file that defines a name, however the name is re-exported. Test code and comments do not count.
+A file without a `mod` line is reported too, because the compiler never sees it.
 """
 
 import posixpath
@@ -133,13 +134,27 @@ def report(root, files):
                     yield f"  {file} -> {other}: {', '.join(sorted(graph[file][other]))}".replace(f" {source}/", " ")
 
 
+def undeclared(files):
+    """Yields a line for each file that the module of its folder does not declare.
+
+    >>> list(undeclared({"it/main.rs": "mod a;", "it/a.rs": "", "it/b.rs": "", "it/c/mod.rs": "", "examples/d.rs": ""}))
+    ['it/b.rs: no `mod b;` declares it', 'it/c/mod.rs: no `mod c;` declares it']
+    """
+    by_path = {posixpath.basename(path.removesuffix("/mod.rs").removesuffix(".rs")) for text in files.values() for path in re.findall(r'#\[path = "(.*)"', text)}
+    for file in files:
+        folder, name = posixpath.split(file.removesuffix("/mod.rs").removesuffix(".rs"))
+        parents = [files[parent] for end in ("/mod.rs", "/lib.rs", "/main.rs", ".rs") if (parent := folder + end) in files]
+        if parents and name not in {"lib", "main", *by_path} and not any(f"mod {name};" in parent for parent in parents):
+            yield f"{file}: no `mod {name};` declares it"
+
+
 def main():
     root = Path(__file__).resolve().parent.parent
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *sys.argv[1:]]
     names = subprocess.check_output(command, cwd=root, text=True).split("\0")
     files = {name: (root / name).read_text("utf-8") for name in names if name.endswith(".rs") and (root / name).exists()}
     crates = [name for name in files if name.endswith(("src/lib.rs", "src/main.rs"))]
-    sys.exit("\n".join(line for crate in crates for line in report(crate, files)) or 0)
+    sys.exit("\n".join([*undeclared(files), *(line for crate in crates for line in report(crate, files))]) or 0)
 
 
 if __name__ == "__main__":
