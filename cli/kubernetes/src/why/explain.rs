@@ -155,7 +155,7 @@ struct EvidenceContext<'a> {
 
 impl EvidenceContext<'_> {
     fn of(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
-        let mut lines = self.missing_references(subject);
+        let mut lines = self.missing_references(subject, state);
         lines.extend(self.missing_secrets());
         match subject {
             ObjectRef::Node(name) => lines.extend(self.node(name)),
@@ -191,7 +191,7 @@ impl EvidenceContext<'_> {
     }
 
     /// Referenced objects that do not exist in the namespace.
-    fn missing_references(&self, subject: &Subject) -> Vec<String> {
+    fn missing_references(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let manifests = &self.snapshot.manifests;
         let consortium = |name: &str| (!manifests.consortiums.contains_key(name)).then(|| format!("Consortium/{name}"));
         let agency = |name: &str| (!manifests.agencies.contains_key(name)).then(|| format!("Agency/{name}"));
@@ -216,10 +216,10 @@ impl EvidenceContext<'_> {
                 let seats = seats.filter_map(|seat| agency(&seat.agency));
                 let sealers = spec.genesis.sealers.iter().filter_map(|sealer| node(sealer));
                 // Founders may leave once the genesis is recorded.
-                let is_new = group.status.as_ref().is_none_or(|status| status.genesis_hash.is_none());
+                let are_needed = state.reason.as_deref() == Some(Reason::ReferenceMissing.as_str());
                 consortium(&spec.consortium)
                     .into_iter()
-                    .chain(seats.chain(sealers).filter(|_| is_new))
+                    .chain(seats.chain(sealers).filter(|_| are_needed))
                     .collect()
             }),
         };
@@ -498,11 +498,11 @@ mod tests {
     }
 
     #[test]
-    fn deleted_founder_is_named_only_before_the_record() {
+    fn deleted_founder_is_not_blamed_for_a_lost_quorum() {
         let (mut snapshot, reports) = healthy();
         let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
         snapshot.manifests.nodes.remove("node-3");
-        for (hash, lines) in [(None, 1), (Some("0x11".to_owned()), 0)] {
+        for (reason, lines) in [("ReferenceMissing", 1), ("NoQuorum", 0)] {
             let status = snapshot
                 .manifests
                 .groups
@@ -511,8 +511,7 @@ mod tests {
                 .status
                 .as_mut()
                 .unwrap();
-            status.conditions = vec![condition("Ready", "False", "NoQuorum", "no quorum")];
-            status.genesis_hash = hash;
+            status.conditions = vec![condition("Ready", "False", reason, "")];
             let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
             assert_eq!(found.evidence.len(), lines, "{found:?}");
         }

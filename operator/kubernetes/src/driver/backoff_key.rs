@@ -75,3 +75,32 @@ impl BackoffKey {
         Self::Call(act.group.clone(), act.agency.clone(), call)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_operator::transaction::ChainTarget;
+
+    use super::*;
+
+    #[test]
+    fn key_of_a_call_ignores_its_description_and_height() {
+        let key = |node, height, subject: &str| {
+            BackoffKey::of_act(&Act {
+                group: GroupName::new("group-1").unwrap(),
+                chain: ChainTarget {
+                    chain_id: 1,
+                    group: 1.try_into().unwrap(),
+                    height,
+                },
+                agency: AgencyName::new("agency-a").unwrap(),
+                call: Call::ReturnLease {
+                    node: NodeId::new([node; 64]),
+                    asked_in: height,
+                },
+                subject: subject.to_owned(),
+            })
+        };
+        assert_eq!(key(1, 5, "node-1"), key(1, 6, "reworded"));
+        assert_ne!(key(1, 5, "node-1"), key(2, 5, "node-1"));
+    }
+}

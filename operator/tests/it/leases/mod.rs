@@ -4,7 +4,7 @@ mod histories;
 mod world;
 
 use althing_governance::{LEASE_MS_MAX, LeaseRequest};
-use althing_operator::governance::{Call, RETURNING};
+use althing_operator::governance::Call;
 use althing_operator::plan::disruption::{LeasePlan, Rule};
 use althing_operator::plan::{Disruption, Verdict};
 use jiff::{SignedDuration, Timestamp};
@@ -232,7 +232,7 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.members[0].outdated = false;
     let (_, taken) = world.turn(0, 0, 9);
     assert!(
-        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::RequestLease(request) if request.reason == RETURNING)),
+        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::RequestLease(request) if request.reason == "Returning")),
         "{taken:?}"
     );
     world.block(5_000, |_| true);

@@ -104,7 +104,8 @@ async fn no_method_fails_on_parameters_of_the_wrong_kind() {
         json!(["é".repeat(100), "0xé", {"address": ["0xé"], "topics": [[[]]]}]),
         json!([{"fromBlock": "0xffffffffffffffff", "toBlock": "0xffffffffffffffff"}]),
     ];
-    for method in althing_rpc::method_names() {
+    // Subscriptions exist only over WebSocket.
+    for method in althing_rpc::method_names().filter(|name| !name.ends_with("subscribe")) {
         for params in &odd {
             let answer = server.ask_at("/", method, params.clone()).await;
             let code = answer["error"]["code"].as_i64().unwrap_or_default();
