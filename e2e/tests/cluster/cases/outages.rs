@@ -67,11 +67,12 @@ pub(crate) async fn lost_or_drained_machines_and_a_restored_store_stop_no_group(
 }
 
 /// Names the step that fails or hangs. The timeout of the whole case names none, and collects evidence from the wrong cluster.
-async fn step<T>(name: &'static str, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
-    tokio::time::timeout(2 * CONVERGED, work)
-        .await
-        .context(name)?
-        .context(name)
+fn step<T>(
+    name: &'static str,
+    work: impl Future<Output = anyhow::Result<T>>,
+) -> impl Future<Output = anyhow::Result<T>> {
+    let limited = tokio::time::timeout(2 * CONVERGED, Box::pin(work));
+    async move { limited.await.context(name)?.context(name) }
 }
 
 struct Park {
