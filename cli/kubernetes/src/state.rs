@@ -1,5 +1,7 @@
 //! Summarises an object's conditions as a phase and a message. Pure.
 
+use std::collections::BTreeSet;
+
 use althing_cli::paint::Style;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
@@ -57,6 +59,9 @@ pub(crate) struct ObjectState {
     pub message: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub since: Option<jiff::Timestamp>,
+    /// The messages of less severe conditions with other reasons. One of them may block the remedy.
+    #[serde(skip)]
+    pub further: Vec<String>,
 }
 
 impl ObjectState {
@@ -74,6 +79,7 @@ impl ObjectState {
             reason: None,
             message: None,
             since: None,
+            further: vec![],
         }
     }
 
@@ -83,6 +89,7 @@ impl ObjectState {
             reason: Some(condition.reason.clone()),
             message: Some(condition.message.clone()),
             since: Some(condition.last_transition_time.0),
+            further: vec![],
         }
     }
 
@@ -92,10 +99,21 @@ impl ObjectState {
     }
 }
 
+/// The conditions that mean a problem, the most severe first.
+const PROBLEMS: [(&str, &str, Phase); 8] = [
+    ("Stalled", "True", Phase::Stalled),
+    ("VotedOut", "True", Phase::NotInSync),
+    ("Ready", "False", Phase::Reconciling),
+    ("Ready", "Unknown", Phase::Reconciling),
+    ("RestartPending", "True", Phase::Reconciling),
+    ("RenewalNeeded", "True", Phase::Reconciling),
+    ("InSync", "False", Phase::NotInSync),
+    ("CertificatesValid", "False", Phase::Reconciling),
+];
+
 /// Summarises the conditions of an object with a spec at `generation`.
 pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> ObjectState {
     let of_kind = |kind: &str| conditions.iter().find(|found| found.type_ == kind);
-    let holding = |kind: &str| of_kind(kind).filter(|found| found.status == "True");
     let Some(ready) = of_kind("Ready").filter(|_| observed >= generation) else {
         let what = match observed {
             None => "no operator has reconciled it yet".to_owned(),
@@ -109,23 +127,16 @@ pub(crate) fn state(generation: Option<i64>, observed: Option<i64>, conditions: 
             ..ObjectState::bare(Phase::NotSeen)
         };
     };
-    if let Some(stalled) = holding("Stalled") {
-        return ObjectState::of(Phase::Stalled, stalled);
-    }
-    if let Some(removed) = holding("VotedOut") {
-        return ObjectState::of(Phase::NotInSync, removed);
-    }
-    if ready.status != "True" {
-        return ObjectState::of(Phase::Reconciling, ready);
-    }
-    if let Some(pending) = holding("RestartPending").or_else(|| holding("RenewalNeeded")) {
-        return ObjectState::of(Phase::Reconciling, pending);
-    }
-    if let Some(late) = of_kind("InSync").filter(|found| found.status == "False") {
-        return ObjectState::of(Phase::NotInSync, late);
-    }
-    if let Some(expired) = of_kind("CertificatesValid").filter(|found| found.status == "False") {
-        return ObjectState::of(Phase::Reconciling, expired);
+    let mut reasons = BTreeSet::new();
+    let mut problems = PROBLEMS.iter().filter_map(|(kind, status, phase)| {
+        let found = of_kind(kind).filter(|found| found.status == *status)?;
+        reasons.insert(&found.reason).then_some((*phase, found))
+    });
+    if let Some((phase, worst)) = problems.next() {
+        return ObjectState {
+            further: problems.map(|(_, found)| found.message.clone()).collect(),
+            ..ObjectState::of(phase, worst)
+        };
     }
     ObjectState {
         since: Some(ready.last_transition_time.0),

@@ -157,6 +157,7 @@ impl EvidenceContext<'_> {
     fn of(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
         let mut lines = self.missing_references(subject, state);
         lines.extend(self.missing_secrets());
+        lines.extend(state.further.iter().map(|message| format!("also: {message}")));
         match subject {
             ObjectRef::Node(name) => lines.extend(self.node(name)),
             ObjectRef::Group(name) => lines.extend(self.refused_recoveries(name)),
@@ -495,6 +496,20 @@ mod tests {
                 "? node-1 could not be asked: you may not"
             ]
         );
+    }
+
+    #[test]
+    fn blocked_restart_is_shown_when_the_node_has_also_halted() {
+        let (mut snapshot, reports) = healthy();
+        let halted = snapshot.manifests.nodes.get_mut("node-0").unwrap();
+        halted.status.as_mut().unwrap().conditions = vec![
+            condition("Ready", "False", "Halted", "group 1 has halted"),
+            condition("InSync", "False", "Halted", "group 1 has halted"),
+            condition("RestartPending", "True", "DisruptionBlocked", "a restart waits"),
+        ];
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
+        assert_eq!(found.what, "group 1 has halted");
+        assert_eq!(found.evidence, ["also: a restart waits"]);
     }
 
     #[test]
