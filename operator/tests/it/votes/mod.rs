@@ -180,7 +180,7 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
     );
     let plan = fixture.plan();
     let risk = status(&plan).condition(ConditionType::QuorumAtRisk).unwrap();
-    assert!(risk.message.starts_with("0 of 3 sealers"), "{risk:?}");
+    assert!(risk.message.starts_with("faults tolerated: 0 of 3 sealers"), "{risk:?}");
     assert_eq!((in_sync(&plan).0, stages(&plan)), (ConditionStatus::True, vec![]));
     // The nodes were queried before the block and the chain after it; the status must still be consistent.
     let facts = &status(&plan).facts;
