@@ -224,6 +224,12 @@ impl Metrics {
 
     /// A write failed.
     pub fn count_failure(&self, failure: Failure<'_>) {
+        // Kubernetes deletes a namespace's objects in any order, so the operator tries to restore some. That needs no alert.
+        if let Failure::Step(error) | Failure::Child(_, error) = failure
+            && matches!(error, WriteError::NamespaceTerminating { .. })
+        {
+            return;
+        }
         self.errors.get_or_create(&failure.labels()).inc();
     }
 

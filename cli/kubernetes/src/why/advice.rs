@@ -153,7 +153,7 @@ fn of(reason: Reason) -> Advice {
         Reason::DisruptionBlocked => ("follow the message", Operator),
         Reason::NotRunning => ("check the status and events of its pod", Operator),
         Reason::NotInSync => (
-            "bring back the members that are not connected; a node that is behind catches up; for a sealer that abstains, follow its message",
+            "bring back the members that are not connected, or retire this node if it is revoked; a node that is behind catches up; for a sealer that abstains, follow its message",
             Operator,
         ),
         Reason::ChainDiffers => (

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use kube::core::Status;
+
 /// A write that failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
@@ -20,6 +22,12 @@ pub enum WriteError {
         what: String,
         /// The API server's message.
         why: String,
+    },
+    /// The namespace is being deleted, and accepts no new objects.
+    #[error("{what}: the namespace is being deleted")]
+    NamespaceTerminating {
+        /// The target of the write.
+        what: String,
     },
     /// Another client wrote at the same time, or what was written about is another object by now.
     #[error("{what}: it changed meanwhile: {why}")]
@@ -71,6 +79,7 @@ impl WriteError {
         match self {
             Self::Refused { .. } => "Refused",
             Self::Forbidden { .. } => "Forbidden",
+            Self::NamespaceTerminating { .. } => "NamespaceTerminating",
             Self::Conflict { .. } => "Conflict",
             Self::Unavailable { .. } => "Unavailable",
             Self::TimedOut { .. } => "TimedOut",
@@ -88,6 +97,7 @@ impl WriteError {
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         let what = what.to_owned();
         match error {
+            kube::Error::Api(status) if is_namespace_terminating(status) => Self::NamespaceTerminating { what },
             kube::Error::Api(status) if status.is_forbidden() && is_rbac_denial(&status.message) => Self::Forbidden {
                 what,
                 why: status.message.clone(),
@@ -114,6 +124,11 @@ impl WriteError {
     }
 }
 
+fn is_namespace_terminating(status: &Status) -> bool {
+    let mut causes = status.details.iter().flat_map(|details| &details.causes);
+    causes.any(|cause| cause.reason == "NamespaceTerminating")
+}
+
 /// Whether a refusal is about the operator's rights, in the words of Kubernetes' authorizers. Admission, quota, limits, volumes that cannot
 /// grow and Pod Security answer 403 as well: that is about the object.
 fn is_rbac_denial(message: &str) -> bool {
@@ -122,7 +137,25 @@ fn is_rbac_denial(message: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use prometheus_client::registry::Registry;
+    use serde_json::json;
+
     use super::*;
+    use crate::metrics::{Failure, Metrics};
+
+    #[test]
+    fn refusal_is_not_counted_when_its_namespace_terminates() {
+        let is_counted = |cause: &str| {
+            let status = json!({"code": 403, "reason": "Forbidden", "details": {"causes": [{"reason": cause}]}});
+            let error = WriteError::of("create", &kube::Error::Api(serde_json::from_value(status).unwrap()));
+            let (mut registry, mut page) = (Registry::default(), String::new());
+            Metrics::register(&mut registry).count_failure(Failure::Step(&error));
+            prometheus_client::encoding::text::encode(&mut page, &registry).unwrap();
+            page.contains("reconcile_errors_total{")
+        };
+        assert!(is_counted("FieldValueForbidden"));
+        assert!(!is_counted("NamespaceTerminating"));
+    }
 
     #[test]
     fn rbac_denial_is_distinguished_from_admission() {

@@ -75,7 +75,11 @@ async fn write_mark(
     match written {
         Ok(()) => context.metrics.count_write(),
         // A quota or policy that refuses the mark must not stop renewals, nor the statuses that name such refusals.
-        Err(error @ (WriteError::Refused { .. } | WriteError::Forbidden { .. })) => {
+        Err(
+            error @ (WriteError::Refused { .. }
+            | WriteError::Forbidden { .. }
+            | WriteError::NamespaceTerminating { .. }),
+        ) => {
             warn!(%namespace, "{error}");
             context
                 .metrics
