@@ -207,6 +207,21 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
         uid(&tenant, "secret/late-ca-key").await?.is_none(),
         "it was planned from a part of its objects"
     );
+    let mark = "configmap/althing.operator";
+    let own = tenant
+        .kubectl(&["get", mark, "--output=jsonpath={.data.namespace}"])
+        .await?;
+    for (holder, is_reported) in [("elsewhere", false), (own.trim(), true)] {
+        let patch = json!({"data": {"namespace": holder}}).to_string();
+        tenant.kubectl(&["patch", mark, "-p", &patch]).await?;
+        tenant
+            .eventually("only the holder to report the budget", CONVERGENCE, || async {
+                let page = operator.page("/metrics").await?;
+                ensure!(page.contains("althing_namespace_over_budget{") == is_reported);
+                Ok(())
+            })
+            .await?;
+    }
     // The other one was dropped, and no event of a watch brings it again.
     tenant.delete("configmap/junk-0").await?;
     whole(&tenant, CONVERGENCE).await?;

@@ -80,11 +80,29 @@ impl RetryStates {
 }
 
 impl Context {
-    /// Whether objects of a namespace were dropped. The first time it is logged, and reported in an event of its Consortium.
+    /// Whether objects of a namespace were dropped. That is reported, unless another operator holds the namespace.
     pub(super) async fn is_over_budget(&self, namespace: &str, objects: &NamespaceObjects) -> bool {
-        let refusal = self.cache.budget.refusal(objects);
-        let is_changed = self.metrics.set_over_budget(namespace, refusal.is_some());
-        if let Some(text) = refusal.as_ref().filter(|_| is_changed) {
+        let Some(text) = self.cache.budget.refusal(objects) else {
+            self.metrics.set_over_budget(namespace, false);
+            return false;
+        };
+        if let Err(error) = self.report_refusal(namespace, objects, &text).await {
+            warn!(%namespace, "{error}");
+        }
+        true
+    }
+
+    /// Sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
+    async fn report_refusal(&self, namespace: &str, objects: &NamespaceObjects, text: &str) -> Result<(), WriteError> {
+        // The mark may be among the dropped objects, so it is read anew.
+        let target = Target::of(mark::KIND);
+        let found = self.writer.get(namespace, &target, mark::NAME).await;
+        if matches!(&found, Ok(Some(found)) if mark::holder(found) != self.settings.operator_namespace) {
+            self.metrics.set_over_budget(namespace, false);
+            self.forget(namespace);
+            return Ok(());
+        }
+        if self.metrics.set_over_budget(namespace, true) {
             warn!(%namespace, "{text}");
             if let Some(entry) = objects.values().find(|entry| entry.kind() == Kind::Consortium)
                 && let Some(object) = ObjectRef::new("Consortium", &entry.name)
@@ -94,20 +112,7 @@ impl Context {
                     .await;
             }
         }
-        if let Some(text) = &refusal
-            && let Err(error) = self.note_refusal(namespace, text).await
-        {
-            warn!(%namespace, "{error}");
-        }
-        refusal.is_some()
-    }
-
-    /// Reads the mark anew, because it may be among the dropped objects.
-    async fn note_refusal(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
-        let target = Target::of(mark::KIND);
-        let found = self.writer.get(namespace, &target, mark::NAME).await?;
-        let own = found.filter(|found| mark::holder(found) == self.settings.operator_namespace);
-        if own.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
+        if found?.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
             return Ok(());
         }
         let patch = json!({"data": {mark::REFUSAL: text}});

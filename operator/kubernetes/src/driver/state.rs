@@ -47,6 +47,8 @@ impl Reconciliation<'_> {
         let objects = context.cache.objects(namespace);
         context.secrets.forget(namespace, &objects);
         if context.is_over_budget(namespace, &objects).await {
+            // A dropped mark is not watched.
+            context.queue.push_after(namespace, MARK_POLL);
             return Ok(None);
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);
