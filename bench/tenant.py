@@ -64,19 +64,22 @@ class Client:
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.tls.load_verify_locations(cadata=base64.b64decode(cluster["certificate-authority-data"]).decode())
 
-    def send(self, method, url, body=None):
+    def send(self, method, url, body=None, *, keep=False):
         media = "json" if method != "PATCH" else "json-patch+json" if isinstance(body, list) else "merge-patch+json"
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": f"application/{media}"}
         connection = http.client.HTTPSConnection(self.host, context=self.tls, timeout=120)
         try:
             connection.request(method, url, body and json.dumps(body), headers)
             response = connection.getresponse()
+            # The response to a deletion has up to 360 MB, and this client shares its machine with the cluster.
+            while not keep and response.read(1 << 16):
+                pass
             return response.status, response.read()
         finally:
             connection.close()
 
     def call(self, *request):
-        status, body = self.send(*request)
+        status, body = self.send(*request, keep=True)
         if status >= 300:
             raise RuntimeError(f"{request[:2]}: {body[:400]}")
         return json.loads(body)
