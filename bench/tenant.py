@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Attacks the hosted operator as a tenant, and measures the cost to the sample consortium (bench/README.md).
 
-    bench/tenant.py MINUTES
+    bench/tenant.py MINUTES   at least 1; all attacks take about 12
 
 KUBECONFIG must name a new cluster of `make cluster`. Exits with 1 if a target is missed.
 """
@@ -13,6 +13,7 @@ import http.client
 import itertools
 import json
 import multiprocessing
+import os
 import pathlib
 import re
 import ssl
@@ -220,6 +221,8 @@ def probe(victim, delays):
 
 
 def install():
+    if not re.fullmatch("[^:]*/cluster/state/[^/:]+/kubeconfig", os.environ.get("KUBECONFIG", "")):
+        sys.exit("KUBECONFIG does not name a test cluster. Run `make cluster`, and export the variables that it prints.")
     if kubectl("get crds -o name"):
         sys.exit("This cluster is in use, and the attack would harm it. Start a new one with `make cluster-down cluster`.")
     kubectl("apply --server-side -f crds/manifests -f crds/policies")
@@ -279,4 +282,4 @@ def main(minutes):
 
 
 if __name__ == "__main__":
-    sys.exit(main(int(sys.argv[1])) if len(sys.argv) == 2 and sys.argv[1].isdigit() else __doc__)
+    sys.exit(main(int(sys.argv[1])) if len(sys.argv) == 2 and re.fullmatch("[1-9][0-9]*", sys.argv[1]) else __doc__)
