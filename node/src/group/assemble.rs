@@ -3,9 +3,8 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::RecvTimeoutError;
-use std::time::{Duration, Instant};
+use std::sync::atomic::AtomicBool;
+use std::time::Instant;
 
 use althing_crypto::Suite;
 use althing_execution::{
@@ -21,6 +20,7 @@ use althing_types::{
 
 use super::audience::members;
 use super::recovery::BlockRecovery;
+use super::time_budget::TimeBudget;
 use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
@@ -138,6 +138,8 @@ pub struct Assembler {
     used: UsedIds,
     ids: ChainIds,
     protocol_version: u32,
+    /// A field, because gas is priced so that no transaction reliably outlasts the real budget in a test.
+    pub(super) time_budget: fn(u64) -> TimeBudget,
 }
 
 impl Assembler {
@@ -153,6 +155,7 @@ impl Assembler {
             used: UsedIds::of(ledger).map_err(|error| error.to_string())?,
             ids: ChainIds::of(genesis),
             protocol_version: genesis.protocol_version,
+            time_budget: TimeBudget::from_execution_ms,
         })
     }
 
@@ -229,14 +232,13 @@ impl Assembler {
         let unix_ms = wall_ms.max(parent.unix_ms + 1);
         let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
-        // No transaction begins after a quarter of the round; the one under way may take as long again.
-        let budget = Duration::from_millis(context.limits.execution_ms());
+        let budget = (self.time_budget)(context.limits.execution_ms());
         let state = ledger.state_latest();
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = CpuTimer::start();
-        let (transactions, executed, exclusions) = with_deadline(2 * budget, |is_over| {
+        let (transactions, executed, exclusions) = budget.run(|last_start, is_over| {
             let builder = BlockBuilder::new(&self.rules, &state, &used, &context, is_over);
-            fill(builder, &state, first, offered, Instant::now() + budget)
+            fill(builder, &state, first, offered, last_start)
         })?;
         drop(used);
         let execute = cpu.seconds();
@@ -399,23 +401,6 @@ impl Assembler {
         );
         (transactions_root, receipts_root, a + b)
     }
-}
-
-/// Runs `work` with a flag that is set once `budget` has elapsed.
-fn with_deadline<T>(budget: Duration, work: impl FnOnce(&AtomicBool) -> T) -> T {
-    let is_over = AtomicBool::new(false);
-    std::thread::scope(|scope| {
-        let (working, ended) = std::sync::mpsc::channel::<()>();
-        let is_over = &is_over;
-        scope.spawn(move || {
-            if ended.recv_timeout(budget) == Err(RecvTimeoutError::Timeout) {
-                is_over.store(true, Ordering::Relaxed);
-            }
-        });
-        let done = work(is_over);
-        drop(working);
-        done
-    })
 }
 
 /// Adds transactions until the block is full. Returns those included, their results, and the exclusions for the pool.

@@ -24,6 +24,7 @@ use super::blocks::{BlockCache, read};
 use super::own_account::OwnAccount;
 use super::recovery::recording;
 use super::testing::{self, Edition};
+use super::time_budget::TimeBudget;
 use crate::txpool::{Offer, Origin};
 
 sol! {
@@ -503,13 +504,20 @@ fn a_body_under_another_block_s_header_is_no_block() {
 #[test]
 fn a_transaction_that_takes_too_long_is_left_out() {
     let mut genesis = genesis();
-    // A machine that is far too slow for the group.
-    genesis.consensus.timeout_ms = 100;
-    let fixture = Fixture::of(&genesis);
+    // The longest round has gas for about a second of work, against a budget of a millisecond.
+    let gas = 400_000_000;
+    (genesis.consensus.timeout_ms, genesis.gas_limit) = (60_000, gas);
+    let mut fixture = Fixture::of(&genesis);
+    let real = (fixture.assembler.time_budget)(750);
+    assert_eq!((real.start.as_millis(), real.finish.as_millis()), (750, 1500));
+    fixture.assembler.time_budget = |ms| TimeBudget {
+        finish: std::time::Duration::from_millis(1),
+        ..TimeBudget::from_execution_ms(ms)
+    };
     let chain_id = fixture.ledger.genesis().evm_chain_id;
     // Hashes 32 KiB again and again, for all the gas that one transaction may use.
     let hashes = alloy_primitives::hex!("5b6180006000205060005600");
-    let slow = signed(chain_id, 0, TxKind::Create, 300_000_000, &hashes);
+    let slow = signed(chain_id, 0, TxKind::Create, gas, &hashes);
     let hash = slow.transaction.hash();
     let built = fixture.assembler.build(
         &fixture.ledger,

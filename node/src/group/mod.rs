@@ -28,6 +28,7 @@ mod status;
 mod submit_tests;
 #[cfg(test)]
 mod testing;
+mod time_budget;
 mod used_ids;
 
 // The same tests run in both editions.
