@@ -14,6 +14,8 @@ pub(super) const API_SERVER_NAMES: [&str; 5] = [
 ];
 
 /// The store. Nothing is synchronised to disk: the cluster does not outlive the machine's power.
+///
+/// A compaction blocks all writes while it reads one batch, and the default of 1,000 revisions may hold a gigabyte (ADR 0050).
 pub(super) fn etcd() -> Program {
     Program::built(
         "etcd",
@@ -26,6 +28,7 @@ pub(super) fn etcd() -> Program {
          --initial-advertise-peer-urls=http://127.0.0.1:2380
          --initial-cluster=etcd=http://127.0.0.1:2380
          --snapshot-count=5000
+         --compaction-batch-limit=50
          --log-level=warn",
     )
 }

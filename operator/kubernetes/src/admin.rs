@@ -1,19 +1,38 @@
 //! `/livez`, `/readyz`, `/metrics`.
+//!
+//! Without an enforced NetworkPolicy every pod reaches this port, so connections are limited in number, bytes and time (ADR 0050).
 
-use std::net::SocketAddr;
+use std::collections::HashMap;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use anyhow::Context;
-use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::serve::Listener;
+use axum::{Extension, Router};
+use hyper::server::conn::http1;
+use hyper_util::rt::TokioIo;
+use hyper_util::service::TowerToHyperService;
 use prometheus_client::registry::Registry;
 use tokio::net::TcpListener;
-use tokio::sync::OnceCell;
+use tokio::sync::{Mutex, OnceCell, Semaphore};
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
+
+/// Per address and not in total, so that a flood cannot shut out the kubelet's probes.
+const CONNECTIONS_PER_ADDRESS: usize = 8;
+/// Enough for a bearer token.
+const HEADER_BYTES_MAX: usize = 16 << 10;
+/// Prometheus's default scrape timeout.
+const CONNECTION_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The earliest time at which the metrics are encoded again.
+type NextScrape = Arc<Mutex<Instant>>;
 
 /// The state served on the admin port.
 #[derive(Clone, Debug)]
@@ -34,16 +53,33 @@ impl AdminServer {
             .route("/livez", get(|| async { "live\n" }))
             .route("/readyz", get(ready))
             .route("/metrics", get(metrics))
+            .layer(Extension(NextScrape::new(Mutex::new(Instant::now()))))
             .with_state(self);
-        tokio::spawn(async move {
-            let served = axum::serve(listener, router)
-                .with_graceful_shutdown(stop.cancelled_owned())
-                .await;
-            if let Err(error) = served {
-                tracing::error!("the admin port ended: {error}");
-            }
-        });
+        tokio::spawn(stop.run_until_cancelled_owned(accept(listener, router)));
         Ok(local)
+    }
+}
+
+/// Serves one request per connection. `axum::serve` has no settings for limits.
+async fn accept(mut listener: TcpListener, router: Router) {
+    let mut slots = HashMap::<IpAddr, Arc<Semaphore>>::new();
+    let mut http = http1::Builder::new();
+    http.keep_alive(false).max_buf_size(HEADER_BYTES_MAX);
+    loop {
+        let (stream, peer) = Listener::accept(&mut listener).await;
+        slots.retain(|_, free| free.available_permits() < CONNECTIONS_PER_ADDRESS);
+        let free = slots
+            .entry(peer.ip())
+            .or_insert_with(|| Arc::new(Semaphore::new(CONNECTIONS_PER_ADDRESS)));
+        let Ok(slot) = Arc::clone(free).try_acquire_owned() else {
+            continue;
+        };
+        let connection = http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router.clone()));
+        tokio::spawn(async move {
+            // Errors are the client's, and logging them would let it fill the log.
+            let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
+            drop(slot);
+        });
     }
 }
 
@@ -61,13 +97,71 @@ async fn ready(State(admin): State<AdminServer>) -> Response {
     }
 }
 
-async fn metrics(State(admin): State<AdminServer>) -> Response {
-    let mut text = String::new();
-    match prometheus_client::encoding::text::encode(&mut text, &admin.registry) {
+async fn metrics(State(admin): State<AdminServer>, Extension(next): Extension<NextScrape>) -> Response {
+    let mut next = next.lock().await;
+    tokio::time::sleep_until(*next).await;
+    let (started, mut text) = (Instant::now(), String::new());
+    let encoded = prometheus_client::encoding::text::encode(&mut text, &admin.registry);
+    // All scrapes together get a quarter of one worker.
+    *next = started + 4 * started.elapsed();
+    match encoded {
         Ok(()) => {
             let kind = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             ([(header::CONTENT_TYPE, kind)], text).into_response()
         }
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpSocket, TcpStream};
+
+    use super::*;
+
+    async fn start() -> SocketAddr {
+        let server = AdminServer {
+            registry: Arc::default(),
+            outstanding: Arc::default(),
+        };
+        server
+            .serve(([127, 0, 0, 1], 0).into(), CancellationToken::new())
+            .await
+            .unwrap()
+    }
+
+    async fn connect(server: SocketAddr, client: u8) -> TcpStream {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, client], 0).into()).unwrap();
+        socket.connect(server).await.unwrap()
+    }
+
+    async fn is_served(server: SocketAddr, client: u8, padding: usize) -> bool {
+        let (mut stream, mut status) = (connect(server, client).await, [0; 12]);
+        let request = format!("GET /metrics HTTP/1.1\r\nPadding: {}\r\n\r\n", "x".repeat(padding));
+        stream.write_all(request.as_bytes()).await.is_ok()
+            && stream.read_exact(&mut status).await.is_ok()
+            && status == *b"HTTP/1.1 200"
+    }
+
+    #[tokio::test]
+    async fn request_is_refused_when_its_headers_are_long() {
+        let server = start().await;
+        assert!(is_served(server, 1, 8_000).await);
+        assert!(!is_served(server, 1, 100_000).await);
+    }
+
+    #[tokio::test]
+    async fn only_the_holder_waits_when_connections_are_held_open() {
+        let server = start().await;
+        let held = futures::future::join_all((0..CONNECTIONS_PER_ADDRESS).map(|_| connect(server, 2))).await;
+        assert!(!is_served(server, 2, 0).await);
+        assert!(is_served(server, 1, 0).await);
+        for mut stream in held {
+            let closed = tokio::time::timeout(3 * CONNECTION_TIMEOUT, stream.read_u8()).await;
+            assert!(matches!(closed, Ok(Err(_))));
+        }
+        assert!(is_served(server, 2, 0).await);
     }
 }

@@ -23,6 +23,8 @@ pub struct Queue {
 struct QueueState {
     due: HashMap<String, Instant>,
     running: HashSet<String>,
+    /// Namespaces whose due time no change advances.
+    paused: HashSet<String>,
     /// Namespaces whose last reconciliation was slow.
     slow: HashSet<String>,
     /// So many of them run at a time: the driver has one more place, for the others.
@@ -43,7 +45,14 @@ enum NextWork {
 impl QueueState {
     fn push(&mut self, namespace: &str, due: Instant) {
         let known = self.due.entry(namespace.to_owned()).or_insert(due);
-        *known = due.min(*known);
+        if !self.paused.contains(namespace) {
+            *known = due.min(*known);
+        }
+    }
+
+    fn pause(&mut self, namespace: &str, until: Instant) {
+        self.due.insert(namespace.to_owned(), until);
+        self.paused.insert(namespace.to_owned());
     }
 
     fn next(&mut self, now: Instant) -> NextWork {
@@ -58,6 +67,7 @@ impl QueueState {
         match first {
             Some((name, due)) if due <= now => {
                 self.due.remove(&name);
+                self.paused.remove(&name);
                 self.running.insert(name.clone());
                 NextWork::Run(name)
             }
@@ -100,6 +110,11 @@ impl Queue {
     pub fn push_after(&self, namespace: &str, delay: Duration) {
         self.inner().push(namespace, Instant::now() + delay);
         self.changed.notify_one();
+    }
+
+    /// Reconciles a running namespace again after this long, and no sooner, whatever changes.
+    pub fn pause(&self, namespace: &str, delay: Duration) {
+        self.inner().pause(namespace, Instant::now() + delay);
     }
 
     /// Makes [`Queue::next`] check the queue again.
@@ -170,6 +185,23 @@ mod tests {
         waiting.push("a", start + 6000 * DEBOUNCE);
         waiting.push("a", start + DEBOUNCE);
         assert_eq!(waiting.next(start), NextWork::Wait(start + DEBOUNCE));
+    }
+
+    #[test]
+    fn changes_wait_when_their_namespace_is_paused() {
+        let (mut waiting, start) = (QueueState::default(), Instant::now());
+        let end = start + SLOW;
+        waiting.push("a", start);
+        waiting.pause("a", end);
+        waiting.push("a", start);
+        assert_eq!(
+            [waiting.next(start), waiting.next(end)],
+            [NextWork::Wait(end), run("a")]
+        );
+        waiting.done("a");
+        waiting.push("a", end + SLOW);
+        waiting.push("a", end);
+        assert_eq!(waiting.next(end), run("a"));
     }
 
     /// How long a test of the real clock may take before it fails instead of hanging.

@@ -1,9 +1,12 @@
 //! The operator does nothing for a writer that the writer could not do, and one namespace has a budget (ADR 0041).
 
+use std::collections::BTreeSet;
+use std::time::Instant;
+
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options, definitions};
 use anyhow::{Context, ensure};
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use serde_json::{Value, json};
 
 use super::consortium::{API, CONVERGENCE, PROMISED, bare, delete_kept, manifests, node, uid, whole};
@@ -175,6 +178,25 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     Ok(())
 }
 
+/// Each new object changes the count in the refusal. The operator writes it once in 5 s, however slow the machine is.
+async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
+    let (started, mut texts) = (Instant::now(), BTreeSet::new());
+    for number in 0..30 {
+        let metadata =
+            json!({"name": format!("small-{number}"), "labels": {"app.kubernetes.io/managed-by": "althing"}});
+        tenant
+            .apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}).to_string())
+            .await?;
+        texts.insert(tenant.api::<ConfigMap>().get("althing.operator").await?.data);
+    }
+    let (writes, seconds) = (texts.len() as u64 - 1, started.elapsed().as_secs());
+    ensure!(
+        writes <= 1 + seconds / 5,
+        "the mark was written {writes} times in {seconds} s"
+    );
+    Ok(())
+}
+
 pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {
     let (operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "1").await?;
     tenant.apply(&registrar("{managed: {}}")).await?;
@@ -187,6 +209,7 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
     Object::of(&tenant, "consortiums", "trade")
         .wait_for_event("OverBudget")
         .await?;
+    check_reports_are_rate_limited(&tenant).await?;
     tenant
         .apply(&format!(
             "{API}\nkind: Agency\nmetadata: {{name: late}}\nspec: {{consortium: trade}}"

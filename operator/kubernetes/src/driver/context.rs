@@ -122,7 +122,7 @@ impl Context {
     /// Drops the answers and metrics of a namespace that is empty, or another operator's.
     pub fn forget(&self, namespace: &str) {
         self.reports.forget(namespace);
-        self.clients.forget(namespace);
+        self.clients.retain(namespace, |_| false);
         self.metrics.forget(namespace);
     }
 }

@@ -41,7 +41,7 @@ const STARTUP_PERIOD: SignedDuration = SignedDuration::from_secs(15);
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// Nodes of one namespace polled at the same time.
 const CONCURRENCY: usize = 32;
-/// Bytes of memory for the answers of one namespace, divided among its local nodes.
+/// Bytes of memory for one kind of answer from one namespace, divided among the nodes or groups that are asked.
 const ANSWERS_BYTES: usize = 24 << 20;
 
 /// Polls until `stop`: at most every 200 ms, every second or every five, by each namespace's [`PollRate`].
@@ -131,6 +131,8 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     }
     let manifests = collect_manifests(name, &objects).manifests;
     let node_endpoints = node_endpoints(&manifests, &objects);
+    let agencies: BTreeSet<_> = node_endpoints.values().map(|endpoint| &endpoint.agency).collect();
+    context.clients.retain(namespace, |agency| agencies.contains(agency));
     let answers = tokio::time::timeout(TIMEOUT, answers(context, &manifests, &objects, &node_endpoints)).await;
     // A round that fails leaves no older answer standing.
     let mut poll = answers.ok().flatten().unwrap_or_else(|| {
@@ -207,7 +209,7 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
         .nodes
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
-    let response_bytes_max = (ANSWERS_BYTES / own.clone().count().max(1)).min(json::COST_MAX);
+    let response_bytes_max = answer_bytes_max(own.clone().count());
     let own = own.filter_map(|(node, object)| {
         let Item::Pod(pod) = &objects.get(&(Kind::Pod, names::pod(node)))?.item else {
             return None;
@@ -230,6 +232,18 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
         Some((node.clone(), endpoint))
     });
     own.collect()
+}
+
+fn answer_bytes_max(requests: usize) -> usize {
+    (ANSWERS_BYTES / requests.max(1)).min(json::COST_MAX)
+}
+
+/// One node may be asked about every group, so its own share would not bound the sum.
+fn with_group_share(address: &RpcAddress, groups: usize) -> RpcAddress {
+    RpcAddress {
+        response_bytes_max: answer_bytes_max(groups),
+        ..address.clone()
+    }
 }
 
 /// The context for querying the nodes of a namespace.
@@ -268,9 +282,10 @@ impl<'a> NodeClient<'a> {
             let id = group_id(object)?;
             Some((name, id, best_source(reports, id)?))
         });
+        let count = sources.clone().count();
         let requests = sources.map(|(name, id, node)| async move {
             let answer = match self.resolve(node).await {
-                Ok((tls, address)) => fetch_chain(tls, address, id).await,
+                Ok((tls, address)) => fetch_chain(tls, &with_group_share(address, count), id).await,
                 Err(error) => Err(error),
             };
             self.ok_or_log(node, answer).map(|chain| (name.clone(), chain))
@@ -284,12 +299,14 @@ impl<'a> NodeClient<'a> {
         manifests: &NamespaceManifests,
         reports: &BTreeMap<NodeName, NodeReport>,
     ) -> BTreeMap<GroupName, Removals> {
-        let requests = manifests.groups.iter().map(|(name, object)| async move {
-            let status = object.status.as_ref().filter(|status| status.voted_out_by.is_empty())?;
+        let unexplained = manifests.groups.iter().filter_map(|(name, object)| {
+            let status = object.status.as_ref()?;
+            (!status.voted_out.is_empty() && status.voted_out_by.is_empty()).then_some((name, object, status))
+        });
+        let count = unexplained.clone().count();
+        let requests = unexplained.map(|(name, object, status)| async move {
             // A ledger without the votes is searched once.
-            if !status.voted_out.is_empty()
-                && let Some(known) = self.context.reports.of(self.namespace).removals.remove_entry(name)
-            {
+            if let Some(known) = self.context.reports.of(self.namespace).removals.remove_entry(name) {
                 return Some(known);
             }
             let id = group_id(object)?;
@@ -303,7 +320,10 @@ impl<'a> NodeClient<'a> {
             let (tls, address) = self.ok_or_log(node, self.resolve(node).await)?;
             Some((
                 name.clone(),
-                self.ok_or_log(node, fetch_removals(tls, address, id, height).await)?,
+                self.ok_or_log(
+                    node,
+                    fetch_removals(tls, &with_group_share(address, count), id, height).await,
+                )?,
             ))
         });
         collect_concurrently(requests).await

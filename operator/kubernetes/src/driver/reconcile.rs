@@ -129,7 +129,10 @@ impl Reconciliation<'_> {
         }
         // Another writer keeps changing these objects. The pause frees the worker for other namespaces.
         warn!(namespace = %self.namespace, "still writing after {ROUNDS_MAX} rounds");
-        Some(Duration::from_secs(1))
+        self.context
+            .queue
+            .pause(self.namespace.as_str(), Duration::from_secs(1));
+        None
     }
 
     /// The API server cannot be read, and a partial snapshot must not be planned on.

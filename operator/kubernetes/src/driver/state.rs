@@ -28,6 +28,8 @@ use crate::secrets::key_locations;
 
 /// How often the mark of another operator is read again.
 const MARK_POLL: Duration = Duration::from_secs(30);
+/// Every object of a flood changes the refusal in the mark, and a dropped mark is not watched. So it is checked at a fixed rate.
+const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
 pub(super) struct Reconciliation<'a> {
     pub(super) context: &'a Context,
@@ -47,8 +49,7 @@ impl Reconciliation<'_> {
         let objects = context.cache.objects(namespace);
         context.secrets.forget(namespace, &objects);
         if context.is_over_budget(namespace, &objects).await {
-            // A dropped mark is not watched.
-            context.queue.push_after(namespace, MARK_POLL);
+            context.queue.pause(namespace, OVER_BUDGET_PAUSE);
             return Ok(None);
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);

@@ -19,7 +19,7 @@ use hyper::body::Bytes;
 use hyper::client::conn::http1;
 use hyper::{Request, header};
 use hyper_util::rt::TokioIo;
-use rustls::client::WantsClientCert;
+use rustls::client::{Resumption, WantsClientCert};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, ConfigBuilder, RootCertStore};
@@ -70,7 +70,7 @@ pub struct TlsConfigCache {
 
 #[derive(Clone, Debug)]
 struct CachedTlsConfig {
-    /// The digests of the certificate and the trust: the texts may be large, and outlive their Agency here.
+    /// The digests of the certificate and the trust: the texts may be large.
     input_digests: [B256; 2],
     tls: Arc<ClientConfig>,
 }
@@ -288,20 +288,23 @@ impl TlsConfigCache {
         Ok(tls)
     }
 
-    /// Forgets the credentials of a namespace.
-    pub fn forget(&self, namespace: &str) {
+    /// Drops a namespace's credentials, except those of the agencies that are in use.
+    pub fn retain(&self, namespace: &str, is_used: impl Fn(&AgencyName) -> bool) {
         self.cached
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
-            .retain(|(of, _), _| of != namespace);
+            .retain(|(of, agency), _| of != namespace || is_used(agency));
     }
 }
 
 fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is not valid PEM".to_owned())?;
-    tls_builder(trust)?
+    let mut tls = tls_builder(trust)?
         .with_client_auth_cert(certificates(chain)?, key)
-        .map_err(|error| error.to_string())
+        .map_err(|error| error.to_string())?;
+    // The server chooses the size of its tickets, and no budget would cover them.
+    tls.resumption = Resumption::disabled();
+    Ok(tls)
 }
 
 /// Accepts as a node any server with a certificate under one of these roots.
@@ -321,4 +324,30 @@ fn tls_builder(trust: &str) -> Result<ConfigBuilder<ClientConfig, WantsClientCer
 fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     read.map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_dropped_when_their_agency_is_unused() {
+        let cache = TlsConfigCache::default();
+        let keys = [("a", "used"), ("a", "gone"), ("b", "gone")]
+            .map(|(of, name)| (of.to_owned(), AgencyName::new(name).unwrap()));
+        let config = CachedTlsConfig {
+            input_digests: [B256::ZERO; 2],
+            tls: Arc::new(tls_builder("").unwrap().with_no_client_auth()),
+        };
+        cache
+            .cached
+            .lock()
+            .unwrap()
+            .extend(keys.clone().map(|key| (key, config.clone())));
+        cache.retain("a", |agency| agency.as_str() == "used");
+        assert_eq!(
+            keys.map(|key| cache.cached.lock().unwrap().contains_key(&key)),
+            [true, false, true]
+        );
+    }
 }
