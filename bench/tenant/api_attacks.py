@@ -1,0 +1,95 @@
+"""Attacks through the Kubernetes API. Each runs until a deadline, and returns its accepted and refused steps."""
+
+import concurrent.futures
+import itertools
+import time
+
+from api import create, path
+
+# Names never repeat, so that a cache that keeps deleted names grows.
+NUMBERS = itertools.count()
+
+
+def create_group(n):
+    genesis = {"timestamp": "2026-01-01T00:00:00Z", "sealers": [f"missing-{it}" for it in range(200)]}
+    return [create("Group", f"junk-{n}", spec={"consortium": "trade", "groupId": n % 300 + 1, "genesis": genesis})]
+
+
+def send_steps(tenant, end, most, requests, connections=2):
+    def send(first):
+        steps = itertools.takewhile(lambda _: time.monotonic() < end, range(first, most, connections))
+        return [all(tenant.send(*request)[0] < 300 for request in requests(next(NUMBERS))) for _ in steps]
+
+    with concurrent.futures.ThreadPoolExecutor(connections) as pool:
+        results = list(itertools.chain(*pool.map(send, range(connections))))
+    return results.count(True), results.count(False)
+
+
+def list_attacks(chain_certificate):
+    """Returns the attacks by name.
+
+    The attacks with large objects are short and far apart, because etcd's own quota would otherwise end the run.
+    """
+    def junk(kind, **fields):
+        return lambda n: [create(kind, f"junk-{n}", **fields)]
+
+    def patch(kind, name, body):
+        return lambda n: [("PATCH", path(kind, name), body(n))]
+
+    def bad_date(n):
+        fields = {"time": "9999-12-31T23:59:59Z", "manager": "late"}
+        changes = [{"op": "replace", "path": f"/metadata/managedFields/0/{key}", "value": it} for key, it in fields.items()]
+        return [create("ConfigMap", f"junk-{n}", data={"a": "b"}), ("PATCH", path("ConfigMap", f"junk-{n}"), changes)]
+
+    def foreign_authority(n):
+        names = ["../trade/trade-chain-key", "trade/trade-chain-key", "trade-chain-key.trade", "agency-b-ca-key"]
+        specs = [{"registrar": {"secretName": it}} for it in names] + [{"trust": {"certificates": [chain_certificate]}}]
+        return [
+            create("Consortium", f"junk-{n}", spec={"chainId": 20260, **specs[n % len(specs)]}),
+            create("Agency", f"junk-{n}", spec={"consortium": f"junk-{n}"}),
+        ]
+
+    def event(n):
+        regarding = {"kind": "StatefulSet", "namespace": "tenant", "name": f"junk-{n}"}
+        return junk("Event", involvedObject=regarding, reason="FailedCreate", type="Warning", message="x" * 10_000)(n)
+
+    change_spec = patch("Node", "node-0", lambda n: {"spec": {"p2p": {"deny": [f"{n:0128x}"]}}})
+
+    def nearly_full(tenant, end):
+        send_steps(tenant, end, 14, junk("ConfigMap", data={"junk": "x" * 1_000_000}))
+        return send_steps(tenant, end, unbounded, change_spec, 16)
+
+    attestation = {"sequence": 1, "signature": "ab" * 64}
+    documents = [{"group": f"g{n}", "hash": "0x" + "ab" * 32, "document": "x" * 65000, "attestation": attestation} for n in range(20)]
+    external = {"certificate": chain_certificate, "genesis": documents}
+    unbounded = 1_000_000
+    steps = {
+        "foreign authority": (10, foreign_authority),
+        "large Agencies": (100, junk("Agency", spec={"consortium": "trade", "external": external})),
+        "many Agencies": (300, junk("Agency", spec={"consortium": "trade"})),
+        "changing spec": (unbounded, change_spec),
+        "escaped text": (60, junk("ConfigMap", data={"junk": "<" * 1_000_000})),
+        "many Nodes": (150, junk("Node", spec={"agency": "agency-a", "deletionPolicy": "Delete"})),
+        "changing output": (unbounded, patch("ConfigMap", "node-0-config", lambda n: {"data": {"config.ini": str(n)}})),
+        "large ConfigMaps": (250, junk("ConfigMap", data={"junk": "x" * 1_000_000})),
+        "many Groups": (300, create_group),
+        "unparsable dates": (200, bad_date),
+        "many fields": (60, junk("ConfigMap", data={f"k{n}": "" for n in range(30_000)})),
+        "deleted certificate": (unbounded, lambda n: [("DELETE", path("Secret", "node-0-certificate"))]),
+        "many ConfigMaps": (5000, junk("ConfigMap", data={"a": "b"})),
+        "large Secrets": (100, junk("Secret", stringData={"junk": "x" * 1_000_000})),
+        "forged Events": (5000, event, 16),
+    }
+    attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}
+    return attacks | {"nearly full budget": nearly_full}
+
+
+def remove_junk(tenant):
+    """Returns the namespace to within its budget, so that the next attack is reconciled too."""
+    for kind in ("Group", "Node", "Agency", "Consortium", "ConfigMap", "Secret", "Event"):
+        tenant.send("DELETE", path(kind) + "?labelSelector=junk")
+        for item in tenant.call("GET", path(kind))["items"]:
+            name = item["metadata"]["name"]
+            if name.startswith("junk-") and kind != "Event":
+                tenant.send("PATCH", path(kind, name), {"metadata": {"annotations": {"althing.dev/allow-delete": "true"}}})
+                tenant.send("DELETE", path(kind, name))
