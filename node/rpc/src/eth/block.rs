@@ -2,7 +2,7 @@
 
 use crate::backend::{BlockView, GroupBackend};
 use crate::error::RpcError;
-use crate::eth::objects::{BlockObject, ReceiptObject};
+use crate::eth::objects::{BlockObject, HeaderObject, ReceiptObject};
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity};
 
@@ -25,6 +25,16 @@ pub(super) fn by_selector(call: &Call<'_>) -> Answer {
     let full = call.arguments.optional(1, "full transactions")?.unwrap_or(false);
     let view = requested_block(call, &*call.group()?)?;
     call.answer(&view.as_ref().map(|view| BlockObject::new(view, full)))
+}
+
+/// `eth_getHeaderByNumber`, `eth_getHeaderByHash`, as in go-ethereum.
+pub(super) fn header(call: &Call<'_>) -> Answer {
+    let view = requested_block(call, &*call.group()?)?;
+    call.answer(
+        &view
+            .as_ref()
+            .map(|view| HeaderObject::new(view.hash, &view.block.header)),
+    )
 }
 
 /// `eth_getBlockTransactionCountByNumber`, `eth_getBlockTransactionCountByHash`.

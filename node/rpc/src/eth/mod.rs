@@ -40,6 +40,8 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("eth_blockNumber", Now(block::number)),
     ("eth_getBlockByNumber", Read(block::by_selector)),
     ("eth_getBlockByHash", Read(block::by_selector)),
+    ("eth_getHeaderByNumber", Read(block::header)),
+    ("eth_getHeaderByHash", Read(block::header)),
     ("eth_getBlockTransactionCountByNumber", Read(block::transaction_count)),
     ("eth_getBlockTransactionCountByHash", Read(block::transaction_count)),
     ("eth_getUncleCountByBlockNumber", Now(block::uncle_count)),

@@ -78,6 +78,28 @@ async fn block_is_found_by_tag_number_or_hash_else_null() {
 }
 
 #[tokio::test]
+async fn header_equals_its_block_without_the_transactions() {
+    let server = server().await;
+    let block = server.result("eth_getBlockByNumber", json!(["0x1", false])).await;
+    let header = server.result("eth_getHeaderByNumber", json!(["0x1"])).await;
+    assert!(
+        header
+            .as_object()
+            .unwrap()
+            .iter()
+            .all(|(key, value)| block[key] == *value && key != "transactions")
+    );
+    assert_eq!(
+        server.result("eth_getHeaderByHash", json!([header["hash"]])).await,
+        header
+    );
+    assert_eq!(
+        server.result("eth_getHeaderByNumber", json!(["0x9"])).await,
+        Value::Null
+    );
+}
+
+#[tokio::test]
 async fn receipts_name_contract_events_and_price() {
     let server = server().await;
     assert_json_snapshot!(
