@@ -23,6 +23,7 @@ mod records;
 mod recovery;
 mod refusal;
 mod role;
+mod size;
 mod state;
 mod time;
 mod vote;

@@ -172,7 +172,7 @@ impl Governance {
 
     /// The number that the next change of a subject has.
     pub fn next_number(&self, subject: &Subject) -> u64 {
-        self.counters.get(subject).copied().unwrap_or(0) + 1
+        self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
     }
 
     /// The open votes by subject and account.

@@ -76,6 +76,7 @@ pub enum Failure<'a> {
     ForbiddenNamespace,
     UnreadableManifest(Kind),
     UnsentVote,
+    Panic,
 }
 
 impl Failure<'_> {
@@ -93,6 +94,7 @@ impl Failure<'_> {
             Self::ForbiddenNamespace => labels("Namespace", "Forbidden"),
             Self::UnreadableManifest(kind) => labels(&format!("{kind:?}"), "Unreadable"),
             Self::UnsentVote => labels("Vote", "Unsent"),
+            Self::Panic => labels("Namespace", "Panic"),
         }
     }
 }

@@ -18,7 +18,8 @@ const LOG_BLOCKS: u64 = 10_000;
 /// Asks what holds after the newest block.
 pub fn state_request() -> Value {
     batch(&[
-        ("eth_getBlockByNumber", json!(["latest", false])),
+        // A whole block would make the size of the response depend on the load.
+        ("eth_getHeaderByNumber", json!(["latest"])),
         (
             "eth_call",
             json!([{"to": abi::ADDRESS, "data": abi::state()}, "latest"]),
@@ -123,7 +124,9 @@ fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, R
                 .get("message")
                 .and_then(Value::as_str)
                 .unwrap_or("no reason")
-                .to_owned(),
+                .chars()
+                .take(1000)
+                .collect(),
         }),
         (Some(result), _) => serde_json::from_value(result.clone()).map_err(|_| other(result)),
         (None, _) => Err(other(one)),

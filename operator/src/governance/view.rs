@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::Bytes;
-use althing_governance::{BlockTime, DecodeError, Governance, abi};
+use althing_governance::{BlockTime, DecodeError, Governance, GovernanceLimits, abi};
 use althing_types::GroupId;
 
 use crate::name::{GroupName, NodeName};
@@ -49,9 +49,15 @@ pub enum ResponseError {
 impl ChainView {
     /// From the answer to [`abi::state`] after the block of this height and time (milliseconds since 1970).
     pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, ResponseError> {
-        let state = abi::decode_state(answer).ok_or(ResponseError::NoState { found: answer.len() })?;
-        let governance = Governance::decode(&state)?.as_of(now);
-        Ok(Self { now, governance })
+        let state = abi::decode_state(answer).filter(|state| state.len() <= GovernanceLimits::BYTES);
+        let governance = state.map(|state| Governance::decode(&state)).transpose()?;
+        let governance = governance
+            .filter(Governance::is_plausible)
+            .ok_or(ResponseError::NoState { found: answer.len() })?;
+        Ok(Self {
+            now,
+            governance: governance.as_of(now),
+        })
     }
 }
 

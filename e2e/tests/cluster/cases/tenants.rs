@@ -194,7 +194,13 @@ async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
         writes <= 1 + seconds / 5,
         "the mark was written {writes} times in {seconds} s"
     );
-    Ok(())
+    tenant
+        .eventually("the refusal to be updated", CONVERGENCE, || async {
+            let text = tenant.api::<ConfigMap>().get("althing.operator").await?.data;
+            ensure!(writes > 0 || !texts.contains(&text));
+            Ok(())
+        })
+        .await
 }
 
 pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {

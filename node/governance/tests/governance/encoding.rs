@@ -88,6 +88,8 @@ fn everything_at_its_limit_fits() {
     let bytes = group.encode().len();
     // Beside them are the accounts (`accounts.rs`).
     assert!(bytes + 128 * 1_024 < GovernanceLimits::BYTES, "{bytes}");
+    assert!(group.is_plausible());
+    assert!((4 << 20..8 << 20).contains(&group.memory_bytes()));
 }
 
 #[test]

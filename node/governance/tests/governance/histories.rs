@@ -257,6 +257,7 @@ proptest! {
                     if is { of.insert(account) } else { of.remove(&account) };
                 }
             }
+            prop_assert!(group.is_plausible());
             prop_assert_eq!(&Governance::decode(&group.encode()).unwrap(), group);
         }
     }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use althing_crds::v1alpha1::ConsortiumSpec;
 use serde::Serialize;
 
 use super::{Item, Manifest, NamespaceObjects};
@@ -87,6 +88,13 @@ fn of_text(text: &str) -> usize {
     text.len().max(json::cost(text) / 4)
 }
 
+/// Every key below the newest number is looked up at each reconciliation, so each counts as a manifest.
+fn older_chain_keys(spec: &ConsortiumSpec) -> usize {
+    let managed = spec.registrar.as_ref().and_then(|registrar| registrar.managed.as_ref());
+    let newest = managed.and_then(|managed| u16::try_from(*managed.keys.iter().max()?).ok());
+    usize::from(newest.unwrap_or(1).saturating_sub(1))
+}
+
 /// The part of the budget that an object takes.
 pub(super) fn bytes_of(item: &Item) -> usize {
     fn of(manifest: &Manifest<impl Serialize>) -> usize {
@@ -95,7 +103,9 @@ pub(super) fn bytes_of(item: &Item) -> usize {
             .max(MANIFEST_BYTES)
     }
     let bytes = match item {
-        Item::Consortium(manifest) => of(manifest),
+        Item::Consortium(manifest) => {
+            of(manifest) + manifest.as_ref().map_or(0, |it| older_chain_keys(&it.spec)) * MANIFEST_BYTES
+        }
         Item::Agency(manifest) => of(manifest),
         Item::Group(manifest) => of(manifest),
         Item::Node(manifest) => of(manifest),
@@ -105,4 +115,19 @@ pub(super) fn bytes_of(item: &Item) -> usize {
         }
     };
     bytes.max(OBJECT_BYTES)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn consortium_is_charged_for_every_older_chain_key() {
+        let bytes = |newest: u32| {
+            let spec = serde_json::json!({"chainId": 1, "registrar": {"managed": {"keys": [newest]}}});
+            let manifest = serde_json::from_value(serde_json::json!({"metadata": {}, "spec": spec}));
+            bytes_of(&Item::Consortium(Ok(manifest.unwrap())))
+        };
+        assert_eq!([1, 999].map(bytes), [MANIFEST_BYTES, 999 * MANIFEST_BYTES]);
+    }
 }

@@ -25,14 +25,20 @@ pub use polling::poll_nodes;
 pub use reconcile::reconcile;
 
 use std::future::poll_fn;
+use std::panic::AssertUnwindSafe;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use futures::FutureExt;
 use tokio::sync::Semaphore;
 use tokio::task::block_in_place;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+use crate::metrics::Failure;
+
+const PANIC_PAUSE: Duration = Duration::from_secs(30);
 
 /// Works until `stop`; what is under way is finished.
 pub async fn drive(context: Arc<Context>, concurrency: usize, stop: CancellationToken) {
@@ -50,9 +56,12 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
         let context = Arc::clone(&context);
         tasks.spawn(async move {
             let started = Instant::now();
-            // A large namespace computes for seconds between two awaits, while watches and the Lease need the runtime's workers.
-            let mut reconciliation = pin!(reconcile(&context, &namespace));
-            let next = poll_fn(|waker| block_in_place(|| reconciliation.as_mut().poll(waker))).await;
+            let next = isolate(reconcile(&context, &namespace)).await.unwrap_or_else(|_| {
+                tracing::error!(%namespace, "the reconciliation panicked and will be retried; report this log as a bug");
+                context.metrics.count_failure(Failure::Panic);
+                context.queue.pause(&namespace, PANIC_PAUSE);
+                None
+            });
             context.metrics.record_duration(started.elapsed().as_secs_f64());
             context.queue.charge(&namespace, started.elapsed());
             context.queue.done(&namespace);
@@ -64,4 +73,19 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
     }
     tasks.close();
     tasks.wait().await;
+}
+
+/// Catches a panic, which would otherwise keep the namespace and its place in the queue until the operator restarts.
+async fn isolate<T>(work: impl Future<Output = T>) -> std::thread::Result<T> {
+    let mut work = pin!(AssertUnwindSafe(work).catch_unwind());
+    // A large namespace computes for seconds between two awaits, while watches and the Lease need the runtime's workers.
+    poll_fn(|waker| block_in_place(|| work.as_mut().poll(waker))).await
+}
+
+#[cfg(test)]
+mod tests {
+    #[tokio::test(flavor = "multi_thread")]
+    async fn task_continues_when_its_reconciliation_panics() {
+        assert!(super::isolate(async { panic!("overflow") }).await.is_err());
+    }
 }

@@ -23,7 +23,9 @@ use super::context::Context;
 use super::snapshot::NamespaceSnapshot;
 use crate::cache::{Item, Kind, NamespaceObjects};
 use crate::lower::PodProcess;
-use crate::node_client::{PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals, fetch_report};
+use crate::node_client::{
+    GroupCounts, PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals, fetch_report,
+};
 use crate::observe::collect_manifests;
 use crate::placement::ports;
 use crate::secrets::{SecretContents, key_locations};
@@ -168,7 +170,11 @@ async fn answers(
         contents: &contents,
         node_endpoints,
     };
-    let (reports, unanswered) = client.reports().await;
+    let mut groups = GroupCounts::new();
+    for id in manifests.groups.values().filter_map(group_id) {
+        *groups.entry(id).or_default() += 1;
+    }
+    let (reports, unanswered) = client.reports(&groups).await;
     let chains = client.chains(manifests, &reports).await;
     let pod = |node: &NodeName| Some((node.clone(), objects.get(&(Kind::Pod, names::pod(node)))?.uid.clone()));
     Some(PollResult {
@@ -257,10 +263,10 @@ pub(super) struct NodeClient<'a> {
 
 impl<'a> NodeClient<'a> {
     /// The nodes' reports, and the nodes without one: they do not answer, or the credentials to ask them are missing.
-    async fn reports(self) -> (BTreeMap<NodeName, NodeReport>, BTreeSet<NodeName>) {
+    async fn reports(self, groups: &GroupCounts) -> (BTreeMap<NodeName, NodeReport>, BTreeSet<NodeName>) {
         let requests = self.node_endpoints.keys().map(|node| async move {
             let answer = match self.resolve(node).await {
-                Ok((tls, address)) => fetch_report(tls, address).await,
+                Ok((tls, address)) => fetch_report(tls, address, groups).await,
                 Err(error) => Err(error),
             };
             Some((node.clone(), self.ok_or_log(node, answer)))
@@ -306,8 +312,8 @@ impl<'a> NodeClient<'a> {
         let count = unexplained.clone().count();
         let requests = unexplained.map(|(name, object, status)| async move {
             // A ledger without the votes is searched once.
-            if let Some(known) = self.context.reports.of(self.namespace).removals.remove_entry(name) {
-                return Some(known);
+            if let Some(known) = self.context.reports.removals(self.namespace, name) {
+                return Some((name.clone(), known));
             }
             let id = group_id(object)?;
             let removed = status

@@ -14,7 +14,7 @@ use althing_operator::plan::Identity;
 use althing_operator::plan::report::NodeReport;
 use althing_operator::transaction::SignedTransaction;
 use althing_types::GroupId;
-use http_body_util::{BodyExt, Full, Limited};
+use http_body_util::Full;
 use hyper::body::Bytes;
 use hyper::client::conn::http1;
 use hyper::{Request, header};
@@ -30,12 +30,15 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+use super::limits::{self, GroupCounts};
 use crate::apply::{WriteError, Writer};
 use crate::secrets::PublicFiles;
 use crate::{json, names};
 
 /// How long a node may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(3);
+/// The PEM of an agency's chain and roots together. They stay cached after their Secrets have left the budget.
+const CERTIFICATES_BYTES_MAX: usize = 128 << 10;
 
 /// A request to a node that was not sent or has failed.
 #[derive(Debug, thiserror::Error)]
@@ -54,6 +57,8 @@ pub enum RequestError {
     Http(#[from] hyper::Error),
     #[error("no answer within {} s", TIMEOUT.as_secs())]
     TimedOut,
+    #[error("the answer would take more than {} KiB of memory", limit >> 10)]
+    TooLarge { limit: usize },
     /// The node refused, or answered something else.
     #[error("the node answered: {0}")]
     Answer(String),
@@ -95,11 +100,15 @@ struct StatusResponse {
 }
 
 /// Calls `althing_status`.
-pub async fn fetch_report(tls: Arc<ClientConfig>, address: &RpcAddress) -> Result<NodeReport, RequestError> {
+pub async fn fetch_report(
+    tls: Arc<ClientConfig>,
+    address: &RpcAddress,
+    groups: &GroupCounts,
+) -> Result<NodeReport, RequestError> {
     let payload = json!({ "jsonrpc": "2.0", "id": 1, "method": "althing_status", "params": [] });
     let response: StatusResponse = post(tls, address, "/", &payload).await?;
     match (response.result, response.error) {
-        (Some(report), _) => Ok(report),
+        (Some(report), _) => limits::limit_report(report, groups, address.response_bytes_max),
         (None, Some(error)) => Err(RequestError::Answer(error.to_string())),
         (None, None) => Err(RequestError::Answer("neither result nor error".to_owned())),
     }
@@ -111,9 +120,8 @@ pub async fn fetch_chain(
     address: &RpcAddress,
     group: GroupId,
 ) -> Result<ChainView, RequestError> {
-    Ok(rpc::parse_state(
-        &post_group(tls, address, group, &rpc::state_request()).await?,
-    )?)
+    let view = rpc::parse_state(&post_group(tls, address, group, &rpc::state_request()).await?)?;
+    limits::check(view.governance.memory_bytes(), address.response_bytes_max).map(|()| view)
 }
 
 /// Reads the removals in a node's newest blocks.
@@ -228,8 +236,7 @@ where
         .map_err(|error| answer(&error))?;
     let round_trip = async {
         let response = sender.send_request(request).await?;
-        let body = Limited::new(response.into_body(), limit).collect().await;
-        Ok::<_, RequestError>(body.map_err(|error| answer(&error))?.to_bytes())
+        limits::read_body(response.into_body(), limit).await
     };
     // hyper makes progress only while the connection future is polled.
     tokio::pin!(connection);
@@ -298,6 +305,12 @@ impl TlsConfigCache {
 }
 
 fn tls(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, String> {
+    if chain.len() + trust.len() > CERTIFICATES_BYTES_MAX {
+        return Err(format!(
+            "its chain and the trusted certificates exceed {} KiB",
+            CERTIFICATES_BYTES_MAX >> 10
+        ));
+    }
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| "its key is not valid PEM".to_owned())?;
     let mut tls = tls_builder(trust)?
         .with_client_auth_cert(certificates(chain)?, key)
@@ -348,6 +361,15 @@ mod tests {
         assert_eq!(
             keys.map(|key| cache.cached.lock().unwrap().contains_key(&key)),
             [true, false, true]
+        );
+    }
+
+    #[test]
+    fn credentials_are_refused_when_their_roots_are_padded() {
+        assert!(
+            tls("", "", &"x".repeat(1 << 20))
+                .unwrap_err()
+                .contains("exceed 128 KiB")
         );
     }
 }

@@ -4,10 +4,12 @@
 //! that does not answer has no report, and counts as down when the restart of another is decided.
 
 mod client;
+mod limits;
 mod reports;
 
 pub use client::{
     AdminCredentials, RequestError, RpcAddress, TlsConfigCache, fetch_chain, fetch_removals, fetch_report,
     request_over, send,
 };
+pub use limits::GroupCounts;
 pub use reports::{PollRate, PollResult, ReportCache};

@@ -54,6 +54,11 @@ impl ReportCache {
         locked(&self.newest).get(namespace).cloned().unwrap_or_default()
     }
 
+    /// The removals that the last round had for one group.
+    pub fn removals(&self, namespace: &str, group: &GroupName) -> Option<Removals> {
+        locked(&self.newest).get(namespace)?.removals.get(group).cloned()
+    }
+
     /// Whether a namespace's nodes were polled since the operator began.
     pub fn was_polled(&self, namespace: &str) -> bool {
         locked(&self.newest).contains_key(namespace)

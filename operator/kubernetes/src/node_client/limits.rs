@@ -1,0 +1,90 @@
+//! Limits the memory that a response takes, while it is read and once it is planned with. A tenant can answer in the place of its nodes.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+
+use althing_operator::plan::report::NodeReport;
+use althing_types::GroupId;
+use http_body_util::BodyExt;
+use hyper::body::{Body, Bytes};
+
+use super::RequestError;
+use crate::events::truncate;
+
+/// The bytes that a plan holds for one sealer or peer.
+const MEMBER_BYTES: usize = 128;
+
+/// The number of Groups of a namespace that have each id.
+pub type GroupCounts = BTreeMap<GroupId, usize>;
+
+pub(super) fn check(bytes: usize, limit: usize) -> Result<(), RequestError> {
+    (bytes <= limit).then_some(()).ok_or(RequestError::TooLarge { limit })
+}
+
+/// Copies each frame, because a frame of one byte keeps hyper's whole read buffer alive.
+pub(super) async fn read_body(
+    body: impl Body<Data = Bytes, Error = hyper::Error>,
+    limit: usize,
+) -> Result<Vec<u8>, RequestError> {
+    let (mut body, mut bytes) = (pin!(body), Vec::new());
+    while let Some(frame) = body.frame().await {
+        let data = frame?.into_data().unwrap_or_default();
+        check(bytes.len() + data.len(), limit)?;
+        bytes.extend_from_slice(&data);
+    }
+    Ok(bytes)
+}
+
+/// Truncates the texts, and counts a group's report once for each Group with its id: the plan has a copy for each.
+pub(super) fn limit_report(
+    mut report: NodeReport,
+    groups: &GroupCounts,
+    limit: usize,
+) -> Result<NodeReport, RequestError> {
+    report.version = truncate(&report.version);
+    let mut total = 0;
+    for (id, group) in &mut report.groups {
+        let mut bytes = MEMBER_BYTES * (group.sealers.len() + group.live.len());
+        for text in group.not_ready.iter_mut().chain(&mut group.halted) {
+            *text = truncate(text);
+            bytes += text.len();
+        }
+        total += bytes * groups.get(id).unwrap_or(&1);
+    }
+    check(total, limit).map(|()| report)
+}
+
+#[cfg(test)]
+mod tests {
+    use http_body_util::StreamBody;
+    use hyper::body::Frame;
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn read_buffer_is_released_when_a_frame_was_read() {
+        let buffer = Bytes::from(vec![7; 8192]);
+        let frame = |_| {
+            assert!(buffer.is_unique());
+            Ok(Frame::data(buffer.slice(..1)))
+        };
+        let body = || StreamBody::new(futures::stream::iter((0..3).map(frame)));
+        assert_eq!(read_body(body(), 3).await.unwrap(), [7; 3]);
+        assert!(read_body(body(), 2).await.is_err());
+    }
+
+    #[test]
+    fn report_is_refused_when_many_groups_would_copy_it() {
+        let group = json!({"notReady": "x".repeat(2 << 20), "sealers": vec!["07".repeat(64); 1000]});
+        let report: NodeReport = serde_json::from_value(json!({"groups": {"7": group}})).unwrap();
+        let with_groups = |count| {
+            limit_report(
+                report.clone(),
+                &[(GroupId::try_from(7_u32).unwrap(), count)].into(),
+                1 << 20,
+            )
+        };
+        assert!(with_groups(1).is_ok() && with_groups(100).is_err());
+    }
+}
