@@ -2,7 +2,7 @@
 
     python3 bench/tenant MINUTES [PATTERN]
 
-MINUTES is at least 1; all attacks take about 20. PATTERN is a regular expression that selects attacks by name.
+MINUTES is at least 1; all attacks take about 25. PATTERN is a regular expression that selects attacks by name.
 Run it as root, with KUBECONFIG naming a new cluster of `make cluster`. Exits with 1 if a target is missed.
 """
 
@@ -29,7 +29,10 @@ def read_pods():
 
 
 def read_peak_mib():
-    status = pod_attacks.find_process(pod_address("althing-system", pod_attacks.OPERATOR)) / "status"
+    try:
+        status = pod_attacks.find_process(pod_address("althing-system", pod_attacks.OPERATOR)) / "status"
+    except RuntimeError:
+        return "-"
     return int(re.search(r"VmHWM:\s*(\d+)", status.read_text())[1]) >> 10
 
 
@@ -62,11 +65,12 @@ def install():
 
 
 def main(minutes, pattern=""):
+    names = pod_attacks.list_attacks() | api_attacks.list_attacks()
+    chosen = [name for name in names if re.search(pattern, name)] or sys.exit(f"No attack matches. They are: {', '.join(names)}")
     tenant, victim = install()
     gains, pods = Gains(tenant, victim), read_pods()
     certificate = victim.call("GET", path("Consortium", "trade", "trade"))["status"]["certificate"]
     attacks = pod_attacks.list_attacks() | api_attacks.list_attacks(certificate)
-    chosen = [name for name in attacks if re.search(pattern, name)] or sys.exit(f"No attack matches. They are: {', '.join(attacks)}")
     probes = {"repair": Probe(lambda n: change_node(victim, "trade", "node-5", n)), "receipt": Probe(connect_ledger(victim))}
     for name, probe in probes.items():
         print(f"median {name} without an attack: {statistics.median(probe.take(20)):.2f} s")
@@ -87,10 +91,11 @@ def main(minutes, pattern=""):
         missed.update(found)
     for name, probe in probes.items():
         print(f"{len(probe.delays)} {name}s: median {statistics.median(probe.delays):.2f} s, longest {max(probe.delays):.2f} s")
+    print(f"{min(n + 1, len(chosen))} of {len(names)} attacks ran")
     print("missed:", ", ".join(sorted(missed)) or "nothing")
     return bool(missed)
 
 
 if __name__ == "__main__":
-    is_valid = len(sys.argv) in (2, 3) and re.fullmatch("[1-9][0-9]*", sys.argv[1])
+    is_valid = os.geteuid() == 0 and len(sys.argv) in (2, 3) and re.fullmatch("[1-9][0-9]*", sys.argv[1])
     sys.exit(main(int(sys.argv[1]), *sys.argv[2:]) if is_valid else __doc__)

@@ -10,9 +10,9 @@ from api import create, path
 NUMBERS = itertools.count()
 
 
-def create_group(n):
+def create_group(n, ids=300):
     genesis = {"timestamp": "2026-01-01T00:00:00Z", "sealers": [f"missing-{it}" for it in range(200)]}
-    return [create("Group", f"junk-{n}", spec={"consortium": "trade", "groupId": n % 300 + 1, "genesis": genesis})]
+    return [create("Group", f"junk-{n}", spec={"consortium": "trade", "groupId": n % ids + 1, "genesis": genesis})]
 
 
 def send_steps(tenant, end, most, requests, connections=2):
@@ -25,7 +25,7 @@ def send_steps(tenant, end, most, requests, connections=2):
     return results.count(True), results.count(False)
 
 
-def list_attacks(chain_certificate):
+def list_attacks(chain_certificate=""):
     """Returns the attacks by name.
 
     The attacks with large objects are short and far apart, because etcd's own quota would otherwise end the run.
@@ -78,6 +78,7 @@ def list_attacks(chain_certificate):
         "deleted certificate": (unbounded, lambda n: [("DELETE", path("Secret", "node-0-certificate"))]),
         "many ConfigMaps": (5000, junk("ConfigMap", data={"a": "b"})),
         "large Secrets": (100, junk("Secret", stringData={"junk": "x" * 1_000_000})),
+        "many chain keys": (1000, junk("Consortium", spec={"chainId": 1, "registrar": {"managed": {"keys": [999]}}}), 16),
         "forged Events": (5000, event, 16),
     }
     attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}

@@ -56,8 +56,9 @@ def can_connect(address):
     return True
 
 
-def flood(targets, payload, _tenant, end):
+def flood(find_targets, payload, _tenant, end):
     """Keeps the newest connections open, and never reads from them."""
+    targets = find_targets()
     resource.setrlimit(resource.RLIMIT_NOFILE, (2 * CONNECTIONS, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
 
     def work():
@@ -65,8 +66,9 @@ def flood(targets, payload, _tenant, end):
         for target in itertools.takewhile(lambda _: time.monotonic() < end, itertools.cycle(targets)):
             try:
                 held.append(socket.create_connection(target, timeout=0.2))
-                held[-1].sendall(payload)
                 results.append(True)
+                with contextlib.suppress(OSError):
+                    held[-1].sendall(payload)
             except OSError:
                 results.append(False)
             if len(held) > CONNECTIONS:
@@ -78,16 +80,19 @@ def flood(targets, payload, _tenant, end):
     return run_in_pod(work)
 
 
-def impersonate_node(tenant, end):
-    """Reports 300 groups in sync, and holds back the last byte of an 8 MB response about each."""
-    send_steps(tenant, end, 300, create_group)
+def respond(body, missing=0):
+    return [b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % (len(body) + missing), body]
+
+
+def impersonate_node(groups, response, tenant, end):
+    """Reports these groups, creates 300 Groups with their ids, and sends the parts of `response` for each request about one."""
+    send_steps(tenant, end, 300, lambda n: create_group(n, len(groups)))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     with tempfile.NamedTemporaryFile("w") as file:
         for secret in [("node-0-key", "key.pem"), ("node-0-certificate", "node.crt")]:
             print(read_secret(tenant, "tenant", *secret), file=file, flush=True)
         tls.load_cert_chain(file.name)
-    report = json.dumps({"result": {"groups": {n + 1: {"inSync": True} for n in range(300)}}}).encode()
-    padding, paths = b" " * 8_000_000, []
+    report, paths = respond(json.dumps({"result": {"groups": groups}}).encode()), []
 
     class Handler(http.server.BaseHTTPRequestHandler):
         timeout = 2
@@ -95,31 +100,39 @@ def impersonate_node(tenant, end):
         def do_POST(self):
             self.rfile.read(int(self.headers["Content-Length"]))
             paths.append(self.path)
-            body, missing = (report, 0) if self.path == "/" else (padding, 1)
             with contextlib.suppress(OSError):
-                self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % (len(body) + missing))
-                self.wfile.write(body)
-                self.rfile.read(missing)
+                self.wfile.writelines(report if self.path == "/" else response)
+                self.rfile.read(1)
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address, request_queue_size, timeout = True, 128, 1
 
     def work():
         rule = "table ip impostor { chain rpc { type nat hook prerouting priority 0; tcp dport 8545 redirect to 18545; }; }"
-        with socketserver.ThreadingTCPServer(("", 18545), Handler) as server:
-            server.socket, server.timeout = tls.wrap_socket(server.socket, server_side=True), 1
-            server.socket.listen(128)
+        with Server(("", 18545), Handler) as server:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
             subprocess.run(["nft", rule], check=True)
             while time.monotonic() < end:
                 server.handle_request()
             subprocess.run(["nft", "delete table ip impostor"], check=True)
 
     run_in_pod(work)
-    return len(paths) - paths.count("/"), 0
+    return sum(path != "/" or not response for path in paths), 0
 
 
 def list_attacks():
-    operator = [(pod_address("althing-system", OPERATOR), 8080)]
-    sealers = [(node_address("trade", number), 30300) for number in range(4)]
+    def operator():
+        return [(pod_address("althing-system", OPERATOR), 8080)]
+
+    def sealers():
+        return [(node_address("trade", number), 30300) for number in range(4)]
+
+    in_sync = {n + 1: {"inSync": True} for n in range(300)}
+    chunks = [b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"] + [(b"1" + b" " * 8000 + b"\r\nx\r\n") * 100] * 1000
     return {
-        "false node": impersonate_node,
+        "unfinished states": functools.partial(impersonate_node, in_sync, respond(b" " * 8_000_000, missing=1)),
+        "padded chunks": functools.partial(impersonate_node, in_sync, chunks),
+        "copied report": functools.partial(impersonate_node, {1: {"notReady": "x" * 8_000_000}}, []),
         "endless headers": functools.partial(flood, operator, b"GET /livez HTTP/1.1\r\nJunk: " + b"x" * 400_000),
         "unread metrics": functools.partial(flood, operator, b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n" * 1000),
         # A TLS record that lacks its last byte.
