@@ -59,6 +59,16 @@ def list_attacks(chain_certificate=""):
         send_steps(tenant, end, 14, junk("ConfigMap", data={"junk": "x" * 1_000_000}))
         return send_steps(tenant, end, unbounded, change_spec, 16)
 
+    def many_copies(tenant, end):
+        # The last founder comes last, so that all Groups get their genesis in one plan.
+        names = [f"junk-{next(NUMBERS)}" for _ in range(150)]
+        nodes = [create("Node", name, spec={"agency": "agency-a", "deletionPolicy": "Delete"}) for name in names]
+        genesis = {"timestamp": "2026-01-01T00:00:00Z", "sealers": names, "committee": {"seats": [{"agency": "agency-a"}]}}
+        specs = [{"consortium": "trade", "groupId": 1000 + n, "genesis": genesis} for n in range(100)]
+        groups = [create("Group", name, spec=spec) for name, spec in zip(names, specs)]
+        requests = iter(groups + nodes)
+        return send_steps(tenant, end, 250, lambda _: [next(requests)], 1)
+
     attestation = {"sequence": 1, "signature": "ab" * 64}
     documents = [{"group": f"g{n}", "hash": "0x" + "ab" * 32, "document": "x" * 65000, "attestation": attestation} for n in range(20)]
     external = {"certificate": chain_certificate, "genesis": documents}
@@ -82,7 +92,7 @@ def list_attacks(chain_certificate=""):
         "forged Events": (5000, event, 16),
     }
     attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}
-    return attacks | {"nearly full budget": nearly_full}
+    return attacks | {"nearly full budget": nearly_full, "copied genesis": many_copies}
 
 
 def remove_junk(tenant):

@@ -327,6 +327,9 @@ pub struct ObjectStatus {
     pub facts: StatusFacts,
 }
 
+/// A longer message gets no more notes: their number can be the product of groups and sealers.
+const NOTES_BYTES_MAX: usize = 8 << 10;
+
 impl ObjectStatus {
     /// Adds to `Ready` a note about a part of the manifest that is not in force. The note does not change whether it is true.
     pub fn add_note(&mut self, note: &str) {
@@ -334,8 +337,8 @@ impl ObjectStatus {
             Some(ready) if ready.reason == Reason::Done => {
                 (ready.reason, ready.message) = (Reason::PartlyApplied, note.to_owned())
             }
-            Some(ready) => ready.message = format!("{}; {note}", ready.message),
-            None => {}
+            Some(ready) if ready.message.len() < NOTES_BYTES_MAX => ready.message.extend(["; ", note]),
+            _ => {}
         }
     }
 

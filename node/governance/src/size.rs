@@ -36,7 +36,7 @@ impl Governance {
             + self.counters.len()
             + self.ended.len()
             + self.lapsed.len();
-        1024 * (votes + self.approved.len()) + 128 * rows
+        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 128 * rows
     }
 }
 

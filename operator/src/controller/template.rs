@@ -64,6 +64,10 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
         ("spec.template.annotations", &template.annotations, false),
     ];
     for (field, map, has_labels) in maps {
+        // The schema's limit, again: the record of an accepted spec has no schema.
+        if map.len() > 32 {
+            return Err(Hold::field(field, format!("{} entries", map.len()), "at most 32"));
+        }
         for (key, value) in map {
             check_key(field, key)?;
             let field = format!("{field}[{key}]");

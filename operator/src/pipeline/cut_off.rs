@@ -90,24 +90,38 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
             revoked.push(format!("serial {serial}"));
         }
         if !revoked.is_empty() {
-            let groups: Vec<_> = sealer.groups.iter().map(GroupName::as_str).collect();
             cut.waiting.push(format!(
                 "{} is revoked ({}) and still seals in {}: it is cut off when a vote has removed it there (spec.agreed.members of the Group, role Observer or Free), or at once with spec.revocations.force",
                 sealer.name,
                 revoked.join(", "),
-                groups.join(", ")
+                group_list(sealer)
             ));
         }
     }
+    cut.waiting = abridge(cut.waiting.iter());
     cut
 }
 
+/// Keeps the first entries of a list for a status. Its length would otherwise be the product of revocations and groups.
+fn abridge(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
+    const ENTRIES_MAX: usize = 8;
+    let rest = (entries.len() > ENTRIES_MAX).then(|| format!("and {} more", entries.len() - ENTRIES_MAX));
+    entries
+        .take(ENTRIES_MAX)
+        .map(|entry| entry.to_string())
+        .chain(rest)
+        .collect()
+}
+
+fn group_list(sealer: &Sealer) -> String {
+    abridge(sealer.groups.iter()).join(", ")
+}
+
 fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
-    let groups: Vec<_> = sealer.groups.iter().map(GroupName::as_str).collect();
     format!(
         "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} no manifest here states: it is cut off when the manifests of that node and its agency are here, or at once with spec.revocations.force",
         sealer.name,
-        groups.join(", ")
+        group_list(sealer)
     )
 }
 

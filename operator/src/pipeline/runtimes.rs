@@ -17,7 +17,7 @@ use crate::pipeline::cut_off::{self, CutOffs};
 use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::signing::internal_address;
-use crate::plan::{NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
+use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
 use crate::status::{Obstacle, Reason};
 
 /// How long a node that does not run yet waits for a group that lacks something.
@@ -34,6 +34,27 @@ pub(crate) struct NodeRuntime {
     pub(crate) network: NodeNetwork,
     /// Descriptions of the settings in the node's or its groups' manifests that are not in force. The node runs without them.
     pub(crate) notes: Vec<String>,
+}
+
+impl NodeRuntime {
+    fn bytes(&self) -> usize {
+        let texts = self.files.files.iter().filter_map(|file| match &file.content {
+            FileContent::Text(text) => Some(text),
+            _ => None,
+        });
+        texts.chain(&self.notes).map(String::len).sum()
+    }
+}
+
+/// Every node has a copy of each of its groups' files, so small manifests can ask for gigabytes (ADR 0050).
+fn check_size(bytes: usize) -> Outcome<()> {
+    const MIB_MAX: usize = 32;
+    if bytes <= MIB_MAX << 20 {
+        return Ok(());
+    }
+    let text =
+        format!("the files of this namespace's nodes exceed {MIB_MAX} MiB; divide the Nodes among several namespaces");
+    Err(Hold::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
 }
 
 /// Notes on the ended groups that a node leaves at its next restart. Holds the node when it would leave one that has not ended.
@@ -59,8 +80,13 @@ impl Outcomes {
             Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
             Err(_) => None,
         });
-        own.map(|(name, facts, own)| (name.clone(), self.run(ctx, cut_offs, name, facts, own)))
-            .collect()
+        let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
+        for (name, facts, own) in own {
+            let runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, name, facts, own));
+            bytes += runtime.as_ref().map_or(0, NodeRuntime::bytes);
+            runtimes.insert(name.clone(), runtime);
+        }
+        runtimes
     }
 
     fn run(

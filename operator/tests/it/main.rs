@@ -18,6 +18,7 @@ mod revocations;
 mod rollover;
 mod rules;
 mod sample;
+mod size;
 mod sovereign;
 mod statuses;
 mod support;

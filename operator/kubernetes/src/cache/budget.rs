@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::ConsortiumSpec;
+use althing_crds::v1alpha1::{ConsortiumSpec, Template};
+use althing_operator::manifest::NamespaceManifests;
 use serde::Serialize;
 
-use super::{Item, Manifest, NamespaceObjects};
+use super::{Item, Kind, Manifest, NamespaceObjects};
 use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
@@ -32,6 +33,20 @@ impl MemoryBudget {
         sizes.try_fold(self.0, usize::checked_sub).is_some()
     }
 
+    /// Checks manifests with specs from records. A tenant can write those, and the cache has counted only their text.
+    pub fn covers_restored(self, manifests: &NamespaceManifests) -> bool {
+        let consortiums = manifests.consortiums.values();
+        let agencies = manifests.agencies.values().filter(|it| it.spec.external.is_none());
+        let nodes = manifests.nodes.values().filter(|it| it.spec.external.is_none());
+        let templates = consortiums
+            .clone()
+            .map(|it| (Kind::Consortium, &it.spec.template))
+            .chain(agencies.map(|it| (Kind::Agency, &it.spec.template)))
+            .chain(nodes.map(|it| (Kind::Node, &it.spec.template)));
+        template_copies(templates) <= self.0
+            && self.covers(consortiums.map(|it| older_chain_keys(&it.spec) * MANIFEST_BYTES))
+    }
+
     /// The reason for which a namespace cannot be planned, if there is one.
     pub fn refusal(self, objects: &NamespaceObjects) -> Option<String> {
         for entry in objects.values() {
@@ -42,7 +57,7 @@ impl MemoryBudget {
                 ));
             }
         }
-        if template_copies(objects) > self.0 {
+        if template_copies(templates(objects)) > self.0 {
             return Some(format!(
                 "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten its labels and annotations",
                 self.0 >> 20
@@ -62,25 +77,34 @@ impl MemoryBudget {
     }
 }
 
+/// The templates of the manifests that have children.
+fn templates(objects: &NamespaceObjects) -> impl Iterator<Item = (Kind, &Option<Template>)> {
+    objects.values().filter_map(|entry| match &entry.item {
+        Item::Consortium(Ok(it)) => Some((Kind::Consortium, &it.spec.template)),
+        Item::Agency(Ok(it)) if it.spec.external.is_none() => Some((Kind::Agency, &it.spec.template)),
+        Item::Node(Ok(it)) if it.spec.external.is_none() => Some((Kind::Node, &it.spec.template)),
+        _ => None,
+    })
+}
+
 /// An upper bound. All children are rendered before the first of them is written and counted.
-fn template_copies(objects: &NamespaceObjects) -> usize {
+fn template_copies<'a>(templates: impl Iterator<Item = (Kind, &'a Option<Template>)>) -> usize {
     let (mut largest, mut owners) = (BTreeMap::new(), 0);
-    for entry in objects.values() {
-        let template = match &entry.item {
-            Item::Consortium(Ok(it)) => &it.spec.template,
-            Item::Agency(Ok(it)) if it.spec.external.is_none() => &it.spec.template,
-            Item::Node(Ok(it)) if it.spec.external.is_none() => &it.spec.template,
-            _ => continue,
-        };
-        let pairs = template.iter().flat_map(|it| it.labels.iter().chain(&it.annotations));
-        let of_kind: &mut usize = largest.entry(entry.kind()).or_default();
-        *of_kind = pairs
-            .map(|(key, value)| key.len() + value.len())
-            .sum::<usize>()
-            .max(*of_kind);
+    for (kind, template) in templates {
         owners += 1;
+        let Some(it) = template else { continue };
+        let pairs = it.labels.iter().chain(&it.annotations);
+        let metadata: usize = pairs.map(|(key, value)| key.len() + value.len()).sum();
+        let placement = serde_json::to_string(&(
+            &it.node_selector,
+            &it.tolerations,
+            &it.priority_class_name,
+            &it.image_pull_secrets,
+        ));
+        let of_kind: &mut usize = largest.entry(kind).or_default();
+        *of_kind = (CHILDREN * metadata + placement.map_or(0, |text| of_text(&text))).max(*of_kind);
     }
-    largest.values().sum::<usize>() * owners * CHILDREN
+    largest.values().sum::<usize>() * owners
 }
 
 /// Children are kept as text and parsed only for a reconciliation, so a part of that cost counts.
@@ -91,8 +115,8 @@ fn of_text(text: &str) -> usize {
 /// Every key below the newest number is looked up at each reconciliation, so each counts as a manifest.
 fn older_chain_keys(spec: &ConsortiumSpec) -> usize {
     let managed = spec.registrar.as_ref().and_then(|registrar| registrar.managed.as_ref());
-    let newest = managed.and_then(|managed| u16::try_from(*managed.keys.iter().max()?).ok());
-    usize::from(newest.unwrap_or(1).saturating_sub(1))
+    let newest = managed.and_then(|managed| managed.keys.iter().max());
+    usize::from(newest.map_or(0, |number| u16::try_from(*number).unwrap_or(u16::MAX).saturating_sub(1)))
 }
 
 /// The part of the budget that an object takes.
@@ -119,7 +143,26 @@ pub(super) fn bytes_of(item: &Item) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use althing_operator::name::{ConsortiumName, Namespace};
+
     use super::*;
+
+    #[test]
+    fn restored_spec_is_refused_when_it_exceeds_the_budget() {
+        let is_covered = |newest: u64, bytes| {
+            let template = serde_json::json!({"priorityClassName": "x".repeat(bytes)});
+            let spec =
+                serde_json::json!({"chainId": 1, "registrar": {"managed": {"keys": [newest]}}, "template": template});
+            let manifest = serde_json::from_value(serde_json::json!({"metadata": {}, "spec": spec}));
+            let mut manifests = NamespaceManifests::new(Namespace::new("a").unwrap());
+            manifests
+                .consortiums
+                .insert(ConsortiumName::new("c").unwrap(), manifest.unwrap());
+            MemoryBudget(1 << 20).covers_restored(&manifests)
+        };
+        assert!(is_covered(2, 100));
+        assert!(!is_covered(999, 100) && !is_covered(1 << 31, 100) && !is_covered(2, 1 << 20));
+    }
 
     #[test]
     fn consortium_is_charged_for_every_older_chain_key() {

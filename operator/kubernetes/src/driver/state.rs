@@ -69,6 +69,12 @@ impl Reconciliation<'_> {
         let mut state = self.read_state(&objects, &cached.manifests, now).await?;
         let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = &in_force.manifests {
+            if !context.cache.budget.covers_restored(manifests) {
+                return Err(WriteError::Refused {
+                    what: "keep the accepted specs in force".to_owned(),
+                    why: "they exceed the namespace's budget; correct the manifests that were changed last".to_owned(),
+                });
+            }
             // An earlier accepted spec is in force, and may refer to other keys and records.
             state = self.read_state(&objects, manifests, now).await?;
         }

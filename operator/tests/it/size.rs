@@ -1,0 +1,46 @@
+//! Small manifests do not multiply into a large plan (ADR 0050).
+
+use althing_operator::name::GroupName;
+use althing_operator::plan::NamespacePlan;
+use serde_json::json;
+
+use crate::support::{changed, node, now, running_in_cluster};
+
+fn messages(plan: &NamespacePlan) -> impl Iterator<Item = &String> {
+    let conditions = plan.statuses.iter().flat_map(|status| &status.conditions);
+    conditions.map(|condition| &condition.message)
+}
+
+#[test]
+fn nodes_are_stalled_when_their_files_exceed_the_limit() {
+    let (all, mut edge) = running_in_cluster();
+    let names: Vec<_> = (0..80).map(|number| format!("many-{number}")).collect();
+    let all = changed(&all, "trade", |it| {
+        let model = it.nodes["node-0"].clone();
+        it.nodes.extend(names.iter().map(|name| (node(name), model.clone())));
+    });
+    edge.converge(&all, "trade", now());
+    let all = changed(&all, "trade", |it| {
+        for id in 10..70 {
+            let mut group = it.groups["group-1"].clone();
+            (group.spec.group_id, group.spec.genesis.sealers) = (id, names.clone());
+            it.groups.insert(GroupName::new(format!("group-{id}")).unwrap(), group);
+        }
+    });
+    let (_, plan) = edge.converge(&all, "trade", now());
+    assert!((30..60).contains(&plan.desired.processes.len()));
+    assert!(messages(&plan).any(|text| text.contains("exceed 32 MiB")));
+}
+
+#[test]
+fn status_counts_revocations_when_many_are_waiting() {
+    let (all, mut edge) = running_in_cluster();
+    let serials: Vec<_> = (0x1000..0x1400).map(|serial| format!("{serial:x}")).collect();
+    let all = changed(&all, "trade", |it| {
+        it.nodes.remove("node-0");
+        let list = serde_json::from_value(json!({"sequence": 1, "serials": serials}));
+        it.consortiums.get_mut("trade").unwrap().spec.revocations = Some(list.unwrap());
+    });
+    let plan = edge.plan(&all, "trade", now());
+    assert!(messages(&plan).any(|text| text.contains("and 1016 more")));
+}
