@@ -89,7 +89,8 @@ fn everything_at_its_limit_fits() {
     // Beside them are the accounts (`accounts.rs`).
     assert!(bytes + 128 * 1_024 < GovernanceLimits::BYTES, "{bytes}");
     assert!(group.is_plausible());
-    assert!((4 << 20..8 << 20).contains(&group.memory_bytes()));
+    // At least 256 bytes for each of 4,096 votes, and within the largest response that the operator accepts.
+    assert!((1 << 20..8 << 20).contains(&group.memory_bytes()));
 }
 
 #[test]
