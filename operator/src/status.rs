@@ -231,13 +231,35 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// An obstacle.
+    /// A message above 8 KiB loses its middle.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,
-            message: message.into(),
+            message: abridge(message.into()),
         }
     }
+}
+
+/// Keeps the first entries of a list for a status. Its length would otherwise be a product of several manifests' lists.
+pub(crate) fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
+    const ENTRIES_MAX: usize = 8;
+    let rest = (entries.len() > ENTRIES_MAX).then(|| format!("and {} more", entries.len() - ENTRIES_MAX));
+    entries
+        .take(ENTRIES_MAX)
+        .map(|entry| entry.to_string())
+        .chain(rest)
+        .collect()
+}
+
+/// Messages quote manifests, and every dependent object repeats them. The beginning names the field, and the end the remedy.
+fn abridge(mut message: String) -> String {
+    const KEPT_BYTES: usize = MESSAGE_BYTES_MAX / 8;
+    if message.len() > MESSAGE_BYTES_MAX {
+        let middle = message.floor_char_boundary(KEPT_BYTES)..message.floor_char_boundary(message.len() - KEPT_BYTES);
+        message.replace_range(middle, " … ");
+        message.shrink_to_fit();
+    }
+    message
 }
 
 /// A condition before its transition time is known.
@@ -259,7 +281,7 @@ impl ConditionUpdate {
             kind,
             status,
             reason,
-            message: message.into(),
+            message: abridge(message.into()),
         }
     }
 }
@@ -327,18 +349,18 @@ pub struct ObjectStatus {
     pub facts: StatusFacts,
 }
 
-/// A longer message gets no more notes: their number can be the product of groups and sealers.
-const NOTES_BYTES_MAX: usize = 8 << 10;
+/// The longest message of a condition.
+const MESSAGE_BYTES_MAX: usize = 8 << 10;
 
 impl ObjectStatus {
     /// Adds to `Ready` a note about a part of the manifest that is not in force. The note does not change whether it is true.
     pub fn add_note(&mut self, note: &str) {
         match self.conditions.iter_mut().find(|it| it.kind == ConditionType::Ready) {
             Some(ready) if ready.reason == Reason::Done => {
-                (ready.reason, ready.message) = (Reason::PartlyApplied, note.to_owned())
+                (ready.reason, ready.message) = (Reason::PartlyApplied, abridge(note.to_owned()))
             }
-            Some(ready) if ready.message.len() < NOTES_BYTES_MAX => ready.message.extend(["; ", note]),
-            _ => {}
+            Some(ready) => ready.message = abridge(std::mem::take(&mut ready.message) + "; " + note),
+            None => {}
         }
     }
 

@@ -10,6 +10,7 @@ use althing_types::Address;
 
 use super::{Act, Call, ChainView, Change, Entry, Names, Stage, short, value_text};
 use crate::name::{AgencyName, GroupName};
+use crate::status::abridge_list;
 use crate::transaction::ChainTarget;
 
 /// An agency of this namespace, which may vote.
@@ -290,7 +291,7 @@ impl Comparison<'_> {
                 Stage::AwaitingApproval,
                 format!(
                     "a person of {} decides (althing vote {})",
-                    manual_voters.join(" and "),
+                    abridge_list(manual_voters.iter()).join(if manual_voters.len() > 2 { ", " } else { " and " }),
                     short(&id)
                 ),
             ),

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use kube_core::ObjectMeta;
 
+pub(crate) use read::read_spec;
 pub use read::{SourceFile, read};
 pub use schema::FieldError;
 

@@ -7,6 +7,7 @@ use althing_crds::API_VERSION;
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube_core::cel::{CompiledSchema, ValidationErrors, Validator, compile_schema};
+use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
@@ -98,25 +99,28 @@ struct DocumentLocation<'a> {
 }
 
 /// The schema of every kind.
-fn schemas() -> &'static BTreeMap<String, Schema> {
-    static SCHEMAS: OnceLock<BTreeMap<String, Schema>> = OnceLock::new();
+fn schemas() -> &'static BTreeMap<String, Value> {
+    static SCHEMAS: OnceLock<BTreeMap<String, Value>> = OnceLock::new();
     SCHEMAS.get_or_init(|| {
         let schema = |crd: CustomResourceDefinition| {
             let version = crd.spec.versions.first().and_then(|version| version.schema.as_ref());
             let schema = serde_json::to_value(version.and_then(|schema| schema.open_api_v3_schema.as_ref()));
-            let fields = schema.unwrap_or_default();
-            let rules = compile_schema(&fields);
-            (crd.spec.names.kind, Schema { fields, rules })
+            (crd.spec.names.kind, schema.unwrap_or_default())
         };
         althing_crds::definitions().into_iter().map(schema).collect()
     })
 }
 
-/// The schema of one kind.
-struct Schema {
-    fields: Value,
-    /// Its CEL rules, compiled once: that takes longer than all else in reading a document.
-    rules: CompiledSchema,
+/// The CEL rules of every kind, compiled once: that takes longer than all else in reading a document. Kept apart from the schemas, so that
+/// the operator does not link the interpreter.
+fn rules() -> &'static BTreeMap<&'static str, CompiledSchema> {
+    static RULES: OnceLock<BTreeMap<&str, CompiledSchema>> = OnceLock::new();
+    RULES.get_or_init(|| {
+        schemas()
+            .iter()
+            .map(|(kind, schema)| (kind.as_str(), compile_schema(schema)))
+            .collect()
+    })
 }
 
 struct Reader<'a> {
@@ -158,7 +162,7 @@ impl Reader<'_> {
             self.namespace(namespace);
             return Ok(());
         }
-        let Some(schema) = schemas().get(&kind_name) else {
+        let Some((schema, rules)) = schemas().get(&kind_name).zip(rules().get(kind_name.as_str())) else {
             return Ok(());
         };
         // Only the operator writes a status.
@@ -167,13 +171,13 @@ impl Reader<'_> {
         }
         let faults: Vec<_> = check_metadata(&value)
             .into_iter()
-            .chain(check_body(&value, &schema.fields))
+            .chain(check_body(&value, schema))
             .collect();
         if !faults.is_empty() {
             return Err(faults.into_iter().map(ManifestFault::from).collect());
         }
         self.validator
-            .validate_compiled(&schema.rules, &value, None)
+            .validate_compiled(rules, &value, None)
             .map_err(rule_faults)?;
         let key = (namespace.clone(), object.unwrap_or_default().to_owned());
         if let Some((first_file, first_document)) = self.seen.get(&key).cloned() {
@@ -256,6 +260,16 @@ fn check_metadata(value: &Value) -> Vec<FieldError> {
         .into_iter()
         .map(prefixed)
         .collect()
+}
+
+/// Reads a recorded spec of this kind. Returns `None` if the schema refuses it: no API server has checked a record.
+pub(crate) fn read_spec<T: Serialize + DeserializeOwned>(kind: &str, text: &str) -> Option<T> {
+    // Parsed first, which drops the fields of other versions.
+    let spec = serde_json::from_str(text).ok()?;
+    let schema = schemas().get(kind)?.pointer("/properties/spec")?;
+    check(&serde_json::to_value(&spec).ok()?, schema)
+        .is_empty()
+        .then_some(spec)
 }
 
 /// The body without `metadata`, of which the definition's schema says nothing.

@@ -1,8 +1,9 @@
 //! A walk through an object beside its structural schema: the part of OpenAPI v3 that Kubernetes allows and our definitions
 //! use. CEL rules are not evaluated here.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use regex::Regex;
 use serde_json::Value;
 
 /// A field that is not what it should be.
@@ -21,12 +22,14 @@ const SHOWN_CHARACTERS_MAX: usize = 60;
 
 /// Every field of `value` that the schema refuses.
 pub(super) fn check(value: &Value, schema: &Value) -> Vec<FieldError> {
-    let mut validator = SchemaValidator { errors: Vec::new() };
+    let mut validator = SchemaValidator::default();
     validator.value("", value, schema);
     validator.errors
 }
 
+#[derive(Default)]
 struct SchemaValidator {
+    patterns: BTreeMap<String, Option<Regex>>,
     errors: Vec<FieldError>,
 }
 
@@ -191,7 +194,7 @@ impl SchemaValidator {
             return;
         }
         if let Some(pattern) = schema.get("pattern").and_then(Value::as_str)
-            && !regex::Regex::new(pattern).is_ok_and(|pattern| pattern.is_match(text))
+            && !self.matches(pattern, text)
         {
             self.refuse(
                 field,
@@ -208,6 +211,14 @@ impl SchemaValidator {
                 "a moment such as 2026-01-01T00:00:00Z",
             );
         }
+    }
+
+    fn matches(&mut self, pattern: &str, text: &str) -> bool {
+        let compiled = self
+            .patterns
+            .entry(pattern.to_owned())
+            .or_insert_with(|| Regex::new(pattern).ok());
+        compiled.as_ref().is_some_and(|pattern| pattern.is_match(text))
     }
 
     fn number(&mut self, field: &str, value: &Value, schema: &Value) {

@@ -9,11 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::DeletionPolicy;
 use jiff::Timestamp;
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use crate::controller::agency::Orders;
 use crate::controller::{Context, Hold, Outcome};
-use crate::manifest::NamespaceManifests;
+use crate::manifest::{NamespaceManifests, read_spec};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
 use crate::status::{ObjectRef, Obstacle, Reason};
@@ -57,14 +56,16 @@ pub fn in_force<'a>(
         }
         // A trial run: its orders are dropped, so that nothing is generated for a spec that is refused.
         let outcomes = Outcomes::evaluate(&ctx, &mut Orders::default());
-        let more: Refusals = holds(&outcomes)
+        let mut more: Refusals = holds(&outcomes)
             .filter_map(|(object, hold)| Some((object, hold.filter(is_spec_error)?)))
             .filter(|(object, _)| changed.contains(object))
             .collect();
+        let mut manifests = Cow::Borrowed(ctx.manifests);
+        more.retain(|object, _| restore(manifests.to_mut(), observed, object).is_some());
         if more.is_empty() {
             return found;
         }
-        found.manifests = Cow::Owned(restored(&ctx, &more));
+        found.manifests = Cow::Owned(manifests.into_owned());
         found.refused.extend(more);
     }
 }
@@ -108,34 +109,24 @@ fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)>
         .chain(of(&outcomes.nodes, ObjectRef::Node))
 }
 
-/// The manifests with the accepted spec of everything that is refused.
-fn restored(ctx: &Context<'_>, refused: &Refusals) -> NamespaceManifests {
-    fn put<T: DeserializeOwned>(spec: &mut T, text: &str) {
-        // A record that another version wrote and this one cannot read changes nothing.
-        if let Ok(accepted) = serde_json::from_str(text) {
-            *spec = accepted;
+/// Replaces an object's spec with the accepted one. Returns `None`, and changes nothing, if the record is invalid.
+fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
+    let (kind, text) = (object.kind(), observed.accepted.get(object)?);
+    match object {
+        ObjectRef::Consortium(name) => manifests.consortiums.get_mut(name)?.spec = read_spec(kind, text)?,
+        ObjectRef::Agency(name) => manifests.agencies.get_mut(name)?.spec = read_spec(kind, text)?,
+        ObjectRef::Group(name) => manifests.groups.get_mut(name)?.spec = read_spec(kind, text)?,
+        ObjectRef::Node(name) => {
+            let spec = &mut manifests.nodes.get_mut(name)?.spec;
+            let written = spec.deletion_policy;
+            *spec = read_spec(kind, text)?;
+            // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
+            if written != Some(DeletionPolicy::Delete) {
+                spec.deletion_policy = written;
+            }
         }
     }
-    let mut manifests = ctx.manifests.clone();
-    for object in refused.keys() {
-        let Some(text) = ctx.observed.accepted.get(object) else {
-            continue;
-        };
-        match object {
-            ObjectRef::Consortium(name) => manifests.consortiums.get_mut(name).map(|it| put(&mut it.spec, text)),
-            ObjectRef::Agency(name) => manifests.agencies.get_mut(name).map(|it| put(&mut it.spec, text)),
-            ObjectRef::Group(name) => manifests.groups.get_mut(name).map(|it| put(&mut it.spec, text)),
-            ObjectRef::Node(name) => manifests.nodes.get_mut(name).map(|it| {
-                let written = it.spec.deletion_policy;
-                put(&mut it.spec, text);
-                // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
-                if written != Some(DeletionPolicy::Delete) {
-                    it.spec.deletion_policy = written;
-                }
-            }),
-        };
-    }
-    manifests
+    Some(())
 }
 
 /// The specs to go back to: those that work, and of everything else the one before. `ctx` has the manifests that hold.

@@ -11,7 +11,7 @@ use crate::controller::{Context, Outcome};
 use crate::genesis::GenesisDocument;
 use crate::name::{ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
-use crate::status::ObjectRef;
+use crate::status::{ObjectRef, abridge_list};
 
 /// The cut-off of each consortium.
 pub(crate) type CutOffs = BTreeMap<ConsortiumName, CutOff>;
@@ -98,23 +98,12 @@ fn cut_off(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> CutOff {
             ));
         }
     }
-    cut.waiting = abridge(cut.waiting.iter());
+    cut.waiting = abridge_list(cut.waiting.iter());
     cut
 }
 
-/// Keeps the first entries of a list for a status. Its length would otherwise be the product of revocations and groups.
-fn abridge(entries: impl ExactSizeIterator<Item = impl ToString>) -> Vec<String> {
-    const ENTRIES_MAX: usize = 8;
-    let rest = (entries.len() > ENTRIES_MAX).then(|| format!("and {} more", entries.len() - ENTRIES_MAX));
-    entries
-        .take(ENTRIES_MAX)
-        .map(|entry| entry.to_string())
-        .chain(rest)
-        .collect()
-}
-
 fn group_list(sealer: &Sealer) -> String {
-    abridge(sealer.groups.iter()).join(", ")
+    abridge_list(sealer.groups.iter()).join(", ")
 }
 
 fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {

@@ -42,7 +42,12 @@ impl NodeRuntime {
             FileContent::Text(text) => Some(text),
             _ => None,
         });
-        texts.chain(&self.notes).map(String::len).sum()
+        let peers = self
+            .network
+            .peers
+            .iter()
+            .map(|peer| size_of::<Peer>() + peer.address.len());
+        texts.chain(&self.notes).map(String::len).chain(peers).sum()
     }
 }
 
@@ -80,6 +85,9 @@ impl Outcomes {
             Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
             Err(_) => None,
         });
+        // Existing processes first, so that the limit stalls the Nodes that were added.
+        let mut own: Vec<_> = own.collect();
+        own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
         let (mut runtimes, mut bytes) = (NodeRuntimes::new(), 0);
         for (name, facts, own) in own {
             let runtime = check_size(bytes).and_then(|()| self.run(ctx, cut_offs, name, facts, own));

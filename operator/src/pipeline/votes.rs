@@ -12,6 +12,9 @@ use crate::name::GroupName;
 use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
 use crate::transaction::ChainTarget;
 
+/// Acts in one plan, in equal shares for the groups. Each seat votes on each entry in each group; later plans have the remaining acts.
+const ACTS_MAX: usize = 4096;
+
 impl Outcomes {
     /// Every group with a chain view.
     pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a GroupFacts, GroupChain<'a>)> {
@@ -32,6 +35,7 @@ impl Outcomes {
 
     /// Compares each chain view with its group's manifest.
     pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
+        let share = ACTS_MAX.div_ceil(self.groups.len().max(1));
         let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
             let name = &group.group.name;
             let requests = self.requests(name);
@@ -43,7 +47,10 @@ impl Outcomes {
                 voters,
                 names: self.names(),
             };
-            (name.clone(), plan_votes(&context, view))
+            let mut plan = plan_votes(&context, view);
+            plan.acts.truncate(share);
+            plan.acts.shrink_to_fit();
+            (name.clone(), plan)
         });
         vote_plans.collect()
     }

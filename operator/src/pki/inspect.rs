@@ -20,6 +20,8 @@ use crate::plan::{KeyKind, KeyPurpose, PublicKey};
 pub const CERTIFICATE_FILE_BYTES_MAX: usize = 64 * 1024;
 /// Certificates a file may have.
 pub const CERTIFICATES_MAX: usize = 16;
+/// More than the operator issues. A name takes 3 bytes in a certificate and 32 in memory.
+const NAMES_MAX: usize = 1024;
 
 /// Why a certificate is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -87,7 +89,7 @@ pub struct CertificateFacts {
     pub public_key: Option<NodeId>,
     /// The edition whose identities have such keys.
     pub cryptography: Option<Cryptography>,
-    /// DNS names and IPv4 addresses, in order.
+    /// DNS names and IPv4 addresses, in order; the first 1,024.
     pub dns_names: Vec<String>,
     /// Of an agency: its account on the chain.
     pub governance_account: Option<Address>,
@@ -279,7 +281,7 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
         is_ca: certificate.is_ca(),
         public_key: key.map(|(_, id)| id),
         cryptography: key.map(|(cryptography, _)| cryptography),
-        dns_names: names.iter().filter_map(|name| dns_name(name)).collect(),
+        dns_names: names.iter().filter_map(|name| dns_name(name)).take(NAMES_MAX).collect(),
         governance_account: names.iter().find_map(|name| account_of(name)),
         fingerprint: sha256_hex(der),
     }

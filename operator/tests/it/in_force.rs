@@ -299,6 +299,29 @@ fn retain_policy_applies_when_manifest_is_invalid() {
 }
 
 #[test]
+fn record_is_ignored_when_the_schema_refuses_it() {
+    let (all, mut edge) = running_in_cluster();
+    let all = changed(&all, "trade", |it| {
+        let reserved = serde_json::json!({"labels": {"althing.dev/x": "y"}});
+        it.consortiums.get_mut("trade").unwrap().spec.template = serde_json::from_value(reserved).unwrap();
+    });
+    let namespace = crate::support::namespace_of(&all, "trade");
+    let placement = edge.place(&all, &namespace.namespace).unwrap();
+    for (name, is_restored) in [("bought", true), ("?watch=true", false)] {
+        let record = serde_json::json!({"chainId": 7, "registrar": {"secretName": name}});
+        edge.observed
+            .accepted
+            .insert(ObjectRef::new("Consortium", "trade").unwrap(), record.to_string());
+        let found = in_force(&namespace, &edge.observed, &placement, now());
+        assert_eq!(
+            found.manifests.consortiums["trade"].spec.chain_id == 7,
+            is_restored,
+            "{name}"
+        );
+    }
+}
+
+#[test]
 fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
     let (all, mut edge) = running_in_cluster();
     let planted = status(&edge.plan(&all, "trade", now()), "Group/group-1")

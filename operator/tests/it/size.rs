@@ -19,6 +19,7 @@ fn nodes_are_stalled_when_their_files_exceed_the_limit() {
         let model = it.nodes["node-0"].clone();
         it.nodes.extend(names.iter().map(|name| (node(name), model.clone())));
     });
+    let running = edge.observed.processes.clone();
     edge.converge(&all, "trade", now());
     let all = changed(&all, "trade", |it| {
         for id in 10..70 {
@@ -27,9 +28,26 @@ fn nodes_are_stalled_when_their_files_exceed_the_limit() {
             it.groups.insert(GroupName::new(format!("group-{id}")).unwrap(), group);
         }
     });
-    let (_, plan) = edge.converge(&all, "trade", now());
+    edge.converge(&all, "trade", now());
+    edge.observed.processes = running;
+    let plan = edge.plan(&all, "trade", now());
     assert!((30..60).contains(&plan.desired.processes.len()));
     assert!(messages(&plan).any(|text| text.contains("exceed 32 MiB")));
+    assert!(plan.desired.processes.iter().any(|it| it.node == node("node-0")));
+}
+
+#[test]
+fn messages_are_abridged_when_they_quote_a_large_field() {
+    let (all, mut edge) = running_in_cluster();
+    let all = changed(&all, "trade", |it| {
+        let mut group = it.groups["group-1"].clone();
+        group.spec.group_id = 10;
+        group.spec.local = serde_json::from_value(json!({"settings": {"é".repeat(100_000): "1"}})).unwrap();
+        it.groups.insert(GroupName::new("long").unwrap(), group);
+    });
+    let plan = edge.plan(&all, "trade", now());
+    assert!(messages(&plan).filter(|text| text.contains("é … é")).count() > 1);
+    assert!(messages(&plan).all(|text| text.len() <= 8 << 10));
 }
 
 #[test]

@@ -396,3 +396,19 @@ fn rustls_accepts_node_in_both_roles_and_sdk_only_as_client() {
         "an authority is no node"
     );
 }
+
+#[test]
+fn names_are_limited_when_a_certificate_has_thousands() {
+    let (key, id) = (
+        key(Cryptography::Standard, 1),
+        Identity::first_chain_ca(ConsortiumName::new("trade").unwrap()),
+    );
+    let mut order = order(id.clone(), id, Role::Chain);
+    order.dns_names = vec!["a".to_owned(); 15_000];
+    let issuer = IssuerMaterial {
+        key: &key,
+        certificate: None,
+    };
+    let pem = issue(&order, &key.public(), &issuer, &mut entropy(2)).unwrap();
+    assert_eq!(inspect::first(&pem).unwrap().dns_names.len(), 1024);
+}

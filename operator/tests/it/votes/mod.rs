@@ -138,6 +138,25 @@ fn stages(plan: &NamespacePlan) -> Vec<Stage> {
 }
 
 #[test]
+fn acts_are_spread_over_plans_when_groups_are_many() {
+    let mut fixture = Fixture::new();
+    fixture.declare(member("node-1", "Observer", 1));
+    fixture.all = changed(&fixture.all, "trade", |it| {
+        let mut other = it.groups[&group()].clone();
+        other.spec.consortium = "missing".to_owned();
+        other.spec.genesis.sealers.clear();
+        other.spec.agreed = None;
+        it.groups
+            .extend((0..4096).map(|n| (GroupName::new(format!("other-{n}")).unwrap(), other.clone())));
+    });
+    for agency in ["agency-a", "agency-b"] {
+        let acts = fixture.plan().acts;
+        assert_eq!(acts.iter().map(|act| act.agency.as_str()).collect::<Vec<_>>(), [agency]);
+        fixture.block(&acts);
+    }
+}
+
+#[test]
 fn declared_role_gets_all_local_votes_and_is_applied() {
     let mut fixture = Fixture::new();
     assert!(fixture.plan().acts.is_empty());
