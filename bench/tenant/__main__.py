@@ -2,12 +2,13 @@
 
     python3 bench/tenant MINUTES [PATTERN]
 
-MINUTES is at least 1; all attacks take about 25. PATTERN is a regular expression that selects attacks by name.
+MINUTES is at least 1; all attacks take about 32. PATTERN is a regular expression that selects attacks by name.
 Run it as root, with KUBECONFIG naming a new cluster of `make cluster`. Exits with 1 if a target is missed.
 """
 
 import itertools
 import os
+import pathlib
 import re
 import statistics
 import sys
@@ -36,18 +37,30 @@ def read_peak_mib():
     return int(re.search(r"VmHWM:\s*(\d+)", status.read_text())[1]) >> 10
 
 
+def reset_cpu_weight():
+    """Gives all pods together one default weight per core, as a kubelet does.
+
+    The test cluster gives them 16, with which any busy pod starves the API server on the same cores.
+    """
+    cluster = pathlib.Path(os.environ["KUBECONFIG"]).parent.name
+    for pattern, default in [(f"cpu*/{cluster}/cpu.shares", 1024), (f"{cluster}/cpu.weight", 100)]:
+        for file in pathlib.Path("/sys/fs/cgroup").glob(pattern):
+            file.write_text(str(default * min(os.cpu_count(), 16)))
+
+
 def install():
     if not re.fullmatch("[^:]*/cluster/state/[^/:]+/kubeconfig", os.environ.get("KUBECONFIG", "")):
         sys.exit("KUBECONFIG does not name a test cluster. Run `make cluster`, and export the variables that it prints.")
     if kubectl("get crds -o name"):
         sys.exit("This cluster is in use, and the attack would harm it. Start a new one with `make cluster-down cluster`.")
+    reset_cpu_weight()
     kubectl("apply --server-side -f crds/manifests -f crds/policies")
     kubectl("wait --for=condition=Established crds --all")
     kubectl("apply -k deploy/kustomize/overlays/hosted")
     kubectl("apply -f deploy/samples/four-agencies")
     kubectl("create namespace tenant")
     kubectl("label namespace tenant pod-security.kubernetes.io/enforce=restricted")
-    kubectl("-n tenant create quota machine --hard=pods=4,persistentvolumeclaims=4")
+    kubectl("-n tenant create quota machine --hard=pods=4,persistentvolumeclaims=4,requests.cpu=400m")
     tenant, victim = Client("tenant", "edit", "althing-governance"), Client("trade", "edit")
     kubectl("-n trade wait --for=condition=Ready --timeout=180s ledgergroups,ledgernodes --all")
     # The victim's names, so that a cache without the namespace in its key would leak.

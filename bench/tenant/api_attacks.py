@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import json
 import time
 
 from api import create, path
@@ -53,21 +54,49 @@ def list_attacks(chain_certificate=""):
         regarding = {"kind": "StatefulSet", "namespace": "tenant", "name": f"junk-{n}"}
         return junk("Event", involvedObject=regarding, reason="FailedCreate", type="Warning", message="x" * 10_000)(n)
 
+    node = {"agency": "agency-a", "deletionPolicy": "Delete"}
     change_spec = patch("Node", "node-0", lambda n: {"spec": {"p2p": {"deny": [f"{n:0128x}"]}}})
 
     def nearly_full(tenant, end):
         send_steps(tenant, end, 14, junk("ConfigMap", data={"junk": "x" * 1_000_000}))
         return send_steps(tenant, end, unbounded, change_spec, 16)
 
-    def many_copies(tenant, end):
+    def many_copies(tenant, end, count=150, group_count=100, **fields):
         # The last founder comes last, so that all Groups get their genesis in one plan.
         names = [f"junk-{next(NUMBERS)}" for _ in range(150)]
-        nodes = [create("Node", name, spec={"agency": "agency-a", "deletionPolicy": "Delete"}) for name in names]
-        genesis = {"timestamp": "2026-01-01T00:00:00Z", "sealers": names, "committee": {"seats": [{"agency": "agency-a"}]}}
-        specs = [{"consortium": "trade", "groupId": 1000 + n, "genesis": genesis} for n in range(100)]
+        nodes = [create("Node", name, spec=node) for name in names[:count]]
+        genesis = {"timestamp": "2026-01-01T00:00:00Z", "sealers": names[:count], "committee": {"seats": [{"agency": "agency-a"}]}}
+        specs = [{"consortium": "trade", "groupId": 1000 + n, "genesis": genesis, **fields} for n in range(group_count)]
         groups = [create("Group", name, spec=spec) for name, spec in zip(names, specs)]
         requests = iter(groups + nodes)
-        return send_steps(tenant, end, 250, lambda _: [next(requests)], 1)
+        return send_steps(tenant, end, group_count + count, lambda _: [next(requests)], 1)
+
+    def rewritten_files(tenant, end):
+        # These copies fit into the budget. Each new peer changes the files of all nodes.
+        accepted, refused = many_copies(tenant, end, 18)
+        while time.monotonic() < end:
+            accepted += send_steps(tenant, end, 1, junk("Node", spec=node))[0]
+            time.sleep(2)
+        return accepted, refused
+
+    def copied_error(tenant, end):
+        return many_copies(tenant, end, group_count=1, local={"settings": {"\x7f" * 400_000: "1"}})
+
+    def late_agency(tenant, end):
+        # All Nodes get their peers in one plan.
+        name = f"junk-{next(NUMBERS)}"
+        steps = send_steps(tenant, end, 500, junk("Node", spec=node | {"agency": name}))
+        tenant.call(*create("Agency", name, spec={"consortium": "trade"}))
+        return steps
+
+    def planted_record(n):
+        record = json.dumps({"chainId": 1, "registrar": {"secretName": "?watch=true"}})
+        invalid = {"chainId": 1, "registrar": {"managed": {}}, "template": {"labels": {"althing.dev/x": "y"}}}
+        return [
+            *junk("Secret", metadata={"name": f"junk-{n}"}, stringData={"junk": "x" * 1_000_000})(n),
+            create("ConfigMap", f"consortium.junk-{n}.accepted", data={"spec.json": record}),
+            *junk("Consortium", spec=invalid)(n),
+        ]
 
     attestation = {"sequence": 1, "signature": "ab" * 64}
     documents = [{"group": f"g{n}", "hash": "0x" + "ab" * 32, "document": "x" * 65000, "attestation": attestation} for n in range(20)]
@@ -79,7 +108,7 @@ def list_attacks(chain_certificate=""):
         "many Agencies": (300, junk("Agency", spec={"consortium": "trade"})),
         "changing spec": (unbounded, change_spec),
         "escaped text": (60, junk("ConfigMap", data={"junk": "<" * 1_000_000})),
-        "many Nodes": (150, junk("Node", spec={"agency": "agency-a", "deletionPolicy": "Delete"})),
+        "many Nodes": (150, junk("Node", spec=node)),
         "changing output": (unbounded, patch("ConfigMap", "node-0-config", lambda n: {"data": {"config.ini": str(n)}})),
         "large ConfigMaps": (250, junk("ConfigMap", data={"junk": "x" * 1_000_000})),
         "many Groups": (300, create_group),
@@ -90,9 +119,17 @@ def list_attacks(chain_certificate=""):
         "large Secrets": (100, junk("Secret", stringData={"junk": "x" * 1_000_000})),
         "many chain keys": (1000, junk("Consortium", spec={"chainId": 1, "registrar": {"managed": {"keys": [999]}}}), 16),
         "forged Events": (5000, event, 16),
+        "planted records": (60, planted_record),
+        "invalid resources": (30, junk("Node", spec=node | {"resources": {"limits": {"!" * 5000 + str(n): "1" for n in range(16)}}})),
     }
     attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}
-    return attacks | {"nearly full budget": nearly_full, "copied genesis": many_copies}
+    return attacks | {
+        "nearly full budget": nearly_full,
+        "copied genesis": many_copies,
+        "rewritten files": rewritten_files,
+        "copied error": copied_error,
+        "many peers": late_agency,
+    }
 
 
 def remove_junk(tenant):

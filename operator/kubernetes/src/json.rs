@@ -7,6 +7,7 @@ use kube::Resource;
 use kube::core::ObjectMeta;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
 use serde_json::value::RawValue;
 use tokio::runtime::{Handle, RuntimeFlavor};
 
@@ -25,6 +26,18 @@ pub(crate) fn cost(text: &str) -> usize {
             .map(|(mark, bytes)| text.matches(mark).count() * bytes)
             .iter()
             .sum::<usize>()
+}
+
+/// The bytes of a value's strings and keys, and a quarter of what [`cost`] adds for its structure, as the budget counts a child.
+pub(crate) fn weight(value: &Value) -> usize {
+    match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().fold(16, |sum, item| sum + 16 + weight(item)),
+        Value::Object(fields) => fields
+            .iter()
+            .fold(112, |sum, (key, field)| sum + 16 + key.len() + weight(field)),
+        _ => 0,
+    }
 }
 
 /// Parses a text whose [`cost`] is within `limit`.
@@ -57,6 +70,10 @@ pub(crate) struct Unparsed<K> {
 }
 
 impl<K: DeserializeOwned> Unparsed<K> {
+    pub(crate) fn bytes(&self) -> usize {
+        self.text.get().len()
+    }
+
     pub(crate) fn cost(&self) -> usize {
         cost(self.text.get())
     }

@@ -1,6 +1,6 @@
 //! The operator's metrics. Objects appear as labels only where an alert names one: certificates, conditions, blocked disruptions.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::PoisonError;
 
@@ -119,11 +119,11 @@ pub struct Metrics {
 /// The label sets a namespace has at present, so that those of objects that are gone are taken away.
 #[derive(Debug, Default)]
 struct ExportedSeries {
-    expiry: Vec<ObjectLabels>,
-    conditions: Vec<ConditionLabels>,
-    quorum: Vec<GroupLabels>,
-    blocked: Vec<BlockedLabels>,
-    running: Vec<NodeLabels>,
+    expiry: HashSet<ObjectLabels>,
+    conditions: HashSet<ConditionLabels>,
+    quorum: HashSet<GroupLabels>,
+    blocked: HashSet<BlockedLabels>,
+    running: HashSet<NodeLabels>,
 }
 
 impl Metrics {
@@ -248,7 +248,7 @@ impl Metrics {
                     name: name.to_owned(),
                 };
                 self.expiry.get_or_create(&labels).set(end.as_second());
-                now.expiry.push(labels);
+                now.expiry.insert(labels);
             }
             for condition in &status.conditions {
                 let labels = ConditionLabels {
@@ -260,7 +260,7 @@ impl Metrics {
                 self.conditions
                     .get_or_create(&labels)
                     .set(i64::from(condition.status == ConditionStatus::True));
-                now.conditions.push(labels);
+                now.conditions.insert(labels);
             }
             if let ObjectRef::Group(group) = &status.object {
                 let labels = GroupLabels {
@@ -273,13 +273,13 @@ impl Metrics {
                 if let Some(count) = status.facts.faults_tolerated {
                     self.tolerable.get_or_create(&labels).set(i64::from(count));
                 }
-                now.quorum.push(labels);
+                now.quorum.insert(labels);
             }
         }
         for disruption in &plan.disruptions {
             if let Some(labels) = blocked(namespace, disruption) {
                 self.blocked.get_or_create(&labels).set(1);
-                now.blocked.push(labels);
+                now.blocked.insert(labels);
             }
         }
         for Process { node, .. } in &plan.desired.processes {
@@ -292,7 +292,7 @@ impl Metrics {
                 .get(node)
                 .is_some_and(|found| found.state != ProcessState::Stopped);
             self.running.get_or_create(&labels).set(i64::from(runs));
-            now.running.push(labels);
+            now.running.insert(labels);
         }
         self.replace(namespace, Some(now));
     }
@@ -306,20 +306,20 @@ impl Metrics {
         let mut exported = self.exported.lock().unwrap_or_else(PoisonError::into_inner);
         let before = exported.remove(namespace).unwrap_or_default();
         let kept = now.unwrap_or_default();
-        for old in before.expiry.iter().filter(|old| !kept.expiry.contains(old)) {
+        for old in before.expiry.difference(&kept.expiry) {
             self.expiry.remove(old);
         }
-        for old in before.conditions.iter().filter(|old| !kept.conditions.contains(old)) {
+        for old in before.conditions.difference(&kept.conditions) {
             self.conditions.remove(old);
         }
-        for old in before.quorum.iter().filter(|old| !kept.quorum.contains(old)) {
+        for old in before.quorum.difference(&kept.quorum) {
             self.quorum.remove(old);
             self.tolerable.remove(old);
         }
-        for old in before.blocked.iter().filter(|old| !kept.blocked.contains(old)) {
+        for old in before.blocked.difference(&kept.blocked) {
             self.blocked.remove(old);
         }
-        for old in before.running.iter().filter(|old| !kept.running.contains(old)) {
+        for old in before.running.difference(&kept.running) {
             self.running.remove(old);
         }
         exported.insert(namespace.to_owned(), kept);

@@ -7,13 +7,10 @@ use althing_operator::plan::{Identity, KeyState};
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 
-use crate::apply::{WriteError, Writer};
+use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
 use crate::secrets::{KeyLocation, PROVIDED_CERTIFICATE_FILE, PublicFiles, SecretContents, key_state, texts};
-
-/// Reads in flight at the same time.
-const CONCURRENCY: usize = 16;
 
 /// Bytes of all certificate Secrets of a namespace. Its budget cannot count them: the watch shows only their metadata.
 const PUBLIC_BYTES_MAX: usize = 16 << 20;
@@ -108,13 +105,8 @@ impl SecretCache {
         let mut contents = SecretContents::default();
         let mut left = PUBLIC_BYTES_MAX;
         let mut charge = |bytes: usize| {
-            left = left.checked_sub(bytes).ok_or_else(|| WriteError::Refused {
-                what: "read certificates".to_owned(),
-                why: format!(
-                    "Secrets with the label {} hold more than 16 MiB; remove it from those of others",
-                    label::OWNER
-                ),
-            })?;
+            left = left.checked_sub(bytes).ok_or_else(|| WriteError::OverBudget(format!(
+"the namespace is not reconciled: Secrets with the label {} hold more than 16 MiB. Remove it from those of others", label::OWNER)))?;
             Ok::<_, WriteError>(())
         };
         let keys = locations.iter().map(|(identity, location)| async move {

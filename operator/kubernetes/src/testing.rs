@@ -138,7 +138,7 @@ impl Fixture {
 
     /// The children of the plan.
     pub(crate) fn children(&self) -> Vec<Child> {
-        lower(&self.lowering())
+        lower(&self.lowering(), crate::cache::MemoryBudget::default()).unwrap()
     }
 
     pub(crate) fn lowering(&self) -> LoweringContext<'_> {

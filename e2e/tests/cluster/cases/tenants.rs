@@ -203,6 +203,45 @@ async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
         .await
 }
 
+/// The manifests of 40 Nodes fit into 1 MiB, and their children do not.
+async fn check_children_are_counted_first(tenant: &Case) -> anyhow::Result<()> {
+    let refusal = || tenant.kubectl(&["get", "configmap/althing.operator", "--output=jsonpath={.data.refusal}"]);
+    let nodes = (0..40).map(|n| format!("{API}\nkind: Node\nmetadata: {{name: n{n}}}\nspec: {{agency: large}}\n---\n"));
+    tenant.apply(&nodes.collect::<String>()).await?;
+    // No Node may reach the operator after its Agency, or the earlier ones would get their children.
+    tenant
+        .kubectl(&[
+            "wait",
+            "ledgernodes",
+            "--all",
+            "--for=condition=Ready=False",
+            "--timeout=120s",
+        ])
+        .await?;
+    tenant
+        .apply(&format!(
+            "{API}\nkind: Agency\nmetadata: {{name: large}}\nspec: {{consortium: trade}}"
+        ))
+        .await?;
+    tenant
+        .eventually("the refusal", CONVERGENCE, || async {
+            let text = refusal().await?;
+            ensure!(text.contains("for its manifests would exceed 1 MiB"), "{text}");
+            Ok(())
+        })
+        .await?;
+    ensure!(uid(tenant, "configmap/n0-config").await?.is_none());
+    tenant
+        .kubectl(&["delete", "ledgernodes", "--all", "--wait=false"])
+        .await?;
+    tenant
+        .eventually("the refusal to be withdrawn", CONVERGENCE, || async {
+            ensure!(refusal().await?.is_empty());
+            Ok(())
+        })
+        .await
+}
+
 pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {
     let (operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "1").await?;
     tenant.apply(&registrar("{managed: {}}")).await?;
@@ -271,6 +310,8 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
             Ok(())
         })
         .await?;
+    tenant.delete("configmap/junk-1").await?;
+    check_children_are_counted_first(&tenant).await?;
     operator.stop().await
 }
 

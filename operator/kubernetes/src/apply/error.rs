@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use kube::core::Status;
 
+use crate::events::truncate;
+
 /// A write that failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WriteError {
@@ -63,6 +65,9 @@ pub enum WriteError {
         /// The next step for a person.
         remedy: String,
     },
+    /// The namespace exceeds a limit, and is not reconciled. The text says which, and what to do.
+    #[error("{0}")]
+    OverBudget(String),
     /// A prerequisite of a step is missing.
     #[error("{what}: {why}")]
     Missing {
@@ -84,6 +89,7 @@ impl WriteError {
             Self::Unavailable { .. } => "Unavailable",
             Self::TimedOut { .. } => "TimedOut",
             Self::NameTaken { .. } => "NameTaken",
+            Self::OverBudget(_) => "OverBudget",
             Self::Missing { .. } => "Missing",
         }
     }
@@ -93,32 +99,32 @@ impl WriteError {
         !matches!(self, Self::Conflict { .. })
     }
 
-    /// Classifies an error of the client.
+    /// Classifies an error of the client. Its message is truncated: the API server lists every invalid field of a tenant's object.
     pub(super) fn of(what: &str, error: &kube::Error) -> Self {
         let what = what.to_owned();
         match error {
             kube::Error::Api(status) if is_namespace_terminating(status) => Self::NamespaceTerminating { what },
             kube::Error::Api(status) if status.is_forbidden() && is_rbac_denial(&status.message) => Self::Forbidden {
                 what,
-                why: status.message.clone(),
+                why: truncate(&status.message),
             },
             kube::Error::Api(status) if status.is_conflict() || status.is_not_found() || status.is_already_exists() => {
                 Self::Conflict {
                     what,
-                    why: status.message.clone(),
+                    why: truncate(&status.message),
                 }
             }
             kube::Error::Api(status) if (400..500).contains(&status.code) && status.code != 429 => Self::Refused {
                 what,
-                why: status.message.clone(),
+                why: truncate(&status.message),
             },
             kube::Error::Api(status) => Self::Unavailable {
                 what,
-                why: format!("{} {}", status.code, status.message),
+                why: format!("{} {}", status.code, truncate(&status.message)),
             },
             other => Self::Unavailable {
                 what,
-                why: other.to_string(),
+                why: truncate(&other.to_string()),
             },
         }
     }
@@ -155,6 +161,15 @@ mod tests {
         };
         assert!(is_counted("FieldValueForbidden"));
         assert!(!is_counted("NamespaceTerminating"));
+    }
+
+    #[test]
+    fn message_is_truncated_when_it_lists_many_fields() {
+        for code in [409, 422, 500] {
+            let status = json!({"code": code, "message": "invalid, ".repeat(100_000)});
+            let error = WriteError::of("apply", &kube::Error::Api(serde_json::from_value(status).unwrap()));
+            assert!(error.to_string().len() < 1100);
+        }
     }
 
     #[test]

@@ -10,11 +10,13 @@
 //! Invariant: nothing is written that is there already, so that an operator at rest is silent.
 
 mod error;
+mod rate_limit;
 mod signer;
 mod steps;
 mod writer;
 
 pub use error::WriteError;
+pub(crate) use rate_limit::CONCURRENCY;
 pub(crate) use steps::adopt_key;
 pub use steps::{StepExecutor, StepFailure, object_of};
 pub use writer::{CreateOutcome, Target, Writer};

@@ -13,22 +13,16 @@ use althing_operator::status::ObjectRef;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::{StreamExt, stream};
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::Api;
 use serde_json::{Map, json};
 
 use super::signer::{Signer, new_key};
-use super::writer::with_timeout;
-use super::{CreateOutcome, Target, WriteError, Writer};
+use super::{CONCURRENCY, CreateOutcome, Target, WriteError, Writer};
 use crate::cache::{Entry, Kind};
 use crate::child::{ChildBuilder, ChildKind, Retention};
 use crate::diff::LiveChildren;
 use crate::lower::LoweringContext;
 use crate::names;
 use crate::secrets::KeyLocation;
-
-/// Writes in flight at the same time.
-const CONCURRENCY: usize = 16;
 
 /// A step that failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -199,13 +193,9 @@ impl StepExecutor<'_> {
     async fn compare_record(&self, group: &GroupName, document: &str) -> Result<(), WriteError> {
         let name = names::genesis(group);
         let what = format!("record the genesis of {group}");
-        let api: Api<ConfigMap> = Api::namespaced(self.writer.client().clone(), self.namespace);
-        let found = with_timeout(&what, api.get_opt(&name)).await?;
-        let found = found.map_err(|error| WriteError::of(&what, &error))?;
-        let text = found
-            .and_then(|found| found.data)
-            .and_then(|mut data| data.remove(names::GENESIS_FILE));
-        match text.as_deref() == Some(document) {
+        let target = Target::of(Kind::Child(ChildKind::ConfigMap));
+        let found = self.writer.get(self.namespace, &target, &name).await?;
+        match found.is_some_and(|found| found["data"][names::GENESIS_FILE] == document) {
             // A previous operator wrote the same record, and the watch has not delivered it yet.
             true => Ok(()),
             false => Err(WriteError::Refused {

@@ -1,9 +1,8 @@
-//! Requests with a timeout each. Responses to writes are cached, so that the next round does not depend on the watch.
+//! Requests with a timeout and a rate limit. Responses to writes are cached, so that the next round does not depend on the watch.
 
-use std::fmt::Display;
 use std::future::Future;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret};
 use kube::api::{DeleteParams, GetParams, ListParams, Patch, PatchParams, PostParams, Preconditions};
@@ -13,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::WriteError;
+use super::rate_limit::{REQUEST_BYTES, RateLimiter};
 use crate::cache::{Entry, Item, Kind, ObjectCache, ObservedPod, ObservedStatefulSet, SecretMetadata};
 use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, Ownership, ownership, remedy};
@@ -75,6 +75,7 @@ pub enum CreateOutcome {
 pub struct Writer {
     client: Client,
     cache: Arc<ObjectCache>,
+    limiter: Arc<RateLimiter>,
 }
 
 impl std::fmt::Debug for Writer {
@@ -85,13 +86,38 @@ impl std::fmt::Debug for Writer {
 
 impl Writer {
     /// A writer that stores responses in `cache`.
-    pub const fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
-        Self { client, cache }
+    pub fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
+        Self {
+            client,
+            cache,
+            limiter: Arc::default(),
+        }
     }
 
-    /// The client, for reading.
-    pub const fn client(&self) -> &Client {
-        &self.client
+    /// Waits for the namespace's turn, then sends the request. The timeout does not include that wait.
+    async fn send<T>(
+        &self,
+        namespace: &str,
+        what: &str,
+        body: &Value,
+        request: impl Future<Output = kube::Result<T>>,
+    ) -> Result<kube::Result<T>, WriteError> {
+        let delay = self.charge(namespace, REQUEST_BYTES + json::weight(body));
+        if !delay.is_zero() {
+            tokio::time::sleep(delay).await;
+        }
+        let response = tokio::time::timeout(TIMEOUT, request).await;
+        if let Ok(Err(kube::Error::Api(status))) = &response {
+            self.charge(namespace, status.message.len());
+        }
+        response.map_err(|_| WriteError::TimedOut {
+            what: what.to_owned(),
+            after: TIMEOUT,
+        })
+    }
+
+    fn charge(&self, namespace: &str, bytes: usize) -> Duration {
+        self.limiter.charge(namespace, bytes, Instant::now())
     }
 
     fn api(&self, namespace: &str, target: &Target) -> Api<Unparsed<DynamicObject>> {
@@ -99,6 +125,7 @@ impl Writer {
     }
 
     fn put_written(&self, namespace: &str, target: &Target, object: &Unparsed<DynamicObject>) {
+        self.charge(namespace, object.bytes());
         if let Some(entry) = object.parse().ok().and_then(|object| entry_of(target.kind, object)) {
             self.cache.put_written(namespace, entry);
         }
@@ -142,7 +169,10 @@ impl Writer {
             ..parameters
         };
         let api = self.api(namespace, target);
-        match with_timeout(&what, api.create(&parameters, &object)).await? {
+        match self
+            .send(namespace, &what, body, api.create(&parameters, &object))
+            .await?
+        {
             Ok(created) => Ok(Some(created)),
             Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -154,7 +184,14 @@ impl Writer {
         let what = describe("apply", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let applied = with_timeout(&what, api.patch(name, &parameters, &Patch::Apply(body))).await?;
+        let applied = self
+            .send(
+                namespace,
+                &what,
+                body,
+                api.patch(name, &parameters, &Patch::Apply(body)),
+            )
+            .await?;
         self.put_written(
             namespace,
             target,
@@ -205,7 +242,14 @@ impl Writer {
             ..PatchParams::default()
         };
         let api = self.api(namespace, target);
-        let merged = with_timeout(&what, api.patch(name, &parameters, &Patch::Merge(patch))).await?;
+        let merged = self
+            .send(
+                namespace,
+                &what,
+                patch,
+                api.patch(name, &parameters, &Patch::Merge(patch)),
+            )
+            .await?;
         self.put_written(
             namespace,
             target,
@@ -219,7 +263,14 @@ impl Writer {
         let what = describe("write the status of", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let written = with_timeout(&what, api.patch_status(name, &parameters, &Patch::Apply(body))).await?;
+        let written = self
+            .send(
+                namespace,
+                &what,
+                body,
+                api.patch_status(name, &parameters, &Patch::Apply(body)),
+            )
+            .await?;
         self.put_written(
             namespace,
             target,
@@ -243,7 +294,10 @@ impl Writer {
             resource_version: Some(resource_version.to_owned()),
         });
         let api = self.api(namespace, target);
-        match with_timeout(&what, api.delete(name, &parameters)).await? {
+        match self
+            .send(namespace, &what, &Value::Null, api.delete(name, &parameters))
+            .await?
+        {
             Ok(answer) => {
                 // Record at once that the object is terminating: the watch may report it late.
                 if let Some(terminating) = answer.left() {
@@ -269,6 +323,10 @@ impl Writer {
     where
         K: Resource + DeserializeOwned,
     {
+        // The client copies the name into the URL, where `../` or `?watch=true` would make another request of it.
+        if !is_object_name(name) {
+            return Ok(None);
+        }
         let what = format!("read {} {name}", K::kind(kind));
         let request = Request::new(K::url_path(kind, Some(namespace)));
         let request = match K::metadata_api() {
@@ -276,8 +334,14 @@ impl Writer {
             false => request.get(name, &GetParams::default()),
         };
         let request = request.map_err(|error| WriteError::of(&what, &kube::Error::BuildRequest(error)))?;
-        match with_timeout(&what, self.client.request_text(request)).await? {
-            Ok(text) => json::parse(&text, json::COST_MAX).map_err(|why| WriteError::Refused { what, why }),
+        match self
+            .send(namespace, &what, &Value::Null, self.client.request_text(request))
+            .await?
+        {
+            Ok(text) => {
+                self.charge(namespace, text.len());
+                json::parse(&text, json::COST_MAX).map_err(|why| WriteError::Refused { what, why })
+            }
             Err(kube::Error::Api(status)) if status.is_not_found() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
         }
@@ -287,9 +351,11 @@ impl Writer {
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
         let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
-        let pod = with_timeout(&what, api.get(name))
+        let pod = self
+            .send(namespace, &what, &Value::Null, api.get(name))
             .await?
             .map_err(|error| WriteError::of(&what, &error))?;
+        self.charge(namespace, pod.bytes());
         pod.parse().map_err(|why| WriteError::Refused { what, why })
     }
 
@@ -297,7 +363,9 @@ impl Writer {
     pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
         let what = "list ResourceQuotas";
         let api: Api<ResourceQuota> = Api::namespaced(self.client.clone(), namespace);
-        let listed = with_timeout(what, api.list(&ListParams::default())).await?;
+        let listed = self
+            .send(namespace, what, &Value::Null, api.list(&ListParams::default()))
+            .await?;
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
@@ -307,25 +375,19 @@ impl Writer {
     }
 }
 
+fn is_object_name(name: &str) -> bool {
+    !name.starts_with('.')
+        && name
+            .bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
+}
+
 fn describe(verb: &str, target: &Target, body: &Value) -> String {
     let name = body
         .pointer("/metadata/name")
         .and_then(Value::as_str)
         .unwrap_or_default();
     format!("{verb} {} {name}", target.resource.kind)
-}
-
-/// A call that is given up when it takes too long.
-pub(super) async fn with_timeout<T>(
-    what: &(impl Display + ?Sized),
-    call: impl Future<Output = T>,
-) -> Result<T, WriteError> {
-    tokio::time::timeout(TIMEOUT, call)
-        .await
-        .map_err(|_| WriteError::TimedOut {
-            what: what.to_string(),
-            after: TIMEOUT,
-        })
 }
 
 /// Converts a response of the API server to a cache entry.
@@ -352,4 +414,19 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
         Kind::Warning(child) => return crate::cache::warning(child, &typed(&object)?),
     };
     Some(Entry::of(&metadata, item))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn secret_is_not_requested_when_its_name_would_change_the_url() {
+        let unreachable = kube::Config::new("http://127.0.0.1:1".parse().unwrap());
+        let writer = Writer::new(Client::try_from(unreachable).unwrap(), Arc::default());
+        assert!(writer.secret("tenant", "chain-1.key").await.is_err());
+        for name in ["?watch=true", "a/../../../trade/secrets/key", "..", "%2e%2e"] {
+            assert_eq!(writer.secret("tenant", name).await, Ok(None), "{name}");
+        }
+    }
 }

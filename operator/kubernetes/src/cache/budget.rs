@@ -8,6 +8,7 @@ use althing_operator::manifest::NamespaceManifests;
 use serde::Serialize;
 
 use super::{Item, Kind, Manifest, NamespaceObjects};
+use crate::child::Child;
 use crate::json;
 
 /// The least that an object counts, so that the budget bounds their number too.
@@ -31,6 +32,23 @@ impl MemoryBudget {
     /// Stops counting at the limit, so that a flood of small objects does not take quadratic time.
     pub(super) fn covers(self, mut sizes: impl Iterator<Item = usize>) -> bool {
         sizes.try_fold(self.0, usize::checked_sub).is_some()
+    }
+
+    /// Stops rendering at the limit. Children repeat templates, trusted certificates and files, so small manifests can ask for gigabytes.
+    pub(crate) fn collect(self, children: impl Iterator<Item = Child>) -> Result<Vec<Child>, String> {
+        let (mut collected, mut bytes) = (Vec::new(), 0);
+        for child in children {
+            bytes += json::weight(&child.body);
+            if bytes > self.0 {
+                return Err(format!(
+                    "the namespace is not reconciled: the objects for its manifests would exceed {} MiB. Remove the manifests that were added \
+                     last, or have the operator's ALTHING_NAMESPACE_MIB raised",
+                    self.0 >> 20
+                ));
+            }
+            collected.push(child);
+        }
+        Ok(collected)
     }
 
     /// Checks manifests with specs from records. A tenant can write those, and the cache has counted only their text.
@@ -59,7 +77,7 @@ impl MemoryBudget {
         }
         if template_copies(templates(objects)) > self.0 {
             return Some(format!(
-                "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten its labels and annotations",
+                "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten it",
                 self.0 >> 20
             ));
         }
@@ -87,7 +105,7 @@ fn templates(objects: &NamespaceObjects) -> impl Iterator<Item = (Kind, &Option<
     })
 }
 
-/// An upper bound. All children are rendered before the first of them is written and counted.
+/// An estimate. The plan and the keys hold copies before any child is counted.
 fn template_copies<'a>(templates: impl Iterator<Item = (Kind, &'a Option<Template>)>) -> usize {
     let (mut largest, mut owners) = (BTreeMap::new(), 0);
     for (kind, template) in templates {
@@ -146,6 +164,21 @@ mod tests {
     use althing_operator::name::{ConsortiumName, Namespace};
 
     use super::*;
+
+    #[test]
+    fn rendering_stops_when_trusted_certificates_multiply() {
+        let fixture = crate::testing::Fixture::four_agencies();
+        let (mut lowering, budget) = (fixture.lowering(), MemoryBudget(1 << 20));
+        assert!(crate::lower::lower(&lowering, budget).is_ok());
+        let mut desired = lowering.desired.clone();
+        desired.trust.values_mut().for_each(|it| it.push("x".repeat(100_000)));
+        lowering.desired = &desired;
+        assert!(
+            crate::lower::lower(&lowering, budget)
+                .unwrap_err()
+                .contains("would exceed 1 MiB")
+        );
+    }
 
     #[test]
     fn restored_spec_is_refused_when_it_exceeds_the_budget() {

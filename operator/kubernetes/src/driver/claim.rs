@@ -2,7 +2,7 @@
 
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::status::ObjectRef;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tracing::warn;
 
 use super::context::Context;
@@ -59,11 +59,6 @@ async fn write_mark(
             }
             made => made.map(drop),
         },
-        Some(found) if found["data"].get(mark::REFUSAL).is_some() => {
-            writer
-                .merge(namespace, &target, NAME, &json!({"data": {mark::REFUSAL: null}}))
-                .await
-        }
         Some(found) => match metadata_patch(&wanted, found) {
             Some(mut patch) => {
                 patch["metadata"]["uid"] = found["metadata"]["uid"].clone();

@@ -4,18 +4,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use althing_operator::name::NodeName;
-use althing_operator::status::ObjectRef;
-use serde_json::json;
-use tracing::warn;
 
 use super::admission::DryRuns;
 use super::backoff::Backoff;
-use crate::apply::{Target, WriteError, Writer};
-use crate::cache::{Kind, NamespaceObjects, ObjectCache};
+use crate::apply::Writer;
+use crate::cache::ObjectCache;
 use crate::diff::IncompleteNode;
 use crate::events::Events;
 use crate::leader::Leadership;
-use crate::mark;
 use crate::metrics::Metrics;
 use crate::node_client::{ReportCache, TlsConfigCache};
 use crate::queue::Queue;
@@ -80,50 +76,12 @@ impl RetryStates {
 }
 
 impl Context {
-    /// Whether objects of a namespace were dropped. That is reported, unless another operator holds the namespace.
-    pub(super) async fn is_over_budget(&self, namespace: &str, objects: &NamespaceObjects) -> bool {
-        let Some(text) = self.cache.budget.refusal(objects) else {
-            self.metrics.set_over_budget(namespace, false);
-            return false;
-        };
-        if let Err(error) = self.report_refusal(namespace, objects, &text).await {
-            warn!(%namespace, "{error}");
-        }
-        true
-    }
-
-    /// Sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
-    async fn report_refusal(&self, namespace: &str, objects: &NamespaceObjects, text: &str) -> Result<(), WriteError> {
-        // The mark may be among the dropped objects, so it is read anew.
-        let target = Target::of(mark::KIND);
-        let found = self.writer.get(namespace, &target, mark::NAME).await;
-        if matches!(&found, Ok(Some(found)) if mark::holder(found) != self.settings.operator_namespace) {
-            self.metrics.set_over_budget(namespace, false);
-            self.forget(namespace);
-            return Ok(());
-        }
-        if self.metrics.set_over_budget(namespace, true) {
-            warn!(%namespace, "{text}");
-            if let Some(entry) = objects.values().find(|entry| entry.kind() == Kind::Consortium)
-                && let Some(object) = ObjectRef::new("Consortium", &entry.name)
-            {
-                self.events
-                    .publish_not_reconciled(namespace, &entry.uid, &object, "OverBudget", text)
-                    .await;
-            }
-        }
-        if found?.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
-            return Ok(());
-        }
-        let patch = json!({"data": {mark::REFUSAL: text}});
-        self.writer.merge(namespace, &target, mark::NAME, &patch).await
-    }
-
     /// Drops the answers and metrics of a namespace that is empty, or another operator's.
     pub fn forget(&self, namespace: &str) {
         self.reports.forget(namespace);
         self.clients.retain(namespace, |_| false);
         self.metrics.forget(namespace);
+        self.metrics.set_over_budget(namespace, false);
     }
 }
 

@@ -12,6 +12,7 @@ mod pods;
 mod polling;
 mod quota;
 mod reconcile;
+mod refusal;
 mod snapshot;
 mod state;
 mod statuses;

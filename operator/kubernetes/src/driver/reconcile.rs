@@ -32,6 +32,8 @@ const REQUEUE_UNWATCHED: Duration = Duration::from_secs(5);
 const REQUEUE_WAITING: Duration = Duration::from_secs(30);
 /// While a node starts or waits for a restart, a lease is held, or a dry run is valid.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
+/// Every object of a flood changes the refusal in the mark, and a dropped mark is not watched. So it is checked at a fixed rate.
+const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
 /// Reconciles a namespace once. Returns the delay after which to requeue it.
 pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
@@ -63,7 +65,17 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
         dry_runs,
         written: WrittenChildren::default(),
     };
-    let next = reconciliation.run().await;
+    let next = match reconciliation.run().await {
+        Ok(next) => next,
+        Err(WriteError::OverBudget(text)) => {
+            if let Err(error) = context.report_refusal(namespace, &text).await {
+                warn!(%namespace, "{error}");
+            }
+            context.queue.pause(namespace, OVER_BUDGET_PAUSE);
+            None
+        }
+        Err(error) => Some(reconciliation.back_off_read(&error)),
+    };
     let Reconciliation {
         backoff,
         incomplete,
@@ -82,21 +94,19 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
 }
 
 impl Reconciliation<'_> {
-    async fn run(&mut self) -> Option<Duration> {
+    async fn run(&mut self) -> Result<Option<Duration>, WriteError> {
         let started = Timestamp::now();
         let mut was_refused = false;
         for _ in 0..ROUNDS_MAX {
-            let snapshot = match self.take_snapshot().await {
-                Ok(Some(snapshot)) => snapshot,
-                Ok(None) => return None,
-                Err(error) => return Some(self.back_off_read(&error)),
+            let Some(snapshot) = self.take_snapshot().await? else {
+                return Ok(None);
             };
             // Before the writes, which open a budget for a drain.
             if self.dry_runs.refresh(&self.context.writer, &snapshot, started).await {
                 continue;
             }
             self.failures = Failures::default();
-            let Some(children) = self.write(&snapshot).await else {
+            let Some(children) = self.write(&snapshot).await? else {
                 continue;
             };
             let failed = self.failures.incomplete(&self.backoff).into_iter();
@@ -125,14 +135,14 @@ impl Reconciliation<'_> {
             endpoints::report_excess(self, &snapshot);
             endpoints::label(self, &snapshot).await;
             votes::cast(self, &snapshot).await;
-            return Some(self.report(&snapshot).await);
+            return Ok(Some(self.report(&snapshot).await));
         }
         // Another writer keeps changing these objects. The pause frees the worker for other namespaces.
         warn!(namespace = %self.namespace, "still writing after {ROUNDS_MAX} rounds");
         self.context
             .queue
             .pause(self.namespace.as_str(), Duration::from_secs(1));
-        None
+        Ok(None)
     }
 
     /// The API server cannot be read, and a partial snapshot must not be planned on.

@@ -28,8 +28,6 @@ use crate::secrets::key_locations;
 
 /// How often the mark of another operator is read again.
 const MARK_POLL: Duration = Duration::from_secs(30);
-/// Every object of a flood changes the refusal in the mark, and a dropped mark is not watched. So it is checked at a fixed rate.
-const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
 
 pub(super) struct Reconciliation<'a> {
     pub(super) context: &'a Context,
@@ -48,9 +46,8 @@ impl Reconciliation<'_> {
         let namespace = self.namespace.as_str();
         let objects = context.cache.objects(namespace);
         context.secrets.forget(namespace, &objects);
-        if context.is_over_budget(namespace, &objects).await {
-            context.queue.pause(namespace, OVER_BUDGET_PAUSE);
-            return Ok(None);
+        if let Some(text) = context.cache.budget.refusal(&objects) {
+            return Err(WriteError::OverBudget(text));
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);
         if cached.manifests.is_empty() && cached.unreadable.is_empty() {
@@ -70,10 +67,8 @@ impl Reconciliation<'_> {
         let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = &in_force.manifests {
             if !context.cache.budget.covers_restored(manifests) {
-                return Err(WriteError::Refused {
-                    what: "keep the accepted specs in force".to_owned(),
-                    why: "they exceed the namespace's budget; correct the manifests that were changed last".to_owned(),
-                });
+                let text = "the namespace is not reconciled: the accepted specs of invalid manifests exceed its budget. Correct the manifests that were changed last";
+                return Err(WriteError::OverBudget(text.to_owned()));
             }
             // An earlier accepted spec is in force, and may refer to other keys and records.
             state = self.read_state(&objects, manifests, now).await?;

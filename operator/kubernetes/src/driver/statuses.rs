@@ -9,12 +9,10 @@ use tracing::warn;
 
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
-use crate::apply::Target;
+use crate::apply::{CONCURRENCY, Target};
 use crate::cache::Kind;
 use crate::metrics::Failure;
 
-/// Statuses in flight at the same time.
-const CONCURRENCY: usize = 8;
 /// When a status that could not be written is tried again.
 const RETRY: Duration = Duration::from_secs(2);
 

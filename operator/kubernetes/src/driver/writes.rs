@@ -15,19 +15,16 @@ use super::failures::failure_status;
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
 use super::{keys, pods};
-use crate::apply::{StepExecutor, Target, WriteError, object_of};
+use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
-/// Writes in flight at the same time.
-const CONCURRENCY: usize = 16;
-
 impl Reconciliation<'_> {
     /// Writes what is missing; returns the wanted children when nothing was written, so that the snapshot still holds.
-    pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Option<Vec<Child>> {
+    pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
         let live = &snapshot.state.live;
         let mut open_budgets = open_budgets(&snapshot.plan);
         // A template that is about to be written has not been tried yet.
@@ -41,19 +38,22 @@ impl Reconciliation<'_> {
             open_budgets: &open_budgets,
         };
         if self.write_steps(snapshot, &lowering).await > 0 {
-            return None;
+            return Ok(None);
         }
         for node in snapshot.cached.manifests.nodes.keys() {
             let mut differences = lowering.volume_differences(node);
             differences.extend(lowering.node_port_difference(node));
             self.failures.note(ObjectRef::Node(node.clone()), differences);
         }
-        let mut children = lower(&lowering);
+        let mut children = lower(&lowering, self.context.cache.budget).map_err(WriteError::OverBudget)?;
+        self.context
+            .withdraw_refusal(self.namespace.as_str(), &snapshot.objects)
+            .await;
         children.retain(|child| !snapshot.cached.terminating.contains(&child.owner.object));
         let writes = diff::writes(&children, live);
         let has_written = self.write_children(snapshot, writes).await > 0
             || keys::patch_metadata(self, snapshot, &lowering).await > 0;
-        (!has_written).then_some(children)
+        Ok((!has_written).then_some(children))
     }
 
     /// Keys, certificates, requests, records.

@@ -12,15 +12,14 @@ use crate::names;
 
 impl LoweringContext<'_> {
     /// One for each object that has such a record.
-    pub(super) fn accepted(&self) -> Vec<Child> {
+    pub(super) fn accepted(&self) -> impl Iterator<Item = Child> {
         let records = self.desired.accepted.iter();
         let records = records.filter(|(object, _)| !matches!(object, ObjectRef::Node(_)));
-        let records = records.filter_map(|(object, spec)| {
+        records.filter_map(|(object, spec)| {
             let data = BTreeMap::from([(names::SPEC_FILE, spec)]);
             let content = Map::from_iter([("data".to_owned(), json!(data))]);
             let builder = self.builder(object)?;
             Some(builder.child(ChildKind::ConfigMap, names::accepted(object), Retention::Owned, content))
-        });
-        records.collect()
+        })
     }
 }

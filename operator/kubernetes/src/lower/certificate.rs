@@ -48,7 +48,7 @@ fn secret(builder: &ChildBuilder<'_>, name: String, retention: Retention, data: 
 
 impl LoweringContext<'_> {
     /// The certificates of the consortiums and agencies of the namespace, as they were observed.
-    pub(super) fn certificates(&self) -> Vec<Child> {
+    pub(super) fn certificates(&self) -> impl Iterator<Item = Child> {
         let observed = self
             .identities
             .iter()
@@ -58,7 +58,6 @@ impl LoweringContext<'_> {
             .filter_map(|(identity, found)| {
                 self.certificate(identity, found.certificate.as_deref(), found.request.as_deref())
             })
-            .collect()
     }
 
     /// The Secret that holds an identity's certificate, its request, or both. Steps that issue or store a certificate write this same form,

@@ -1,4 +1,4 @@
-//! Plan → children: one file per rendered kind. Pure and infallible; no clock, no randomness, nothing private.
+//! Plan → children: one file per rendered kind. Pure: no clock, no randomness, nothing private.
 //!
 //! ```text
 //! manifests ─┐
@@ -47,6 +47,7 @@ pub(crate) use network::admitted_operator;
 pub use pod::{CONTAINER, default_resources};
 pub use process::PodProcess;
 
+use crate::cache::MemoryBudget;
 use crate::child::Child;
 use node::NodeContext;
 
@@ -54,32 +55,43 @@ use node::NodeContext;
 ///
 /// Certificates are lowered as observed: lower *before* a round's certificates are issued or after they are observed again,
 /// so that no older one is written over a newer.
-pub fn lower(lowering: &LoweringContext<'_>) -> Vec<Child> {
-    let mut children = lowering.certificates();
-    children.extend(lowering.records());
-    children.extend(lowering.accepted());
-    for record in &lowering.desired.genesis {
-        children.extend(genesis::config_map(lowering, record));
-    }
+///
+/// # Errors
+///
+/// A text for people, as soon as the children exceed the budget.
+pub fn lower(lowering: &LoweringContext<'_>, budget: MemoryBudget) -> Result<Vec<Child>, String> {
+    let desired = lowering.desired;
+    let genesis = desired
+        .genesis
+        .iter()
+        .filter_map(|record| genesis::config_map(lowering, record));
     // Also for a group that is held: its nodes run on.
-    for group in group_names(lowering.manifests, lowering.settings, lowering.live).into_keys() {
-        children.extend(group_service::children(lowering, group).into_iter().flatten());
-    }
-    let mut texts = node::texts(&lowering.desired.files);
-    for process in &lowering.desired.processes {
-        let texts = texts.remove(&process.node).unwrap_or_default();
-        if let Some(node) = NodeContext::find(lowering, process, texts) {
-            children.extend(node_children(&node));
-        }
-    }
-    let planned: BTreeSet<_> = lowering.desired.processes.iter().map(|process| &process.node).collect();
+    let groups = group_names(lowering.manifests, lowering.settings, lowering.live).into_keys();
+    let groups = groups
+        .filter_map(|group| group_service::children(lowering, group))
+        .flatten();
+    let mut texts = node::texts(&desired.files);
+    let nodes = desired
+        .processes
+        .iter()
+        .filter_map(|process| NodeContext::find(lowering, process, texts.remove(&process.node).unwrap_or_default()));
+    let planned: BTreeSet<_> = desired.processes.iter().map(|process| &process.node).collect();
     let held = lowering.live.budgets.iter().filter(|node| !planned.contains(node));
-    children.extend(held.filter_map(|node| {
+    let held = held.filter_map(|node| {
         let builder = lowering.builder(&ObjectRef::Node(node.clone()))?;
         Some(budget::budget(lowering, &builder, node))
-    }));
+    });
+    let all = lowering
+        .certificates()
+        .chain(lowering.records())
+        .chain(lowering.accepted())
+        .chain(genesis)
+        .chain(groups)
+        .chain(nodes.flat_map(|node| node_children(&node)))
+        .chain(held);
+    let mut children = budget.collect(all)?;
     children.sort_by(|one, other| one.at().cmp(&other.at()));
-    children
+    Ok(children)
 }
 
 fn node_children(node: &NodeContext<'_>) -> Vec<Child> {
