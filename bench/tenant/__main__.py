@@ -38,14 +38,16 @@ def read_peak_mib():
 
 
 def reset_cpu_weight():
-    """Gives all pods together one default weight per core, as a kubelet does.
+    """Gives all pods together one default weight per core, as a kubelet does with cgroup v1.
 
     The test cluster gives them 16, with which any busy pod starves the API server on the same cores.
     """
     cluster = pathlib.Path(os.environ["KUBECONFIG"]).parent.name
-    for pattern, default in [(f"cpu*/{cluster}/cpu.shares", 1024), (f"{cluster}/cpu.weight", 100)]:
-        for file in pathlib.Path("/sys/fs/cgroup").glob(pattern):
-            file.write_text(str(default * min(os.cpu_count(), 16)))
+    weights = {f"cpu*/{cluster}/cpu.shares": 1024, f"{cluster}/cpu.weight": 100}
+    files = {file: weight for pattern, weight in weights.items() for file in pathlib.Path("/sys/fs/cgroup").glob(pattern)}
+    assert files, f"the cluster {cluster} has no CPU cgroup"
+    for file, weight in files.items():
+        file.write_text(str(weight * min(os.cpu_count(), 16)))
 
 
 def install():
@@ -105,6 +107,8 @@ def main(minutes, pattern=""):
     for name, probe in probes.items():
         print(f"{len(probe.delays)} {name}s: median {statistics.median(probe.delays):.2f} s, longest {max(probe.delays):.2f} s")
     print(f"{min(n + 1, len(chosen))} of {len(names)} attacks ran")
+    if n + 1 < len(chosen):
+        missed.add("too few minutes for the chosen attacks")
     print("missed:", ", ".join(sorted(missed)) or "nothing")
     return bool(missed)
 

@@ -16,6 +16,7 @@ RESOURCES = {
     "ConfigMap": "configmaps",
     "Secret": "secrets",
     "Service": "services",
+    "Pod": "pods",
     "Event": "events",
 }
 

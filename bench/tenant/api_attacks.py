@@ -77,7 +77,8 @@ def list_attacks(chain_certificate=""):
         while time.monotonic() < end:
             accepted += send_steps(tenant, end, 1, junk("Node", spec=node))[0]
             time.sleep(2)
-        return accepted, refused
+        is_refused = "refusal" in tenant.call("GET", path("ConfigMap", "althing.operator"))["data"]
+        return 0 if is_refused else accepted, refused
 
     def copied_error(tenant, end):
         return many_copies(tenant, end, group_count=1, local={"settings": {"\x7f" * 400_000: "1"}})
@@ -88,6 +89,30 @@ def list_attacks(chain_certificate=""):
         steps = send_steps(tenant, end, 500, junk("Node", spec=node | {"agency": name}))
         tenant.call(*create("Agency", name, spec={"consortium": "trade"}))
         return steps
+
+    def large_pods(tenant, end):
+        # A deleted pod with a finalizer leaves the quota. The operator takes it for a stopped node, and tries its successor.
+        security = {"runAsNonRoot": True, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
+        security["seccompProfile"] = {"type": "RuntimeDefault"}
+        container = {"name": "a", "image": "none", "securityContext": security, "resources": {"requests": {"cpu": "1m"}}}
+        volumes = [{"name": f"v{n}", "emptyDir": {}} for n in range(1500)]
+        names, refused = [], 0
+        while len(names) < 120 and time.monotonic() < end:
+            name = f"junk-{next(NUMBERS)}"
+            request = create("Pod", f"{name}-0", spec={"containers": [container], "volumes": volumes, "schedulingGates": [{"name": "a"}]})
+            request[2]["metadata"]["finalizers"] = ["example.com/keep"]
+            if tenant.send(*request)[0] < 300:
+                tenant.send("DELETE", path("Pod", f"{name}-0"))
+                names.append(name)
+            else:
+                refused += 1
+        for name in [f"junk-{next(NUMBERS)}" for _ in range(3)] + names:
+            tenant.call(*create("Node", name, spec=node))
+        # The objects stay while the operator works on them.
+        time.sleep(40)
+        for name in names:
+            tenant.send("PATCH", path("Pod", f"{name}-0"), {"metadata": {"finalizers": None}})
+        return len(names), refused
 
     def planted_record(n):
         record = json.dumps({"chainId": 1, "registrar": {"secretName": "?watch=true"}})
@@ -129,6 +154,7 @@ def list_attacks(chain_certificate=""):
         "rewritten files": rewritten_files,
         "copied error": copied_error,
         "many peers": late_agency,
+        "large pods": large_pods,
     }
 
 

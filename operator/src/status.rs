@@ -231,7 +231,7 @@ pub struct Obstacle {
 }
 
 impl Obstacle {
-    /// A message above 8 KiB loses its middle.
+    /// A message above 2 KiB loses its middle.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,
@@ -252,8 +252,8 @@ pub(crate) fn abridge_list(entries: impl ExactSizeIterator<Item = impl ToString>
 }
 
 /// Messages quote manifests, and every dependent object repeats them. The beginning names the field, and the end the remedy.
-fn abridge(mut message: String) -> String {
-    const KEPT_BYTES: usize = MESSAGE_BYTES_MAX / 8;
+pub(crate) fn abridge(mut message: String) -> String {
+    const KEPT_BYTES: usize = MESSAGE_BYTES_MAX / 2 - 8;
     if message.len() > MESSAGE_BYTES_MAX {
         let middle = message.floor_char_boundary(KEPT_BYTES)..message.floor_char_boundary(message.len() - KEPT_BYTES);
         message.replace_range(middle, " … ");
@@ -350,7 +350,7 @@ pub struct ObjectStatus {
 }
 
 /// The longest message of a condition.
-const MESSAGE_BYTES_MAX: usize = 8 << 10;
+const MESSAGE_BYTES_MAX: usize = 2048;
 
 impl ObjectStatus {
     /// Adds to `Ready` a note about a part of the manifest that is not in force. The note does not change whether it is true.

@@ -28,7 +28,7 @@ pub(crate) fn cost(text: &str) -> usize {
             .sum::<usize>()
 }
 
-/// The bytes of a value's strings and keys, and a quarter of what [`cost`] adds for its structure, as the budget counts a child.
+/// The bytes of a value's strings and keys, and a quarter of what [`cost`] adds for its structure.
 pub(crate) fn weight(value: &Value) -> usize {
     match value {
         Value::String(text) => text.len(),

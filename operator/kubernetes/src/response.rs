@@ -8,7 +8,7 @@ use hyper::body::{Body, Bytes, Frame};
 use tower::BoxError;
 
 /// Above six times the 1.5 MiB that etcd stores of one object.
-const LINE_BYTES_MAX: usize = 12 << 20;
+pub(crate) const LINE_BYTES_MAX: usize = 12 << 20;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the response has more than {} MiB", LINE_BYTES_MAX >> 20)]

@@ -105,8 +105,14 @@ impl SecretCache {
         let mut contents = SecretContents::default();
         let mut left = PUBLIC_BYTES_MAX;
         let mut charge = |bytes: usize| {
-            left = left.checked_sub(bytes).ok_or_else(|| WriteError::OverBudget(format!(
-"the namespace is not reconciled: Secrets with the label {} hold more than 16 MiB. Remove it from those of others", label::OWNER)))?;
+            let text = || {
+                format!(
+                    "the namespace is not reconciled: Secrets with the label {} hold more than 16 MiB. \
+                     Remove it from those of others",
+                    label::OWNER
+                )
+            };
+            left = left.checked_sub(bytes).ok_or_else(|| WriteError::OverBudget(text()))?;
             Ok::<_, WriteError>(())
         };
         let keys = locations.iter().map(|(identity, location)| async move {

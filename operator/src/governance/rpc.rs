@@ -41,7 +41,8 @@ pub fn parse_state(response: &Value) -> Result<ChainView, ResponseError> {
     };
     let now = BlockTime {
         height: number("number")?,
-        unix_ms: number("timestamp")?.saturating_mul(1_000),
+        // Leaves room for adding durations to the time of a false node.
+        unix_ms: number("timestamp")?.saturating_mul(1_000).min(u64::MAX / 2),
     };
     ChainView::read(now, &parse_result::<Bytes>(response, 1)?)
 }

@@ -47,7 +47,7 @@ fn messages_are_abridged_when_they_quote_a_large_field() {
     });
     let plan = edge.plan(&all, "trade", now());
     assert!(messages(&plan).filter(|text| text.contains("é … é")).count() > 1);
-    assert!(messages(&plan).all(|text| text.len() <= 8 << 10));
+    assert!(messages(&plan).all(|text| text.len() <= 2048));
 }
 
 #[test]

@@ -224,13 +224,13 @@ fn status_omits_only_values_that_schema_refuses() {
         },
     };
     let mut long = status;
-    long.conditions[0].message = "é".repeat(5000);
+    long.conditions[0].message = "é".repeat(5000) + "remedy";
     let body = status_body(&long, Some(1));
     assert_eq!(body["status"].get("certificate"), None);
     assert_eq!(body["status"]["fingerprint"], "ab".repeat(32));
     let message = body["status"]["conditions"][0]["message"].as_str().unwrap();
-    assert_eq!(message.chars().count(), 2048);
-    assert!(message.ends_with("é…"));
+    assert!((2000..=2048).contains(&message.len()));
+    assert!(message.contains("é … é") && message.ends_with("remedy"));
 }
 
 /// Every type and reason, by reading back what their own writers write.

@@ -203,6 +203,29 @@ async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
         .await
 }
 
+/// A refused namespace has no plan that would notice the failure of another sealer.
+async fn check_evictions_are_blocked(tenant: &Case) -> anyhow::Result<()> {
+    let labels =
+        json!({"app.kubernetes.io/managed-by": "althing", "althing.dev/kind": "Node", "althing.dev/owner": "drained"});
+    let metadata = json!({"name": "drained", "labels": labels});
+    let open = json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": {"maxUnavailable": 1}});
+    tenant
+        .apply(&format!(
+            "{API}\nkind: Node\nmetadata: {{name: drained}}\nspec: {{agency: missing}}"
+        ))
+        .await?;
+    tenant.apply(&open.to_string()).await?;
+    tenant
+        .kubectl(&[
+            "wait",
+            "pdb/drained",
+            "--for=jsonpath={.spec.maxUnavailable}=0",
+            "--timeout=120s",
+        ])
+        .await?;
+    tenant.delete("ledgernode/drained").await.map(drop)
+}
+
 /// The manifests of 40 Nodes fit into 1 MiB, and their children do not.
 async fn check_children_are_counted_first(tenant: &Case) -> anyhow::Result<()> {
     let refusal = || tenant.kubectl(&["get", "configmap/althing.operator", "--output=jsonpath={.data.refusal}"]);
@@ -290,6 +313,7 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
             })
             .await?;
     }
+    check_evictions_are_blocked(&tenant).await?;
     // The other one was dropped, and no event of a watch brings it again.
     tenant.delete("configmap/junk-0").await?;
     whole(&tenant, CONVERGENCE).await?;

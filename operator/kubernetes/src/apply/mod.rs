@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! keys, records ──POST──▶ made once, "already exists" is read back
-//! children ──────server-side apply, forced──▶ in the order of ChildKind
+//! children ──────server-side apply, forced──▶ closed disruption budgets, then in the order of ChildKind
 //! statuses ──────server-side apply of the status subresource──▶
 //! deletions ─────with uid and resourceVersion──▶
 //! ```

@@ -18,6 +18,7 @@ use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, Ownership, ownership, remedy};
 use crate::json::{self, Unparsed};
 use crate::names::MANAGER;
+use crate::response::{LINE_BYTES_MAX, is_too_long};
 
 /// How long one call may take.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -107,9 +108,13 @@ impl Writer {
             tokio::time::sleep(delay).await;
         }
         let response = tokio::time::timeout(TIMEOUT, request).await;
-        if let Ok(Err(kube::Error::Api(status))) = &response {
-            self.charge(namespace, status.message.len());
-        }
+        let bytes = match &response {
+            // The causes repeat the message.
+            Ok(Err(kube::Error::Api(status))) => 2 * status.message.len(),
+            Ok(Err(error)) if is_too_long(error) => LINE_BYTES_MAX,
+            _ => 0,
+        };
+        self.charge(namespace, bytes);
         response.map_err(|_| WriteError::TimedOut {
             what: what.to_owned(),
             after: TIMEOUT,
@@ -146,9 +151,9 @@ impl Writer {
             dry_run: true,
             ..PostParams::default()
         };
-        self.post(namespace, &Target::of(Kind::Pod), pod, parameters)
-            .await
-            .map(drop)
+        let admitted = self.post(namespace, &Target::of(Kind::Pod), pod, parameters).await?;
+        self.charge(namespace, admitted.map_or(0, |pod| pod.bytes()));
+        Ok(())
     }
 
     /// Returns the object that was made; none when its name is in use.
@@ -419,6 +424,23 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn write_is_delayed_when_earlier_bodies_exceed_the_burst() {
+        let body = json!({"metadata": {"name": "a"}, "data": {"a": "x".repeat(1 << 20)}});
+        let text = body.to_string();
+        let server = tower::service_fn(move |_| {
+            let response = hyper::Response::new(kube::client::Body::from(text.clone().into_bytes()));
+            std::future::ready(Ok::<_, tower::BoxError>(response))
+        });
+        let writer = Writer::new(Client::new(server, "tenant"), Arc::default());
+        let (target, start) = (Target::of(ChildKind::ConfigMap.into()), Instant::now());
+        for _ in 0..3 {
+            writer.apply("tenant", &target, "a", &body).await.unwrap();
+        }
+        // Two requests and two responses, less the burst. A lower bound holds on a busy machine too.
+        assert!(start.elapsed() >= Duration::from_millis(1500));
+    }
 
     #[tokio::test]
     async fn secret_is_not_requested_when_its_name_would_change_the_url() {

@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, ProcessState, Verdict};
-use futures::future::join_all;
+use futures::{StreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::quota;
 use super::snapshot::NamespaceSnapshot;
-use crate::apply::{WriteError, Writer};
+use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::child::ChildKind;
 use crate::names;
 use crate::observe::child;
@@ -88,7 +88,10 @@ impl DryRuns {
                 (node, run)
             }
         });
-        self.0 = join_all(runs).await.into_iter().collect();
+        self.0 = stream::iter(runs.collect::<Vec<_>>())
+            .buffer_unordered(CONCURRENCY)
+            .collect()
+            .await;
         self.refusals() != refused || has_requested
     }
 }
@@ -156,14 +159,14 @@ async fn dry_run(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value)
         other => return other.map(|()| None),
     };
     // Quotas come last in admission: everything else has passed.
-    let (Some(named), Ok(next)) = (quota::named_in(&why), serde_json::from_value(pod.clone())) else {
+    let Some(named) = quota::named_in(&why) else {
         return Ok(Some(why));
     };
+    let quotas = writer.quotas(namespace).await?;
+    // No await may follow: a tenant's pod can take 14 MiB once it is parsed.
     let running = writer.pod(namespace, &names::pod(node)).await?;
-    Ok(quota::exceeded(
-        &writer.quotas(namespace).await?,
-        named,
-        &running,
-        &next,
-    ))
+    Ok(match serde_json::from_value(pod.clone()) {
+        Ok(next) => quota::exceeded(&quotas, named, &running, &next),
+        Err(_) => Some(why),
+    })
 }

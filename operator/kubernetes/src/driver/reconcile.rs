@@ -68,7 +68,7 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
     let next = match reconciliation.run().await {
         Ok(next) => next,
         Err(WriteError::OverBudget(text)) => {
-            if let Err(error) = context.report_refusal(namespace, &text).await {
+            if let Err(error) = context.refuse(namespace, &text).await {
                 warn!(%namespace, "{error}");
             }
             context.queue.pause(namespace, OVER_BUDGET_PAUSE);

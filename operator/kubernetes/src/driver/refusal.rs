@@ -1,4 +1,4 @@
-//! Reports that a namespace exceeds its budget, and withdraws that report.
+//! Refuses a namespace that exceeds its budget, and withdraws the refusal.
 
 use althing_operator::status::ObjectRef;
 use serde_json::json;
@@ -7,11 +7,14 @@ use tracing::warn;
 use super::context::Context;
 use crate::apply::{Target, WriteError};
 use crate::cache::{Kind, NamespaceObjects};
+use crate::child::ChildKind;
+use crate::lower::{closing_patch, is_open};
 use crate::mark;
+use crate::observe::child;
 
 impl Context {
-    /// Sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
-    pub(super) async fn report_refusal(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
+    /// Blocks evictions, sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
+    pub(super) async fn refuse(&self, namespace: &str, text: &str) -> Result<(), WriteError> {
         // The mark may be among the dropped objects, so it is read anew.
         let target = Target::of(mark::KIND);
         let found = self.writer.get(namespace, &target, mark::NAME).await;
@@ -30,11 +33,34 @@ impl Context {
                     .await;
             }
         }
-        if found?.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
+        let found = found?;
+        if let Err(error) = self.block_evictions(namespace).await {
+            warn!(%namespace, "{error}");
+        }
+        if found.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
             return Ok(());
         }
         let patch = json!({"data": {mark::REFUSAL: text}});
         self.writer.merge(namespace, &target, mark::NAME, &patch).await
+    }
+
+    /// Without a plan, nothing would close a node's PodDisruptionBudget when another sealer fails.
+    async fn block_evictions(&self, namespace: &str) -> Result<(), WriteError> {
+        let (objects, kind) = (self.cache.objects(namespace), ChildKind::PodDisruptionBudget);
+        let target = Target::of(kind.into());
+        let budgets = objects.values().filter(|entry| entry.kind() == target.kind);
+        for entry in budgets.filter(|entry| objects.contains_key(&(Kind::Node, entry.name.clone()))) {
+            let budget = match child(&objects, kind, &entry.name) {
+                None => self.writer.get(namespace, &target, &entry.name).await?,
+                cached => cached,
+            };
+            if budget.as_ref().is_some_and(is_open) {
+                self.writer
+                    .merge(namespace, &target, &entry.name, &closing_patch(&entry.uid))
+                    .await?;
+            }
+        }
+        Ok(())
     }
 
     /// Resets the metric and the mark. A failure is only logged, so that a policy that protects the mark stops no renewal.

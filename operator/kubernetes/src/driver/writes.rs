@@ -19,7 +19,7 @@ use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, LiveChildren, Writes};
-use crate::lower::{LoweringContext, lower};
+use crate::lower::{LoweringContext, is_open, lower};
 use crate::metrics::Failure;
 
 impl Reconciliation<'_> {
@@ -106,7 +106,7 @@ impl Reconciliation<'_> {
         done
     }
 
-    async fn write_children(&mut self, snapshot: &NamespaceSnapshot, writes: Writes) -> usize {
+    async fn write_children(&mut self, snapshot: &NamespaceSnapshot, mut writes: Writes) -> usize {
         for conflict in &writes.conflicts {
             self.failures
                 .record_stall(&conflict.owner.object, Reason::ApplyRefused, conflict.to_string());
@@ -121,9 +121,14 @@ impl Reconciliation<'_> {
         let (namespace, now) = (self.namespace.as_str(), snapshot.now);
         let mut written = 0;
         let mut incomplete: BTreeSet<ObjectRef> = BTreeSet::new();
+        // Writes may wait for the rate limit. So a budget is closed first, and opened only while the snapshot is fresh.
+        let is_budget = |apply: &Apply| apply.child.kind == ChildKind::PodDisruptionBudget;
+        let opens = |apply: &Apply| is_budget(apply) && is_open(&apply.child.body);
+        writes.apply.sort_by_key(|apply| !is_budget(apply) || opens(apply));
         for batch in writes.apply.chunk_by(|one, other| one.child.kind == other.child.kind) {
             let due: Vec<&Apply> = batch
                 .iter()
+                .filter(|apply| written == 0 || !opens(apply))
                 .filter(|apply| self.is_due(apply, &mut incomplete, now))
                 .collect();
             let (context, live) = (self.context, &snapshot.state.live);

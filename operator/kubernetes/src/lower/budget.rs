@@ -9,17 +9,30 @@ use althing_operator::name::NodeName;
 use k8s_openapi::api::policy::v1::PodDisruptionBudgetSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::{Value, json};
 
 use super::context::LoweringContext;
 use super::node::spec;
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names;
 
+const CLOSED: (i32, &str) = (0, "IfHealthyBudget");
+
+/// Whether a PodDisruptionBudget allows an eviction.
+pub(crate) fn is_open(budget: &Value) -> bool {
+    budget["spec"]["maxUnavailable"] == 1
+}
+
+/// The merge patch that closes an open PodDisruptionBudget.
+pub(crate) fn closing_patch(uid: &str) -> Value {
+    json!({"metadata": {"uid": uid}, "spec": {"maxUnavailable": CLOSED.0, "unhealthyPodEvictionPolicy": CLOSED.1}})
+}
+
 /// The budget of the node's one pod.
 pub(super) fn budget(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, node: &NodeName) -> Child {
     let (evictable, unhealthy) = match lowering.open_budgets.contains(node) {
         true => (1, "AlwaysAllow"),
-        false => (0, "IfHealthyBudget"),
+        false => CLOSED,
     };
     let budget = PodDisruptionBudgetSpec {
         max_unavailable: Some(IntOrString::Int(evictable)),

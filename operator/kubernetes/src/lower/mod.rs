@@ -39,6 +39,7 @@ use std::collections::BTreeSet;
 
 use althing_operator::status::ObjectRef;
 
+pub(crate) use budget::{closing_patch, is_open};
 pub use certificate::leaf;
 pub use context::LoweringContext;
 pub use facts::{LiveFacts, Volume};

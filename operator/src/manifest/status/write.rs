@@ -12,10 +12,8 @@ use serde_json::Value;
 use super::value;
 use crate::governance::Change;
 use crate::name::AgencyName;
-use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts};
+use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 
-/// Characters of a message: enough for any sentence, little enough for a status.
-const MESSAGE_CHARACTERS_MAX: usize = 2048;
 /// Bytes of a text that the schemas of all kinds accept.
 const PEM_BYTES_MAX: usize = 8192;
 /// Members of a group that its schema accepts.
@@ -117,7 +115,7 @@ fn condition(condition: &Condition) -> LiveCondition {
         type_: format!("{:?}", condition.kind),
         status: truth(condition.status).to_owned(),
         reason: condition.reason.as_str().to_owned(),
-        message: truncate(&condition.message),
+        message: abridge(condition.message.clone()),
         observed_generation: condition.observed_generation,
         last_transition_time: Time(seconds(condition.last_transition_time)),
     }
@@ -128,13 +126,6 @@ const fn truth(truth: ConditionStatus) -> &'static str {
         ConditionStatus::True => "True",
         ConditionStatus::False => "False",
         ConditionStatus::Unknown => "Unknown",
-    }
-}
-
-fn truncate(message: &str) -> String {
-    match message.char_indices().nth(MESSAGE_CHARACTERS_MAX) {
-        None => message.to_owned(),
-        Some(_) => message.chars().take(MESSAGE_CHARACTERS_MAX - 1).chain(['…']).collect(),
     }
 }
 
