@@ -1,5 +1,7 @@
 //! Size checks for a state from an untrusted node. They are not part of decoding, so that they can never halt a ledger.
 
+use std::collections::BTreeMap;
+
 use crate::{Governance, GovernanceLimits, Subject, Value};
 
 impl Governance {
@@ -30,14 +32,21 @@ impl Governance {
     /// Estimates its bytes in memory, which can be twenty times those of its encoding: each subject of a vote has its own map.
     pub fn memory_bytes(&self) -> usize {
         let votes: usize = self.votes.values().map(|votes| votes.len()).sum();
-        let rows = self.members.len()
-            + self.seats.len()
-            + self.config.len()
-            + self.counters.len()
-            + self.ended.len()
-            + self.lapsed.len();
-        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 128 * rows
+        let rows = map_bytes(&self.members)
+            + map_bytes(&self.proofs)
+            + map_bytes(&self.seats)
+            + map_bytes(&self.config)
+            + map_bytes(&self.counters)
+            + map_bytes(&self.ended)
+            + map_bytes(&self.lapsed)
+            + map_bytes(&self.operators);
+        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 64 * self.frozen.len() + rows
     }
+}
+
+/// The nodes of a B-tree can be half empty.
+fn map_bytes<K, V>(map: &BTreeMap<K, V>) -> usize {
+    2 * size_of::<(K, V)>() * map.len()
 }
 
 #[cfg(test)]
@@ -45,11 +54,22 @@ mod tests {
     use super::*;
     use crate::Setting;
 
-    #[test]
-    fn state_is_implausible_when_a_number_has_many_zeros() {
+    fn empty_state() -> Governance {
         // The layout, then a list of the genesis hash and fourteen empty fields.
         let fields = alloy_primitives::hex!("c0c0c08080c0c0c0c0c0c0c08080");
-        let mut state = Governance::decode(&[&[2, 0xef, 0xa0][..], &[0; 32], &fields].concat()).unwrap();
+        Governance::decode(&[&[2, 0xef, 0xa0][..], &[0; 32], &fields].concat()).unwrap()
+    }
+
+    #[test]
+    fn state_is_charged_for_proofs() {
+        let mut state = empty_state();
+        state.proofs = (0..100).map(|n| (althing_types::NodeId::new([n; 64]), 1)).collect();
+        assert!(state.memory_bytes() >= 100 * 128);
+    }
+
+    #[test]
+    fn state_is_implausible_when_a_number_has_many_zeros() {
+        let mut state = empty_state();
         for (zeros, expected) in [(1, true), (500_000, false)] {
             state.config.insert(
                 "heartbeat".to_owned(),

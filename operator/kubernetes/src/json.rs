@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::marker::PhantomData;
 
+use alloy_primitives::{B256, keccak256};
 use kube::Resource;
 use kube::core::ObjectMeta;
 use serde::de::{DeserializeOwned, Error as _};
@@ -38,6 +39,11 @@ pub(crate) fn weight(value: &Value) -> usize {
             .fold(112, |sum, (key, field)| sum + 16 + key.len() + weight(field)),
         _ => 0,
     }
+}
+
+/// Identifies a value that is only compared later. The budget covers one round, so no copy may outlive it.
+pub(crate) fn digest(value: &Value) -> B256 {
+    keccak256(value.to_string())
 }
 
 /// Parses a text whose [`cost`] is within `limit`.

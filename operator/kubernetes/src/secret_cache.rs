@@ -108,7 +108,7 @@ impl SecretCache {
             let text = || {
                 format!(
                     "the namespace is not reconciled: Secrets with the label {} hold more than 16 MiB. \
-                     Remove it from those of others",
+                     Remove it from Secrets that the operator does not use, or declare fewer agencies, nodes or trusted certificates",
                     label::OWNER
                 )
             };

@@ -15,6 +15,8 @@ use crate::json;
 const OBJECT_BYTES: usize = 1 << 10;
 /// The same for a manifest, which costs time at every reconciliation.
 const MANIFEST_BYTES: usize = 16 << 10;
+/// Names that are kept beyond the most objects that can fit.
+const SPARE_NAMES: usize = 1024;
 /// The objects that are made for one Node, roughly.
 const CHILDREN: usize = 10;
 
@@ -34,6 +36,11 @@ impl MemoryBudget {
         sizes.try_fold(self.0, usize::checked_sub).is_some()
     }
 
+    /// The number of entries from which not even names are kept.
+    pub(super) const fn names_max(self) -> usize {
+        self.0 / OBJECT_BYTES + SPARE_NAMES
+    }
+
     /// Stops rendering at the limit. Children repeat templates, trusted certificates and files, so small manifests can ask for gigabytes.
     pub(crate) fn collect(self, children: impl Iterator<Item = Child>) -> Result<Vec<Child>, String> {
         let (mut collected, mut bytes) = (Vec::new(), 0);
@@ -41,8 +48,8 @@ impl MemoryBudget {
             bytes += json::weight(&child.body);
             if bytes > self.0 {
                 return Err(format!(
-                    "the namespace is not reconciled: the objects for its manifests would exceed {} MiB. Remove the manifests that were added \
-                     last, or have the operator's ALTHING_NAMESPACE_MIB raised",
+                    "the namespace is not reconciled: the objects for its manifests would exceed {} MiB. Undo the last change to the \
+                     manifests, or have the operator's ALTHING_NAMESPACE_MIB raised",
                     self.0 >> 20
                 ));
             }
@@ -84,7 +91,7 @@ impl MemoryBudget {
         objects.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
         let largest = objects.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
-            "the namespace is not reconciled: its objects have exceeded {} MiB. There are {}; the largest is {} {} with {} KiB. Delete those that \
+            "the namespace is not reconciled: its objects have exceeded {} MiB. There are at least {}; the largest is {} {} with {} KiB. Delete those that \
              are not needed, or have the operator's ALTHING_NAMESPACE_MIB raised",
             self.0 >> 20,
             objects.len(),

@@ -123,8 +123,8 @@ impl<K: WatchedResource> Reflector<K> {
 
     fn namespace_to_isolate(&self, object: &Unparsed<K>) -> Option<String> {
         let namespace = object.namespace().filter(|_| self.scope.is_none())?;
-        let entry = self.cache.entry(&namespace, self.kind, &self.name(object));
-        (object.cost() >= LARGE || entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))).then_some(namespace)
+        (object.cost() >= LARGE || self.cache.is_dropped(&namespace, self.kind, &self.name(object)))
+            .then_some(namespace)
     }
 
     fn apply(&self, state: &mut WatchState, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StoreRestored> {
@@ -144,11 +144,15 @@ impl<K: WatchedResource> Reflector<K> {
                         now: entry.resource_version,
                     });
                 }
-                state.listed.insert((namespace.clone(), entry.name.clone()));
+                let name = entry.name.clone();
                 self.put(&namespace, entry);
+                if cache.entry(&namespace, kind, &name).is_some() {
+                    state.listed.insert((namespace, name));
+                }
             }
             Ok(Event::InitDone) => {
-                for namespace in cache.retain(|it| self.covers(state, it), kind, &state.listed, state.list_started) {
+                let listed = std::mem::take(&mut state.listed);
+                for namespace in cache.retain(|it| self.covers(state, it), kind, &listed, state.list_started) {
                     self.queue.push(&namespace);
                 }
                 self.set_forbidden(false);

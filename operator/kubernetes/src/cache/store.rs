@@ -12,6 +12,9 @@ use super::warning;
 /// Deleted objects that are remembered: more than are deleted while one answer is on its way.
 const TOMBSTONES_MAX: usize = 4096;
 
+/// Names the entry that stands for all objects of a kind whose names were not kept. Only a later list removes it.
+const OVERFLOW: &str = "(further objects)";
+
 /// Everything that is watched, by namespace.
 #[derive(Debug, Default)]
 pub struct ObjectCache {
@@ -120,12 +123,20 @@ impl ObjectCache {
             .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())
     }
 
+    /// Whether an object had no room in the budget.
+    pub(super) fn is_dropped(&self, namespace: &str, kind: Kind, name: &str) -> bool {
+        let entry = self
+            .entry(namespace, kind, name)
+            .or_else(|| self.entry(namespace, kind, OVERFLOW));
+        entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))
+    }
+
     /// Returns false if the object was deleted, is cached at this or a newer version, or is an obsolete warning.
     pub fn put(&self, namespace: &str, mut entry: Entry) -> bool {
         entry.cached_at = self.now();
         let mut by_namespace = self.by_namespace();
         let objects = by_namespace.entry(namespace.to_owned()).or_default();
-        let key = (entry.kind(), entry.name.clone());
+        let mut key = (entry.kind(), entry.name.clone());
         let is_changed = objects.get(&key).is_none_or(|known| entry.is_newer_than(known))
             && !warning::is_obsolete(objects, &entry)
             && !self.is_deleted(&entry);
@@ -134,7 +145,15 @@ impl ObjectCache {
                 objects.remove(&past);
             }
             let others = objects.iter().filter(|(other, _)| **other != key);
-            if !self
+            if objects.len() >= self.budget.names_max() && !objects.contains_key(&key) {
+                key.1 = OVERFLOW.to_owned();
+                entry = Entry {
+                    name: key.1.clone(),
+                    bytes: 0,
+                    item: Item::Dropped(key.0),
+                    ..entry
+                };
+            } else if !self
                 .budget
                 .covers(others.map(|(_, other)| other.bytes).chain([entry.bytes]))
             {
@@ -373,5 +392,25 @@ mod tests {
         cache.remove("a", kind, "first", None);
         assert!(is_refused("a") && cache.needs_list(|_| true, kind) && !cache.needs_list(|it| it == "b", kind));
         assert!(cache.put("a", second) && !is_refused("a"));
+    }
+
+    #[test]
+    fn namespace_is_refused_until_it_is_listed_again_when_names_were_dropped() {
+        let cache = ObjectCache::with_budget(MemoryBudget(1));
+        let is_refused = || cache.budget.refusal(&cache.objects("a")).is_some();
+        let early_list = cache.now();
+        for name in 0..3000 {
+            cache.put("a", entry(&name.to_string(), "1", "1"));
+        }
+        assert!(cache.objects("a").len() < 2000);
+        for name in 0..2999 {
+            cache.remove("a", Kind::Secret, &name.to_string(), None);
+        }
+        cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), early_list);
+        assert!(is_refused() && cache.needs_list(|_| true, Kind::Secret));
+        let list_started = cache.now();
+        cache.put("a", entry("2999", "1", "1"));
+        cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), list_started);
+        assert!(!is_refused() && cache.objects("a").len() == 1);
     }
 }

@@ -28,7 +28,11 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
         Some(controller) if controller.kind == kind && controller.name == name => {
             Ownership::Foreign(format!("of an earlier {kind}/{name} and about to be collected"))
         }
-        Some(controller) => Ownership::Foreign(format!("controlled by {}/{}", controller.kind, controller.name)),
+        // The API server does not bound these fields, and no budget counts an unwatched object.
+        Some(controller) => Ownership::Foreign(format!(
+            "controlled by {:.63}/{:.253}",
+            controller.kind, controller.name
+        )),
         None => match (live.label(label::KIND), live.label(label::OWNER)) {
             (Some(k), Some(n)) if k == kind && n == name => Ownership::Owned,
             (Some(k), Some(n)) => Ownership::Foreign(format!("labelled as {k}/{n}'s")),

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use alloy_primitives::B256;
 use althing_operator::name::NodeName;
 use althing_operator::plan::{DisruptionReason, ProcessState, Verdict};
 use futures::{StreamExt, stream};
@@ -14,6 +15,7 @@ use super::quota;
 use super::snapshot::NamespaceSnapshot;
 use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::child::ChildKind;
+use crate::json::digest;
 use crate::names;
 use crate::observe::child;
 
@@ -26,7 +28,8 @@ pub struct DryRuns(BTreeMap<NodeName, DryRun>);
 
 #[derive(Debug)]
 struct DryRun {
-    pod: Value,
+    /// The digest of the pod.
+    pod: B256,
     at: Timestamp,
     refusal: Option<String>,
 }
@@ -46,7 +49,7 @@ impl DryRuns {
     /// Whether the pod that the node's StatefulSet would make now has passed.
     pub(super) fn has_passed(&self, snapshot: &NamespaceSnapshot, node: &NodeName) -> bool {
         let passed = self.0.get(node).filter(|run| run.refusal.is_none());
-        passed.is_some_and(|run| successor(snapshot, node).as_ref() == Some(&run.pod))
+        passed.is_some_and(|run| successor(snapshot, node).as_ref().map(digest) == Some(run.pod))
     }
 
     /// The refusal is valid as long as a dry run. Until then the node does not block the restarts of others.
@@ -69,7 +72,7 @@ impl DryRuns {
         let mut earlier = std::mem::take(&mut self.0);
         let pods = due_nodes(snapshot, &refused)
             .into_iter()
-            .filter_map(|node| Some((node.clone(), successor(snapshot, node)?)));
+            .filter_map(|node| Some((node.clone(), digest(&successor(snapshot, node)?))));
         let mut has_requested = false;
         let runs = pods.map(|(node, pod)| {
             let valid = earlier
@@ -80,16 +83,18 @@ impl DryRuns {
                 let run = match valid {
                     Some(run) => run,
                     None => DryRun {
-                        refusal: refusal(writer, namespace, &node, &pod).await,
+                        // Built again, so that only the pods in flight take memory.
+                        refusal: refusal(writer, namespace, &node, &successor(snapshot, &node)?).await,
                         at: Timestamp::now(),
                         pod,
                     },
                 };
-                (node, run)
+                Some((node, run))
             }
         });
         self.0 = stream::iter(runs.collect::<Vec<_>>())
             .buffer_unordered(CONCURRENCY)
+            .filter_map(std::future::ready)
             .collect()
             .await;
         self.refusals() != refused || has_requested

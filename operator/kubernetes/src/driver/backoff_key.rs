@@ -41,6 +41,10 @@ impl BackoffKey {
         }
     }
 
+    pub(super) const fn is_child(&self) -> bool {
+        matches!(self, Self::Child { .. })
+    }
+
     /// `None` for the steps of files and processes, which are lowered to children.
     pub(super) fn of_step(step: &Step) -> Option<Self> {
         Some(match step {

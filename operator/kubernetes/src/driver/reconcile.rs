@@ -99,6 +99,7 @@ impl Reconciliation<'_> {
         let mut was_refused = false;
         for _ in 0..ROUNDS_MAX {
             let Some(snapshot) = self.take_snapshot().await? else {
+                (self.backoff, self.incomplete, self.dry_runs) = Default::default();
                 return Ok(None);
             };
             // Before the writes, which open a budget for a drain.

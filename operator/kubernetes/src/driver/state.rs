@@ -71,6 +71,7 @@ impl Reconciliation<'_> {
                 return Err(WriteError::OverBudget(text.to_owned()));
             }
             // An earlier accepted spec is in force, and may refer to other keys and records.
+            drop(state);
             state = self.read_state(&objects, manifests, now).await?;
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);

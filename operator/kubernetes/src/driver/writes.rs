@@ -58,6 +58,16 @@ impl Reconciliation<'_> {
 
     /// Keys, certificates, requests, records.
     async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
+        // In every round, because a tenant can keep a reconciliation from reaching its end.
+        let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);
+        let pending: BTreeSet<_> = snapshot
+            .plan
+            .steps
+            .iter()
+            .filter_map(BackoffKey::of_step)
+            .chain(acts)
+            .collect();
+        self.backoff.retain(|key| key.is_child() || pending.contains(key));
         // A step follows from several manifests: a change of any ends its pause.
         let manifests = snapshot
             .plan
@@ -177,13 +187,12 @@ impl Reconciliation<'_> {
                 Err(error) => self.context.metrics.count_failure(Failure::Child(delete.kind, &error)),
             }
         }
-        if written == 0 {
-            let children = writes.apply.iter().map(|apply| BackoffKey::of_child(&apply.child));
-            let steps = snapshot.plan.steps.iter().filter_map(BackoffKey::of_step);
-            let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);
-            let pending: BTreeSet<_> = children.chain(steps).chain(acts).collect();
-            self.backoff.retain(|key| pending.contains(key));
-        }
+        let pending: BTreeSet<_> = writes
+            .apply
+            .iter()
+            .map(|apply| BackoffKey::of_child(&apply.child))
+            .collect();
+        self.backoff.retain(|key| !key.is_child() || pending.contains(key));
         written
     }
 

@@ -2,22 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use alloy_primitives::B256;
 
 use crate::child::{Child, ChildKind};
+use crate::json;
 
-/// The last body that was written of each child.
+/// The digest of the last body that was written of each child.
 #[derive(Debug, Default)]
-pub(super) struct WrittenChildren(BTreeMap<(ChildKind, String), Value>);
+pub(super) struct WrittenChildren(BTreeMap<(ChildKind, String), B256>);
 
 impl WrittenChildren {
     pub(super) fn note(&mut self, child: &Child) {
-        self.0.insert((child.kind, child.name.clone()), child.body.clone());
+        self.0
+            .insert((child.kind, child.name.clone()), json::digest(&child.body));
     }
 
     /// Forgets the child; whether this very body was written. Another body follows from a newer plan, not from somebody's edit.
     pub(super) fn take(&mut self, child: &Child) -> bool {
-        self.0.remove(&(child.kind, child.name.clone())).as_ref() == Some(&child.body)
+        self.0.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
     }
 }
 

@@ -71,6 +71,8 @@ pub enum RequestError {
 #[derive(Debug, Default)]
 pub struct TlsConfigCache {
     cached: Mutex<HashMap<(String, AgencyName), CachedTlsConfig>>,
+    /// A lock for each namespace whose credentials are being looked up.
+    locks: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
 
 #[derive(Clone, Debug)]
@@ -262,6 +264,8 @@ impl TlsConfigCache {
         admin: &Arc<PublicFiles>,
         trust: &str,
     ) -> Result<Arc<ClientConfig>, RequestError> {
+        // A poll has 32 requests in flight, and each could read a Secret of 8 MB before the rate limit knows its size.
+        let _guard = self.lock_of(namespace).lock_owned().await;
         let key = (namespace.to_owned(), agency.clone());
         let identity = Identity::Admin(agency.clone());
         let chain = admin.get(names::certificate_file(&identity));
@@ -293,6 +297,12 @@ impl TlsConfigCache {
             .unwrap_or_else(PoisonError::into_inner)
             .insert(key, made);
         Ok(tls)
+    }
+
+    fn lock_of(&self, namespace: &str) -> Arc<tokio::sync::Mutex<()>> {
+        let mut locks = self.locks.lock().unwrap_or_else(PoisonError::into_inner);
+        locks.retain(|_, lock| Arc::strong_count(lock) > 1);
+        Arc::clone(locks.entry(namespace.to_owned()).or_default())
     }
 
     /// Drops a namespace's credentials, except those of the agencies that are in use.
@@ -371,5 +381,24 @@ mod tests {
                 .unwrap_err()
                 .contains("exceed 128 KiB")
         );
+    }
+
+    #[tokio::test]
+    async fn keys_are_read_one_at_a_time_when_they_share_a_namespace() {
+        let (sender, requests) = std::sync::mpsc::channel();
+        let server = tower::service_fn(move |request: hyper::Request<_>| {
+            sender.send(request.uri().path().contains("/tenant/")).unwrap();
+            async {
+                tokio::task::yield_now().await;
+                Err::<hyper::Response<kube::client::Body>, tower::BoxError>("refused".into())
+            }
+        });
+        let writer = Writer::new(kube::Client::new(server, "tenant"), Arc::default());
+        let (cache, agency) = (TlsConfigCache::default(), AgencyName::new("a").unwrap());
+        let file = names::certificate_file(&Identity::Admin(agency.clone()));
+        let admin = Arc::new([(file.to_owned(), String::new())].into());
+        let reads = ["tenant", "tenant", "trade"].map(|namespace| cache.of(&writer, namespace, &agency, &admin, ""));
+        futures::future::join_all(reads).await;
+        assert_eq!(requests.try_iter().collect::<Vec<_>>(), [true, false, true]);
     }
 }

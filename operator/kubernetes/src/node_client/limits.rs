@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 
-use althing_operator::plan::report::NodeReport;
+use althing_operator::plan::report::{GroupReport, NodeReport};
 use althing_types::GroupId;
 use http_body_util::BodyExt;
 use hyper::body::{Body, Bytes};
@@ -13,6 +13,8 @@ use crate::events::truncate;
 
 /// The bytes that a plan holds for one sealer or peer.
 const MEMBER_BYTES: usize = 128;
+/// The bytes of an empty group in a report. The nodes of a B-tree can be half empty.
+const GROUP_BYTES: usize = 2 * size_of::<(GroupId, GroupReport)>();
 
 /// The number of Groups of a namespace that have each id.
 pub type GroupCounts = BTreeMap<GroupId, usize>;
@@ -42,9 +44,10 @@ pub(super) fn limit_report(
     limit: usize,
 ) -> Result<NodeReport, RequestError> {
     report.version = truncate(&report.version);
-    let mut total = 0;
+    // A peer has an ID and two hashes, and the observation has a second copy.
+    let mut total = 4 * MEMBER_BYTES * report.tls.peers.len();
     for (id, group) in &mut report.groups {
-        let mut bytes = MEMBER_BYTES * (group.sealers.len() + group.live.len());
+        let mut bytes = GROUP_BYTES + MEMBER_BYTES * (group.sealers.len() + group.live.len());
         for text in group.not_ready.iter_mut().chain(&mut group.halted) {
             *text = truncate(text);
             bytes += text.len();
@@ -86,5 +89,12 @@ mod tests {
             )
         };
         assert!(with_groups(1).is_ok() && with_groups(100).is_err());
+    }
+
+    #[test]
+    fn report_is_refused_when_it_has_many_empty_groups() {
+        let groups: BTreeMap<_, _> = (1..5000).map(|id| (id, json!([]))).collect();
+        let report = serde_json::from_value(json!({"groups": groups})).unwrap();
+        assert!(limit_report(report, &GroupCounts::new(), 1 << 20).is_err());
     }
 }

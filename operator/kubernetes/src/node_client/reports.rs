@@ -1,9 +1,8 @@
 //! The latest reports of the nodes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use althing_governance::BlockTime;
 use althing_governance::logs::Removals;
 use althing_operator::governance::ChainView;
 use althing_operator::name::{GroupName, NodeName};
@@ -40,7 +39,7 @@ pub enum PollRate {
 /// The newest answers, by namespace.
 #[derive(Debug, Default)]
 pub struct ReportCache {
-    newest: Mutex<HashMap<String, PollResult>>,
+    newest: Mutex<HashMap<String, Arc<PollResult>>>,
     poll_rates: Mutex<HashMap<String, PollRate>>,
 }
 
@@ -50,7 +49,7 @@ fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl ReportCache {
     /// The answers of a namespace's nodes.
-    pub fn of(&self, namespace: &str) -> PollResult {
+    pub fn of(&self, namespace: &str) -> Arc<PollResult> {
         locked(&self.newest).get(namespace).cloned().unwrap_or_default()
     }
 
@@ -74,15 +73,16 @@ impl ReportCache {
         };
         let earlier = newest.get(namespace).map(|before| before.pods.clone());
         poll.pods = earlier.into_iter().flatten().chain(poll.pods).collect();
-        let stable = stable_part(&poll);
-        let before = newest.insert(namespace.to_owned(), poll);
+        let poll = Arc::new(poll);
+        let before = newest.insert(namespace.to_owned(), Arc::clone(&poll));
         drop(newest);
-        before.is_none_or(|before| stable_part(&before) != stable)
+        before.is_none_or(|before| !is_equivalent(&before, &poll))
     }
 
     /// Counts a node as unresponsive after a single missed poll. A restart that is decided now cannot wait for the second.
     pub fn mark_unresponsive(&self, namespace: &str) {
         if let Some(poll) = locked(&self.newest).get_mut(namespace) {
+            let poll = Arc::make_mut(poll);
             poll.unresponsive.clone_from(&poll.unanswered);
         }
     }
@@ -104,37 +104,31 @@ impl ReportCache {
     }
 }
 
-/// The reports without the fields that change with every block.
-fn stable_part(poll: &PollResult) -> PollResult {
-    let stable_group = |group: &GroupReport| GroupReport {
+/// Ignores the fields that change with every block. Compares in place, because a tenant's responses can take 48 MiB.
+fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
+    let stable = |group: &GroupReport| GroupReport {
         height: 0,
         view: 0,
         leader: None,
         ..group.clone()
     };
-    let report = |report: &NodeReport| NodeReport {
-        groups: report
-            .groups
-            .iter()
-            .map(|(id, group)| (*id, stable_group(group)))
-            .collect(),
-        ..report.clone()
+    let is_same_report = |old: &NodeReport,
+                          NodeReport {
+                              version,
+                              protocol_version,
+                              tls,
+                              groups,
+                          }: &NodeReport| {
+        (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
+            && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
     };
-    let stable_chain = |chain: &ChainView| ChainView {
-        now: BlockTime { height: 0, unix_ms: 0 },
-        governance: chain.governance.clone(),
-    };
-    let (reports, chains) = (poll.reports.iter(), poll.chains.iter());
-    PollResult {
-        reports: reports.map(|(node, found)| (node.clone(), report(found))).collect(),
-        chains: chains
-            .map(|(group, chain)| (group.clone(), stable_chain(chain)))
-            .collect(),
-        removals: poll.removals.clone(),
-        pods: poll.pods.clone(),
-        unanswered: BTreeSet::new(),
-        unresponsive: poll.unresponsive.clone(),
-    }
+    (&old.removals, &old.pods, &old.unresponsive) == (&new.removals, &new.pods, &new.unresponsive)
+        && is_equal_by(&old.reports, &new.reports, is_same_report)
+        && is_equal_by(&old.chains, &new.chains, |old, new| old.governance == new.governance)
+}
+
+fn is_equal_by<K: Eq, V>(old: &BTreeMap<K, V>, new: &BTreeMap<K, V>, is_same: impl Fn(&V, &V) -> bool) -> bool {
+    old.keys().eq(new.keys()) && old.values().zip(new.values()).all(|(old, new)| is_same(old, new))
 }
 
 #[cfg(test)]

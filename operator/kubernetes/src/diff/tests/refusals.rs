@@ -101,6 +101,16 @@ fn foreign_object_is_not_overwritten_and_blocks_its_pod() {
 }
 
 #[test]
+fn foreign_owner_is_truncated_when_its_name_is_long() {
+    let mut case = Case::new();
+    case.edit(Secret, "node-0-certificate", |body| {
+        let text = "é".repeat(100_000);
+        body["metadata"]["ownerReferences"] = json!([{"kind": text, "name": text, "uid": "x", "controller": true}]);
+    });
+    assert!(case.writes().taken[0].by.len() < 1000);
+}
+
+#[test]
 fn two_owners_that_want_one_name_get_nothing_overwritten() {
     let mut case = Case::new();
     let mut second = case.child(Secret, "agency-a-ca").clone();
