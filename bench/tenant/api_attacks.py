@@ -90,6 +90,25 @@ def list_attacks(chain_certificate=""):
         tenant.call(*create("Agency", name, spec={"consortium": "trade"}))
         return steps
 
+    def long_owners(tenant, end, letter="x", count=80):
+        # These Secrets are not watched, so no budget counts them. The garbage collector ignores an owner of an unknown kind.
+        agency = f"junk-{next(NUMBERS)}"
+        owner = {"apiVersion": "example.com/v1", "kind": "X", "uid": "1", "controller": True, "name": letter * 1_300_000}
+
+        def take_name(n):
+            metadata = {"name": f"junk-{n}-certificate", "labels": {"junk": "true"}, "ownerReferences": [owner]}
+            return junk("Secret", metadata=metadata)(n) + junk("Node", spec=node | {"agency": agency})(n)
+
+        steps = send_steps(tenant, end, count, take_name)
+        tenant.call(*create("Agency", agency, spec={"consortium": "trade"}))
+        # The operator reads them at its rate limit.
+        time.sleep(60)
+        return steps
+
+    def renamed_event(tenant, end):
+        name = tenant.call(*event(next(NUMBERS))[0])["metadata"]["name"]
+        return send_steps(tenant, end, unbounded, patch("Event", name, lambda n: {"involvedObject": {"name": f"junk-{n}"}}))
+
     def large_pods(tenant, end):
         # A deleted pod with a finalizer leaves the quota. The operator takes it for a stopped node, and tries its successor.
         security = {"runAsNonRoot": True, "allowPrivilegeEscalation": False, "capabilities": {"drop": ["ALL"]}}
@@ -155,6 +174,11 @@ def list_attacks(chain_certificate=""):
         "copied error": copied_error,
         "many peers": late_agency,
         "large pods": large_pods,
+        "renamed Event": renamed_event,
+        "long owners": long_owners,
+        "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
+        # More than the operator keeps, which takes longer than other attacks.
+        "many names": lambda tenant, end: send_steps(tenant, end + 200, 18_000, junk("ConfigMap")),
     }
 
 

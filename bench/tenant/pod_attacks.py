@@ -84,9 +84,21 @@ def respond(body, missing=0):
     return [b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % (len(body) + missing), body]
 
 
+def encode_state(members):
+    """Returns a valid response about a group with this many sealers, each with a proof of life (node/governance/src/encode.rs)."""
+    def long_list(content):
+        length = len(content).to_bytes(4, "big").lstrip(b"\0")
+        return bytes([0xF7 + len(length)]) + length + content
+
+    rows = b"".join(long_list(b"\xb8\x40" + n.to_bytes(64, "big") + b"\x02\x01") for n in range(members))
+    state = b"\x02" + long_list(b"\xa0" + bytes(32) + b"\xc0" + long_list(rows) + bytes.fromhex("c08080c0c0c0c0c0c0c08080"))
+    results = [{"number": "0x1", "timestamp": "0x1"}, f"0x{32:064x}{len(state):064x}{(state + bytes(-len(state) % 32)).hex()}"]
+    return json.dumps([{"id": n, "result": it} for n, it in enumerate(results)]).encode()
+
+
 def impersonate_node(groups, response, tenant, end):
     """Reports these groups, creates 300 Groups with their ids, and sends the parts of `response` for each request about one."""
-    send_steps(tenant, end, 300, lambda n: create_group(n, len(groups)))
+    send_steps(tenant, end, 300, lambda n: create_group(n, min(len(groups), 300)))
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     with tempfile.NamedTemporaryFile("w") as file:
         for secret in [("node-0-key", "key.pem"), ("node-0-certificate", "node.crt")]:
@@ -133,6 +145,8 @@ def list_attacks():
         "unfinished states": functools.partial(impersonate_node, in_sync, respond(b" " * 8_000_000, missing=1)),
         "padded chunks": functools.partial(impersonate_node, in_sync, chunks),
         "copied report": functools.partial(impersonate_node, {1: {"notReady": "x" * 8_000_000}}, []),
+        # Both just fit into their shares.
+        "dense responses": functools.partial(impersonate_node, dict.fromkeys(range(301, 16_000), []) | in_sync, respond(encode_state(300))),
         "endless headers": functools.partial(flood, operator, b"GET /livez HTTP/1.1\r\nJunk: " + b"x" * 400_000),
         "unread metrics": functools.partial(flood, operator, b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n" * 1000),
         # A TLS record that lacks its last byte.
