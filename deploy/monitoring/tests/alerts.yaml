@@ -371,7 +371,7 @@ tests:
           - exp_labels: {namespace: trade, severity: warning}
             exp_annotations:
               summary: "Namespace trade is too large to be reconciled"
-              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
+              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/operations/alerts.md#althingnamespaceoverbudget"
 
   - name: the operator of one agency is gone while another runs
     interval: 1m

@@ -260,7 +260,7 @@ spec:
             severity: warning
           annotations:
             summary: "Namespace {{ $labels.namespace }} is too large to be reconciled"
-            description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the largest object. See docs/operations/alerts.md#althingnamespaceoverbudget"
+            description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/operations/alerts.md#althingnamespaceoverbudget"
         - alert: AlthingReconcileErrors
           expr: sum by (kind, reason) (rate(althing_reconcile_errors_total[10m])) > 0
           for: 30m
