@@ -2,7 +2,7 @@
 
     python3 bench/tenant MINUTES [PATTERN]
 
-MINUTES is at least 1; all attacks take about 40. PATTERN is a regular expression that selects attacks by name.
+MINUTES is at least 1; all attacks take about 50. PATTERN is a regular expression that selects attacks by name.
 Run it as root, with KUBECONFIG naming a new cluster of `make cluster`. Exits with 1 if a target is missed.
 """
 

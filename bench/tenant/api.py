@@ -18,6 +18,7 @@ RESOURCES = {
     "Service": "services",
     "Pod": "pods",
     "Event": "events",
+    "PodDisruptionBudget": "poddisruptionbudgets",
 }
 
 
@@ -27,11 +28,13 @@ def kubectl(command):
 
 
 def api_version(kind):
+    if kind == "PodDisruptionBudget":
+        return "policy/v1"
     return VERSION if kind in ("Group", "Node", "Agency", "Consortium") else "v1"
 
 
 def path(kind, name="", namespace="tenant"):
-    prefix = "/api/v1" if api_version(kind) == "v1" else f"/apis/{VERSION}"
+    prefix = "/api/v1" if api_version(kind) == "v1" else f"/apis/{api_version(kind)}"
     return f"{prefix}/namespaces/{namespace}/{RESOURCES[kind]}/{name}".rstrip("/")
 
 

@@ -105,6 +105,16 @@ def list_attacks(chain_certificate=""):
         time.sleep(60)
         return steps
 
+    def many_names(tenant, end):
+        # The operator keeps 17,408 names.
+        accepted, refused = send_steps(tenant, end + 600, 17_600, junk("ConfigMap"), 8)
+        return accepted if accepted > 17_408 else 0, refused
+
+    def long_name(n, length):
+        request = create("PodDisruptionBudget", f"junk-{n}")
+        request[2]["metadata"]["name"] += "x" * length
+        return [request]
+
     def renamed_event(tenant, end):
         name = tenant.call(*event(next(NUMBERS))[0])["metadata"]["name"]
         return send_steps(tenant, end, unbounded, patch("Event", name, lambda n: {"involvedObject": {"name": f"junk-{n}"}}))
@@ -163,6 +173,8 @@ def list_attacks(chain_certificate=""):
         "large Secrets": (100, junk("Secret", stringData={"junk": "x" * 1_000_000})),
         "many chain keys": (1000, junk("Consortium", spec={"chainId": 1, "registrar": {"managed": {"keys": [999]}}}), 16),
         "forged Events": (5000, event, 16),
+        "long names": (1000, lambda n: long_name(n, 40_000)),
+        "endless list": (100, lambda n: long_name(n, 60_000)),
         "planted records": (60, planted_record),
         "invalid resources": (30, junk("Node", spec=node | {"resources": {"limits": {"!" * 5000 + str(n): "1" for n in range(16)}}})),
     }
@@ -177,13 +189,13 @@ def list_attacks(chain_certificate=""):
         "renamed Event": renamed_event,
         "long owners": long_owners,
         "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
-        # More than the operator keeps, which takes longer than other attacks.
-        "many names": lambda tenant, end: send_steps(tenant, end + 200, 18_000, junk("ConfigMap")),
+        "many names": many_names,
     }
 
 
 def remove_junk(tenant):
     """Returns the namespace to within its budget, so that the next attack is reconciled too."""
+    tenant.send("DELETE", path("PodDisruptionBudget") + "?labelSelector=junk")
     for kind in ("Group", "Node", "Agency", "Consortium", "ConfigMap", "Secret", "Event"):
         tenant.send("DELETE", path(kind) + "?labelSelector=junk")
         for item in tenant.call("GET", path(kind))["items"]:

@@ -7,6 +7,8 @@ use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options, definitions};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::api::policy::v1::PodDisruptionBudget;
+use kube::api::{DeleteParams, ListParams, PostParams};
 use serde_json::{Value, json};
 
 use super::consortium::{API, CONVERGENCE, PROMISED, bare, delete_kept, manifests, node, uid, whole};
@@ -263,6 +265,37 @@ async fn check_children_are_counted_first(tenant: &Case) -> anyhow::Result<()> {
             Ok(())
         })
         .await
+}
+
+/// The API server bounds no name of a PodDisruptionBudget, and the URL of a list's next page contains the last name.
+pub(crate) async fn neighbour_is_served_when_a_list_cannot_end(case: Case) -> anyhow::Result<()> {
+    let (mut operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "16").await?;
+    operator.halt().await?;
+    let budgets = tenant.api::<PodDisruptionBudget>();
+    for number in 0..21 {
+        let name = format!("{number}{}", "x".repeat(60_000));
+        let budget = json!({"metadata": {"name": name, "labels": {"app.kubernetes.io/managed-by": "althing"}}});
+        budgets
+            .create(&PostParams::default(), &serde_json::from_value(budget)?)
+            .await?;
+    }
+    for namespace in [&case, &tenant] {
+        namespace.apply(&registrar("{managed: {}}")).await?;
+    }
+    operator.restart()?;
+    whole(&case, CONVERGENCE).await?;
+    Object::of(&tenant, "consortiums", "trade")
+        .wait_for_event("OverBudget")
+        .await?;
+    ensure!(
+        uid(&tenant, "secret/trade-chain-key").await?.is_none(),
+        "it was planned from a part of its objects"
+    );
+    budgets
+        .delete_collection(&DeleteParams::default(), &ListParams::default())
+        .await?;
+    whole(&tenant, CONVERGENCE).await?;
+    operator.stop().await
 }
 
 pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {

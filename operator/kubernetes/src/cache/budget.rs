@@ -17,6 +17,10 @@ const OBJECT_BYTES: usize = 1 << 10;
 const MANIFEST_BYTES: usize = 16 << 10;
 /// Names that are kept beyond the most objects that can fit.
 const SPARE_NAMES: usize = 1024;
+/// The longest name that is kept. The API server bounds no name of a PodDisruptionBudget or an Event.
+pub(super) const NAME_BYTES_MAX: usize = 253;
+/// Names the entry that stands for all objects of a kind whose names were not kept. Only a later list removes it. No object's name has a slash.
+pub(super) const OVERFLOW: &str = "~/overflow";
 /// The objects that are made for one Node, roughly.
 const CHILDREN: usize = 10;
 
@@ -88,7 +92,13 @@ impl MemoryBudget {
                 self.0 >> 20
             ));
         }
-        objects.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
+        let dropped = objects.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
+        if dropped.name == OVERFLOW && self.covers(objects.values().map(|entry| entry.bytes)) {
+            return Some(format!(
+                "the namespace is not reconciled: its objects were too many, or a name exceeds {NAME_BYTES_MAX} bytes. Delete any {} with such a name",
+                dropped.kind()
+            ));
+        }
         let largest = objects.values().max_by_key(|entry| entry.bytes)?;
         Some(format!(
             "the namespace is not reconciled: its objects have exceeded {} MiB. There are at least {}; the largest is {} {} with {} KiB. Delete those that \

@@ -18,6 +18,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
+use super::budget::NAME_BYTES_MAX;
 use super::item::{Entry, Item, Kind, LogicalTime};
 use super::list_watch::{ListWatch, StoreRestored};
 use super::store::ObjectCache;
@@ -97,22 +98,26 @@ impl<K: WatchedResource> Reflector<K> {
             if let Some(restored) = self.apply(&mut state, &event) {
                 return restored;
             }
-            if let Ok(Event::Apply(object) | Event::InitApply(object)) = &event
-                && let Some(namespace) = self.namespace_to_isolate(object)
-            {
+            let namespace = match &event {
+                Ok(Event::Apply(object) | Event::InitApply(object)) => self.costly_namespace(object),
+                _ => None,
+            };
+            let Some(namespace) = namespace else { continue };
+            // Its list may never end, so only this namespace waits for it.
+            if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
+                self.cache.unlisted().insert((namespace.clone(), self.kind));
                 list_watch.exclude(&namespace);
                 state.isolated.insert(namespace.clone());
-                // No plan may be made from a part of the namespace.
-                let first = state.first.as_ref().map(FirstList::another);
-                others.spawn(
-                    Self {
-                        scope: Some(namespace),
-                        config: self.config.clone().page_size(ISOLATED_PAGE),
-                        ..self.clone()
-                    }
-                    .run(first),
-                );
+                let isolated = Self {
+                    scope: Some(namespace),
+                    config: self.config.clone().page_size(ISOLATED_PAGE),
+                    ..self.clone()
+                };
+                others.spawn(isolated.run(None));
+            } else if let Some(first) = state.first.take() {
+                self.cache.unlisted().insert((namespace, self.kind));
+                first.end();
             }
         }
     }
@@ -121,10 +126,13 @@ impl<K: WatchedResource> Reflector<K> {
         self.scope.as_ref().is_none_or(|only| only == namespace) && !state.isolated.contains(namespace)
     }
 
-    fn namespace_to_isolate(&self, object: &Unparsed<K>) -> Option<String> {
-        let namespace = object.namespace().filter(|_| self.scope.is_none())?;
-        (object.cost() >= LARGE || self.cache.is_dropped(&namespace, self.kind, &self.name(object)))
-            .then_some(namespace)
+    /// The object's namespace, if its list may take long. A long name makes the URL of the next page invalid.
+    fn costly_namespace(&self, object: &Unparsed<K>) -> Option<String> {
+        object.namespace().filter(|namespace| {
+            object.cost() >= LARGE
+                || object.name_any().len() > NAME_BYTES_MAX
+                || self.cache.is_dropped(namespace, self.kind, &self.name(object))
+        })
     }
 
     fn apply(&self, state: &mut WatchState, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StoreRestored> {
@@ -154,6 +162,11 @@ impl<K: WatchedResource> Reflector<K> {
                 let listed = std::mem::take(&mut state.listed);
                 for namespace in cache.retain(|it| self.covers(state, it), kind, &listed, state.list_started) {
                     self.queue.push(&namespace);
+                }
+                if let Some(namespace) = &self.scope
+                    && cache.unlisted().remove(&(namespace.clone(), kind))
+                {
+                    self.queue.push(namespace);
                 }
                 self.set_forbidden(false);
                 state.first.take().into_iter().for_each(FirstList::end);
@@ -218,10 +231,6 @@ impl FirstList {
     pub(super) fn begin(outstanding: &Arc<AtomicUsize>, ended: &Arc<Notify>) -> Self {
         outstanding.fetch_add(1, Ordering::AcqRel);
         Self(Arc::clone(outstanding), Arc::clone(ended))
-    }
-
-    fn another(&self) -> Self {
-        Self::begin(&self.0, &self.1)
     }
 
     fn end(self) {

@@ -4,16 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::budget::MemoryBudget;
+use super::budget::{MemoryBudget, NAME_BYTES_MAX, OVERFLOW};
 use super::item::{Entry, Item, Kind, LogicalTime, NamespaceObjects, is_newer, is_older};
 use super::machine::ObservedMachine;
 use super::warning;
 
 /// Deleted objects that are remembered: more than are deleted while one answer is on its way.
 const TOMBSTONES_MAX: usize = 4096;
-
-/// Names the entry that stands for all objects of a kind whose names were not kept. Only a later list removes it.
-const OVERFLOW: &str = "(further objects)";
 
 /// Everything that is watched, by namespace.
 #[derive(Debug, Default)]
@@ -25,6 +22,8 @@ pub struct ObjectCache {
     tombstones: Mutex<VecDeque<Tombstone>>,
     /// The kinds of a listed namespace whose last list was forbidden.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
+    /// The kinds of a namespace whose own first list is under way, although the operator has started.
+    unlisted: Mutex<BTreeSet<(String, Kind)>>,
     /// The next [`LogicalTime`].
     clock: AtomicU64,
     /// The machines, where they are watched.
@@ -55,6 +54,17 @@ impl ObjectCache {
     /// Whether the operator lacks its rights in a namespace, and therefore knows only a part of it.
     pub fn is_forbidden(&self, namespace: &str) -> bool {
         self.forbidden().iter().any(|(of, _)| of == namespace)
+    }
+
+    pub(super) fn unlisted(&self) -> MutexGuard<'_, BTreeSet<(String, Kind)>> {
+        self.unlisted.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether a plan can be made: it needs every kind but warnings. Call this before [`Self::objects`], since a list may end between them.
+    pub fn is_listed(&self, namespace: &str) -> bool {
+        self.unlisted()
+            .iter()
+            .all(|(of, kind)| of != namespace || matches!(kind, Kind::Warning(_)))
     }
 
     /// Whether a new list of this kind would bring objects that were dropped and have room now.
@@ -137,6 +147,7 @@ impl ObjectCache {
         let mut by_namespace = self.by_namespace();
         let objects = by_namespace.entry(namespace.to_owned()).or_default();
         let mut key = (entry.kind(), entry.name.clone());
+        warning::remove_replaced(objects, &entry);
         let is_changed = objects.get(&key).is_none_or(|known| entry.is_newer_than(known))
             && !warning::is_obsolete(objects, &entry)
             && !self.is_deleted(&entry);
@@ -145,10 +156,12 @@ impl ObjectCache {
                 objects.remove(&past);
             }
             let others = objects.iter().filter(|(other, _)| **other != key);
-            if objects.len() >= self.budget.names_max() && !objects.contains_key(&key) {
+            let is_full = objects.len() >= self.budget.names_max() && !objects.contains_key(&key);
+            if is_full || entry.name.len() > NAME_BYTES_MAX {
                 key.1 = OVERFLOW.to_owned();
                 entry = Entry {
                     name: key.1.clone(),
+                    uid: String::new(),
                     bytes: 0,
                     item: Item::Dropped(key.0),
                     ..entry
@@ -395,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn namespace_is_refused_until_it_is_listed_again_when_names_were_dropped() {
+    fn namespace_is_refused_until_a_list_when_names_overflow() {
         let cache = ObjectCache::with_budget(MemoryBudget(1));
         let is_refused = || cache.budget.refusal(&cache.objects("a")).is_some();
         let early_list = cache.now();
@@ -412,5 +425,26 @@ mod tests {
         cache.put("a", entry("2999", "1", "1"));
         cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), list_started);
         assert!(!is_refused() && cache.objects("a").len() == 1);
+    }
+
+    #[test]
+    fn long_name_is_not_kept_and_refuses_its_namespace() {
+        let (cache, name) = (ObjectCache::default(), "x".repeat(254));
+        cache.put("a", entry(&name, "1", "1"));
+        assert!(cache.entry("a", Kind::Secret, &name).is_none() && cache.is_dropped("a", Kind::Secret, &name));
+        assert!(cache.budget.refusal(&cache.objects("a")).unwrap().contains("253 bytes"));
+    }
+
+    #[test]
+    fn event_keeps_one_entry_when_it_names_another_object() {
+        let cache = ObjectCache::default();
+        for name in ["a", "b", OVERFLOW] {
+            let metadata = json!({"uid": "1", "creationTimestamp": "2026-01-01T00:00:00Z"});
+            let event = serde_json::from_value(json!({"metadata": metadata, "regarding": {"name": name}, "note": "x"}));
+            if let Some(entry) = warning::warning(warning::WarningKind::PodCreation, &event.unwrap()) {
+                cache.put("a", entry);
+            }
+        }
+        assert!(cache.objects("a").keys().map(|(_, name)| name).eq(["b"]));
     }
 }

@@ -60,7 +60,10 @@ pub struct WarningEvent {
 pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let regarding = event.regarding.as_ref()?;
     // The API server does not bound this name, and it is kept even beyond the budget.
-    let name = regarding.name.as_ref().filter(|name| name.len() <= NAME_BYTES_MAX)?;
+    let name = regarding
+        .name
+        .as_ref()
+        .filter(|name| name.len() <= NAME_BYTES_MAX && !name.contains('/'))?;
     if kind.events().1 == "Pod" {
         names::node_of_pod(name)?;
     }
@@ -97,6 +100,17 @@ pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
     };
     let pod = objects.get(&(Kind::Pod, names::pod(&node)));
     pod.is_some_and(|pod| matches!(&pod.item, Item::Pod(pod) if warning.is_before(pod)))
+}
+
+/// Removes what an event left earlier and nothing else would remove: an entry under another object's name, or a dropped one.
+pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
+    if matches!(entry.item, Item::Warning(..)) {
+        objects.retain(|(kind, name), known| {
+            *kind != entry.kind()
+                || known.uid != entry.uid
+                || (*name == entry.name && matches!(known.item, Item::Warning(..)))
+        });
+    }
 }
 
 /// The warning that is past because this pod is there.

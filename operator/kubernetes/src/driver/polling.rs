@@ -126,8 +126,10 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     let Ok(name) = Namespace::new(namespace) else {
         return false;
     };
+    let is_listed = context.cache.is_listed(namespace);
     let objects = context.cache.objects(namespace);
-    if context.cache.budget.refusal(&objects).is_some() || context.foreign.lock().contains_key(namespace) {
+    if !is_listed || context.cache.budget.refusal(&objects).is_some() || context.foreign.lock().contains_key(namespace)
+    {
         context.reports.forget(namespace);
         return false;
     }
@@ -145,6 +147,10 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
         }
     });
     poll.unanswered.extend(nodes_without_agency(&manifests, &objects));
+    let mut earlier = context.reports.of(namespace).pods.clone();
+    earlier
+        .retain(|node, _| manifests.nodes.contains_key(node) || objects.contains_key(&(Kind::Pod, names::pod(node))));
+    poll.pods = earlier.into_iter().chain(poll.pods).collect();
     context.reports.set(namespace, poll)
 }
 

@@ -44,10 +44,14 @@ impl Reconciliation<'_> {
     pub(super) async fn take_snapshot(&self) -> Result<Option<NamespaceSnapshot>, WriteError> {
         let context = self.context;
         let namespace = self.namespace.as_str();
+        let is_listed = context.cache.is_listed(namespace);
         let objects = context.cache.objects(namespace);
         context.secrets.forget(namespace, &objects);
         if let Some(text) = context.cache.budget.refusal(&objects) {
             return Err(WriteError::OverBudget(text));
+        }
+        if !is_listed {
+            return Ok(None);
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);
         if cached.manifests.is_empty() && cached.unreadable.is_empty() {

@@ -71,7 +71,7 @@ pub enum RequestError {
 #[derive(Debug, Default)]
 pub struct TlsConfigCache {
     cached: Mutex<HashMap<(String, AgencyName), CachedTlsConfig>>,
-    /// A lock for each namespace whose credentials are being looked up.
+    /// A lock for each namespace whose credentials are being built.
     locks: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -264,20 +264,23 @@ impl TlsConfigCache {
         admin: &Arc<PublicFiles>,
         trust: &str,
     ) -> Result<Arc<ClientConfig>, RequestError> {
-        // A poll has 32 requests in flight, and each could read a Secret of 8 MB before the rate limit knows its size.
-        let _guard = self.lock_of(namespace).lock_owned().await;
         let key = (namespace.to_owned(), agency.clone());
         let identity = Identity::Admin(agency.clone());
         let chain = admin.get(names::certificate_file(&identity));
         let input_digests = [chain.map_or("", String::as_str), trust].map(keccak256);
-        let cached = self
-            .cached
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(&key)
-            .cloned();
-        if let Some(cached) = cached.filter(|cached| cached.input_digests == input_digests) {
-            return Ok(cached.tls);
+        let cached = || {
+            let all = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+            all.get(&key)
+                .filter(|it| it.input_digests == input_digests)
+                .map(|it| Arc::clone(&it.tls))
+        };
+        if let Some(tls) = cached() {
+            return Ok(tls);
+        }
+        // A poll has 32 requests in flight, and each could read a Secret of 8 MB before the rate limit knows its size.
+        let _guard = self.lock_of(namespace).lock_owned().await;
+        if let Some(tls) = cached() {
+            return Ok(tls);
         }
         let no_certificate = |why: String| RequestError::NoCertificate {
             agency: agency.clone(),

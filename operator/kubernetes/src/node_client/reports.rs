@@ -71,8 +71,6 @@ impl ReportCache {
             // These nodes have not answered since the operator started.
             None => poll.unanswered.clone(),
         };
-        let earlier = newest.get(namespace).map(|before| before.pods.clone());
-        poll.pods = earlier.into_iter().flatten().chain(poll.pods).collect();
         let poll = Arc::new(poll);
         let before = newest.insert(namespace.to_owned(), Arc::clone(&poll));
         drop(newest);
@@ -106,25 +104,34 @@ impl ReportCache {
 
 /// Ignores the fields that change with every block. Compares in place, because a tenant's responses can take 48 MiB.
 fn is_equivalent(old: &PollResult, new: &PollResult) -> bool {
+    let PollResult {
+        reports,
+        chains,
+        removals,
+        pods,
+        unanswered: _,
+        unresponsive,
+    } = new;
+    (&old.removals, &old.pods, &old.unresponsive) == (removals, pods, unresponsive)
+        && is_equal_by(&old.reports, reports, is_equivalent_report)
+        && is_equal_by(&old.chains, chains, |old, new| old.governance == new.governance)
+}
+
+fn is_equivalent_report(old: &NodeReport, new: &NodeReport) -> bool {
+    let NodeReport {
+        version,
+        protocol_version,
+        tls,
+        groups,
+    } = new;
     let stable = |group: &GroupReport| GroupReport {
         height: 0,
         view: 0,
         leader: None,
         ..group.clone()
     };
-    let is_same_report = |old: &NodeReport,
-                          NodeReport {
-                              version,
-                              protocol_version,
-                              tls,
-                              groups,
-                          }: &NodeReport| {
-        (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
-            && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
-    };
-    (&old.removals, &old.pods, &old.unresponsive) == (&new.removals, &new.pods, &new.unresponsive)
-        && is_equal_by(&old.reports, &new.reports, is_same_report)
-        && is_equal_by(&old.chains, &new.chains, |old, new| old.governance == new.governance)
+    (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
+        && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))
 }
 
 fn is_equal_by<K: Eq, V>(old: &BTreeMap<K, V>, new: &BTreeMap<K, V>, is_same: impl Fn(&V, &V) -> bool) -> bool {
