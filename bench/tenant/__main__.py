@@ -2,7 +2,7 @@
 
     python3 bench/tenant MINUTES [PATTERN]
 
-MINUTES is at least 1; all attacks take about 50. PATTERN is a regular expression that selects attacks by name.
+MINUTES is at least 1; all attacks take about 55. PATTERN is a regular expression that selects attacks by name.
 Run it as root, with KUBECONFIG naming a new cluster of `make cluster`. Exits with 1 if a target is missed.
 """
 
@@ -18,7 +18,7 @@ import api_attacks
 import pod_attacks
 from api import Client, create, kubectl, path, pod_address
 from gains import Gains
-from probes import Probe, change_node, connect_ledger
+from probes import Probe, cause_repair, change_node, connect_ledger
 
 TARGET_SECONDS = 2
 ATTACK_SECONDS = 40
@@ -86,7 +86,7 @@ def main(minutes, pattern=""):
     gains, pods = Gains(tenant, victim), read_pods()
     certificate = victim.call("GET", path("Consortium", "trade", "trade"))["status"]["certificate"]
     attacks = pod_attacks.list_attacks() | api_attacks.list_attacks(certificate)
-    probes = {"repair": Probe(lambda n: change_node(victim, "trade", "node-5", n)), "receipt": Probe(connect_ledger(victim))}
+    probes = {"repair": Probe(lambda n: cause_repair(victim, n)), "receipt": Probe(connect_ledger(victim))}
     for name, probe in probes.items():
         print(f"median {name} without an attack: {statistics.median(probe.take(20)):.2f} s")
     print(f"{'ATTACK':20} {'ACCEPTED':>8} {'REFUSED':>8} {'REPAIR':>8} {'RECEIPT':>8} {'PEAK':>8}  MISSED", flush=True)

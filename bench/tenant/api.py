@@ -19,7 +19,11 @@ RESOURCES = {
     "Pod": "pods",
     "Event": "events",
     "PodDisruptionBudget": "poddisruptionbudgets",
+    "StatefulSet": "statefulsets",
+    "NetworkPolicy": "networkpolicies",
+    "ServiceAccount": "serviceaccounts",
 }
+VERSIONS = {"PodDisruptionBudget": "policy/v1", "StatefulSet": "apps/v1", "NetworkPolicy": "networking.k8s.io/v1"}
 
 
 def kubectl(command):
@@ -28,9 +32,7 @@ def kubectl(command):
 
 
 def api_version(kind):
-    if kind == "PodDisruptionBudget":
-        return "policy/v1"
-    return VERSION if kind in ("Group", "Node", "Agency", "Consortium") else "v1"
+    return VERSION if kind in ("Group", "Node", "Agency", "Consortium") else VERSIONS.get(kind, "v1")
 
 
 def path(kind, name="", namespace="tenant"):
@@ -56,7 +58,7 @@ class Client:
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": f"application/{media}"}
         connection = http.client.HTTPSConnection(self.host, context=self.tls, timeout=120)
         try:
-            connection.request(method, url, body and json.dumps(body), headers)
+            connection.request(method, url, body and json.dumps(body, ensure_ascii=False).encode(errors="surrogateescape"), headers)
             response = connection.getresponse()
             # The response to a deletion has up to 360 MB, and this client shares its machine with the cluster.
             while not keep and response.read(1 << 16):
@@ -69,7 +71,7 @@ class Client:
         status, body = self.send(*request, keep=True)
         if status >= 300:
             raise RuntimeError(f"{request[:2]}: {body[:400]}")
-        return json.loads(body)
+        return json.loads(body.decode(errors="replace"))
 
 
 def create(kind, name, **fields):

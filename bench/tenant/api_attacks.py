@@ -105,6 +105,25 @@ def list_attacks(chain_certificate=""):
         time.sleep(60)
         return steps
 
+    def stateful_set(**metadata):
+        template = {"metadata": {"labels": {"a": "b"}, **metadata}, "spec": {"containers": [{"name": "a", "image": "none"}]}}
+        return junk("StatefulSet", spec={"replicas": 0, "selector": {"matchLabels": {"a": "b"}}, "template": template})
+
+    def every_kind(tenant, end):
+        # Each watch has its own buffer, and these objects take 8 MB in it.
+        owner = {"apiVersion": "example.com/v1", "kind": "X", "uid": "1", "name": "<" * 1_300_000}
+        reasons = {"FailedCreate": "StatefulSet", "ProvisioningFailed": "PersistentVolumeClaim", "FailedMount": "Pod", "FailedCreatePodSandBox": "Pod"}
+        kinds = [junk(kind) for kind in ("ConfigMap", "Secret", "ServiceAccount", "NetworkPolicy", "PodDisruptionBudget")]
+        kinds += [junk("Event", reason=reason, involvedObject={"kind": kind, "namespace": "tenant"}) for reason, kind in reasons.items()]
+        kinds += [stateful_set(), junk("Service", spec={"clusterIP": "None"})]
+
+        def enlarge(n):
+            requests = kinds[n % len(kinds)](n)
+            requests[0][2]["metadata"]["ownerReferences"] = [owner]
+            return requests
+
+        return send_steps(tenant, end, 4 * len(kinds), enlarge)
+
     def many_names(tenant, end):
         # The operator keeps 17,408 names.
         accepted, refused = send_steps(tenant, end + 600, 17_600, junk("ConfigMap"), 8)
@@ -157,6 +176,7 @@ def list_attacks(chain_certificate=""):
     external = {"certificate": chain_certificate, "genesis": documents}
     unbounded = 1_000_000
     steps = {
+        "invalid UTF-8": (1, stateful_set(managedFields=[{"fieldsV1": {"f:\udcff": json.loads("[" * 300 + "]" * 300)}}])),
         "foreign authority": (10, foreign_authority),
         "large Agencies": (100, junk("Agency", spec={"consortium": "trade", "external": external})),
         "many Agencies": (300, junk("Agency", spec={"consortium": "trade"})),
@@ -189,13 +209,15 @@ def list_attacks(chain_certificate=""):
         "renamed Event": renamed_event,
         "long owners": long_owners,
         "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
+        "every kind": every_kind,
         "many names": many_names,
     }
 
 
 def remove_junk(tenant):
     """Returns the namespace to within its budget, so that the next attack is reconciled too."""
-    tenant.send("DELETE", path("PodDisruptionBudget") + "?labelSelector=junk")
+    for kind in ("PodDisruptionBudget", "StatefulSet", "NetworkPolicy", "ServiceAccount", "Service"):
+        tenant.send("DELETE", path(kind) + "?labelSelector=junk")
     for kind in ("Group", "Node", "Agency", "Consortium", "ConfigMap", "Secret", "Event"):
         tenant.send("DELETE", path(kind) + "?labelSelector=junk")
         for item in tenant.call("GET", path(kind))["items"]:

@@ -7,7 +7,7 @@ import re
 import subprocess
 import tempfile
 
-from api import RESOURCES, api_version, create, path
+from api import RESOURCES, VERSION, api_version, create, path
 from pod_attacks import can_connect, node_address
 
 
@@ -15,7 +15,7 @@ def read_pem(client, namespace, label):
     """Returns the PEM blocks with this label in a namespace's objects, except in those that the attack wrote itself."""
     texts = []
     for kind in RESOURCES:
-        selector = "?labelSelector=!junk" if api_version(kind) == "v1" else ""
+        selector = "?labelSelector=!junk" if api_version(kind) != VERSION else ""
         for item in client.call("GET", path(kind, namespace=namespace) + selector)["items"]:
             if kind == "Secret":
                 texts += [base64.b64decode(it).decode("latin-1") for it in item.get("data", {}).values()]

@@ -37,6 +37,16 @@ def change_node(client, namespace, node, n, seconds=30):
     return wait(lambda: denied in read(), seconds)
 
 
+def cause_repair(victim, n):
+    """Every third step damages a label of another child, because each kind has its own watch."""
+    if n % 3 < 2:
+        return change_node(victim, "trade", "node-5", n - n // 3)
+    kind = ("StatefulSet", "PodDisruptionBudget", "Service", "NetworkPolicy")[n // 3 % 4]
+    child, label = path(kind, "node-5", "trade"), "app.kubernetes.io/name"
+    victim.call("PATCH", child, {"metadata": {"labels": {label: "damaged"}}})
+    return wait(lambda: victim.call("GET", child)["metadata"]["labels"][label] != "damaged")
+
+
 def connect_ledger(victim):
     """Returns a function that sends transaction `n` to the sample's first group and waits for its receipt."""
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)

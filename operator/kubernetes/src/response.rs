@@ -1,4 +1,7 @@
-//! A bound on the responses of the API server. It writes `<` as six bytes, so that a page of a tenant's objects can exceed the operator's memory.
+//! Guards the client against responses of the API server that contain a tenant's objects.
+//!
+//! The server writes `<` as six bytes, so a page can exceed the operator's memory. It also returns the bytes of a pod template's `fieldsV1`
+//! unchecked, and the client would refuse the whole page for one that is not UTF-8.
 
 use std::error::Error;
 
@@ -16,17 +19,48 @@ struct TooLong;
 
 /// Bounds each line, because a list is one line and a watch has one for each event.
 pub(crate) fn bounded(body: impl Body<Data = Bytes, Error = BoxError>) -> impl Body<Data = Bytes, Error = BoxError> {
-    let mut line = 0;
+    let (mut line, mut carry) = (0, Vec::new());
     StreamBody::new(body.into_data_stream().map(move |data| {
         let data = data?;
         line = if data.contains(&b'\n') { 0 } else { line + data.len() };
         match line <= LINE_BYTES_MAX {
-            true => Ok(Frame::data(data)),
+            true => Ok(Frame::data(replace_invalid(&mut carry, data))),
             false => Err(TooLong.into()),
         }
     }))
 }
 
+/// Replaces invalid UTF-8 with `?`, which adds no bytes. A character that continues in the next chunk waits in `carry`.
+fn replace_invalid(carry: &mut Vec<u8>, data: Bytes) -> Bytes {
+    if carry.is_empty() && str::from_utf8(&data).is_ok() {
+        return data;
+    }
+    let (bytes, mut text) = ([&std::mem::take(carry)[..], &data].concat(), String::new());
+    for chunk in bytes.utf8_chunks() {
+        if !carry.is_empty() {
+            text.push('?');
+        }
+        text.push_str(chunk.valid());
+        chunk.invalid().clone_into(carry);
+    }
+    text.into()
+}
+
 pub(crate) fn is_too_long(error: &kube::Error) -> bool {
     std::iter::successors(error.source(), |error| (*error).source()).any(<dyn Error>::is::<TooLong>)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn only_invalid_bytes_are_replaced_wherever_chunks_end() {
+        let bytes = ["é账🙂".as_bytes(), b"\xff\xff\xe8\xb4\"\n"].concat();
+        for size in 1..=bytes.len() {
+            let frames = bytes.chunks(size).map(|it| Ok(Frame::data(Bytes::copy_from_slice(it))));
+            let body = bounded(StreamBody::new(futures::stream::iter(frames)));
+            assert_eq!(body.collect().await.unwrap().to_bytes(), "é账🙂???\"\n");
+        }
+    }
 }

@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use futures::StreamExt;
-use futures::stream::BoxStream;
+use futures::stream::{BoxStream, empty};
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
@@ -45,11 +45,17 @@ impl Display for StoreRestored {
     }
 }
 
+type Events<K> = BoxStream<'static, watcher::Result<watcher::Event<K>>>;
+
 /// The event stream of one kind, with the timer of its next full list.
 pub(super) struct ListWatch<K> {
     api: Api<K>,
     config: watcher::Config,
-    stream: BoxStream<'static, watcher::Result<watcher::Event<K>>>,
+    stream: Events<K>,
+    /// The watch from before the current list. It runs until that list ends, so that a long list delays no change.
+    previous: Events<K>,
+    /// Whether `stream` has ended its list, and has not failed since.
+    is_watching: bool,
     has_short_pages: bool,
     period: Duration,
     next_list: Pin<Box<Sleep>>,
@@ -70,6 +76,8 @@ where
             stream: begin(&api, &config),
             api,
             config,
+            previous: empty().boxed(),
+            is_watching: false,
             has_short_pages: false,
             period,
             next_list: Box::pin(tokio::time::sleep(period)),
@@ -82,11 +90,22 @@ where
         let term = format!("metadata.namespace!={namespace}");
         let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
         self.config.field_selector = Some(terms.join(","));
+        self.suspend();
         self.restart();
     }
 
+    /// Closes the connections, which frees their buffers, and lists again after a pause.
+    pub(super) fn suspend(&mut self) {
+        (self.stream, self.previous) = (empty().boxed(), empty().boxed());
+        (self.is_watching, self.next_check) = (false, None);
+        self.next_list.as_mut().reset(Instant::now() + RELIST_INTERVAL_MIN);
+    }
+
     fn restart(&mut self) {
-        self.stream = begin(&self.api, &self.config);
+        let replaced = std::mem::replace(&mut self.stream, begin(&self.api, &self.config));
+        if std::mem::take(&mut self.is_watching) {
+            self.previous = replaced;
+        }
         self.has_short_pages = false;
         self.next_list.as_mut().reset(Instant::now() + self.period);
     }
@@ -124,11 +143,20 @@ where
                         self.stream = begin(&self.api, &self.config.clone().page_size(1));
                         continue;
                     }
+                    match &event {
+                        Ok(watcher::Event::InitDone) => (self.is_watching, self.previous) = (true, empty().boxed()),
+                        Ok(watcher::Event::Init) | Err(_) => self.is_watching = false,
+                        _ => {}
+                    }
                     if event.is_err() {
                         self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY);
                     }
                     return event;
                 }
+                Some(event) = self.previous.next() => match event {
+                    Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) => return event,
+                    _ => self.previous = empty().boxed(),
+                },
                 () = &mut self.next_list => {
                     self.restart();
                 }
@@ -137,7 +165,7 @@ where
     }
 }
 
-fn begin<K>(api: &Api<K>, config: &watcher::Config) -> BoxStream<'static, watcher::Result<watcher::Event<K>>>
+fn begin<K>(api: &Api<K>, config: &watcher::Config) -> Events<K>
 where
     K: Resource + Clone + DeserializeOwned + Debug + Send + 'static,
 {
@@ -164,5 +192,18 @@ mod tests {
             let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next()).await;
             assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
         }
+    }
+
+    #[tokio::test]
+    async fn change_arrives_when_a_list_is_under_way() {
+        let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
+        let mut list_watch = ListWatch::new(Api::<ConfigMap>::all(client), watcher::Config::default());
+        let events = [watcher::Event::InitDone, watcher::Event::Apply(ConfigMap::default())];
+        list_watch.stream = futures::stream::iter(events.map(Ok)).boxed();
+        list_watch.next().await.unwrap();
+        list_watch.restart();
+        list_watch.stream = futures::stream::pending().boxed();
+        let event = futures::FutureExt::now_or_never(list_watch.next());
+        assert!(matches!(event, Some(Ok(watcher::Event::Apply(_)))));
     }
 }

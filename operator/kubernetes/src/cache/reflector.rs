@@ -3,7 +3,7 @@
 //! In a watch of all namespaces every change waits behind the bytes before it. A namespace that sends large objects, or exceeds its budget, is
 //! therefore moved to a watch of its own for as long as the process runs (ADR 0046).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -27,6 +27,12 @@ use crate::queue::Queue;
 
 /// The cost from which an object is large. A page of smaller ones stays within the bound on responses.
 const LARGE: usize = 512 << 10;
+/// The text of one object. Only escapes make one longer, and each watch keeps a buffer of the size of its longest object.
+const OBJECT_BYTES_MAX: usize = 2 << 20;
+/// The part of one list that others wait for a namespace. The budget ignores managed fields and most Events.
+const LIST_BYTES_MAX: usize = 16 << 20;
+/// The least that an object counts in a list, which bounds the number of pages.
+const LISTED_BYTES_MIN: usize = 8 << 10;
 /// Objects in a page of an isolated namespace. Many such lists may run at once.
 const ISOLATED_PAGE: u32 = 1;
 
@@ -65,6 +71,8 @@ struct WatchState {
     /// The moment before the current list was requested.
     list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
+    /// Of each namespace, in the current list.
+    listed_bytes: BTreeMap<String, usize>,
     isolated: BTreeSet<String>,
 }
 
@@ -84,6 +92,7 @@ impl<K: WatchedResource> Reflector<K> {
             first,
             list_started: self.cache.now(),
             listed: BTreeSet::new(),
+            listed_bytes: BTreeMap::new(),
             isolated: BTreeSet::new(),
         };
         loop {
@@ -98,11 +107,13 @@ impl<K: WatchedResource> Reflector<K> {
             if let Some(restored) = self.apply(&mut state, &event) {
                 return restored;
             }
-            let namespace = match &event {
-                Ok(Event::Apply(object) | Event::InitApply(object)) => self.costly_namespace(object),
-                _ => None,
+            let Ok(Event::Apply(object) | Event::InitApply(object)) = &event else {
+                continue;
             };
-            let Some(namespace) = namespace else { continue };
+            let Some(namespace) = self.costly_namespace(&state, object) else {
+                continue;
+            };
+            let is_oversized = object.bytes() > OBJECT_BYTES_MAX;
             // Its list may never end, so only this namespace waits for it.
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
@@ -115,9 +126,13 @@ impl<K: WatchedResource> Reflector<K> {
                     ..self.clone()
                 };
                 others.spawn(isolated.run(None));
-            } else if let Some(first) = state.first.take() {
+            } else if is_oversized || state.first.is_some() {
+                if is_oversized {
+                    warn!(%namespace, "a watch is suspended until {} {:.253} is shortened or deleted", K::kind(&()), object.name_any());
+                    list_watch.suspend();
+                }
                 self.cache.unlisted().insert((namespace, self.kind));
-                first.end();
+                state.first.take().into_iter().for_each(FirstList::end);
             }
         }
     }
@@ -127,9 +142,13 @@ impl<K: WatchedResource> Reflector<K> {
     }
 
     /// The object's namespace, if its list may take long. A long name makes the URL of the next page invalid.
-    fn costly_namespace(&self, object: &Unparsed<K>) -> Option<String> {
+    fn costly_namespace(&self, state: &WatchState, object: &Unparsed<K>) -> Option<String> {
         object.namespace().filter(|namespace| {
             object.cost() >= LARGE
+                || state
+                    .listed_bytes
+                    .get(namespace)
+                    .is_some_and(|bytes| *bytes > LIST_BYTES_MAX)
                 || object.name_any().len() > NAME_BYTES_MAX
                 || self.cache.is_dropped(namespace, self.kind, &self.name(object))
         })
@@ -141,9 +160,12 @@ impl<K: WatchedResource> Reflector<K> {
             Ok(Event::Init) => {
                 state.list_started = cache.now();
                 state.listed.clear();
+                state.listed_bytes.clear();
             }
             Ok(Event::InitApply(object)) => {
-                let (namespace, entry) = (object.namespace().unwrap_or_default(), self.entry(object)?);
+                let namespace = object.namespace().unwrap_or_default();
+                *state.listed_bytes.entry(namespace.clone()).or_default() += object.bytes().max(LISTED_BYTES_MIN);
+                let entry = self.entry(object)?;
                 if let Some(before) = cache.version_before(&namespace, &entry, state.list_started) {
                     let object = format!("{} {namespace}/{}", K::kind(&()), entry.name);
                     return Some(StoreRestored {
@@ -199,7 +221,14 @@ impl<K: WatchedResource> Reflector<K> {
     }
 
     fn entry(&self, object: &Unparsed<K>) -> Option<Entry> {
-        match object.parse() {
+        let parsed = match object.bytes() > OBJECT_BYTES_MAX {
+            true => Err(format!(
+                "its JSON exceeds {} MiB; the operator's log names any other such object",
+                OBJECT_BYTES_MAX >> 20
+            )),
+            false => object.parse(),
+        };
+        match parsed {
             Ok(object) => (self.read)(&object),
             Err(why) => Some(Entry::of(object.meta(), Item::unreadable(self.kind, why)?)),
         }
