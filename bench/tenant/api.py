@@ -53,12 +53,14 @@ class Client:
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         self.tls.load_verify_locations(cadata=base64.b64decode(cluster["certificate-authority-data"]).decode())
 
-    def send(self, method, url, body=None, *, keep=False):
+    def send(self, method, url, body=None, *, keep=False, protobuf=False):
         media = "json" if method != "PATCH" else "json-patch+json" if isinstance(body, list) else "merge-patch+json"
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": f"application/{media}"}
+        if protobuf:
+            headers |= dict.fromkeys(("Accept", "Content-Type"), "application/vnd.kubernetes.protobuf")
         connection = http.client.HTTPSConnection(self.host, context=self.tls, timeout=120)
         try:
-            connection.request(method, url, body and json.dumps(body, ensure_ascii=False).encode(errors="surrogateescape"), headers)
+            connection.request(method, url, body if protobuf else body and json.dumps(body), headers)
             response = connection.getresponse()
             # The response to a deletion has up to 360 MB, and this client shares its machine with the cluster.
             while not keep and response.read(1 << 16):
@@ -71,7 +73,7 @@ class Client:
         status, body = self.send(*request, keep=True)
         if status >= 300:
             raise RuntimeError(f"{request[:2]}: {body[:400]}")
-        return json.loads(body.decode(errors="replace"))
+        return json.loads(body)
 
 
 def create(kind, name, **fields):

@@ -109,6 +109,23 @@ def list_attacks(chain_certificate=""):
         template = {"metadata": {"labels": {"a": "b"}, **metadata}, "spec": {"containers": [{"name": "a", "image": "none"}]}}
         return junk("StatefulSet", spec={"replicas": 0, "selector": {"matchLabels": {"a": "b"}}, "template": template})
 
+    def invalid_json(tenant, _end):
+        # Protobuf carries any bytes in fieldsV1. The object gets the watched label last, when it is already stored with them.
+        request = stateful_set(managedFields=[{"fieldsV1": {"f:zz": {}}}])(next(NUMBERS))[0]
+        request[2]["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "another"
+        url = path("StatefulSet", tenant.call(*request)["metadata"]["name"])
+        tenant.call("PATCH", url, {"metadata": {"managedFields": [{}]}})
+
+        def replace(old, new):
+            for _ in range(10):
+                body = tenant.send("GET", url, keep=True, protobuf=True)[1].replace(old, new)
+                if (status := tenant.send("PUT", url, body, protobuf=True)[0]) != 409:
+                    break
+            return status < 300
+
+        results = [replace(b'"f:zz":{}}', b'"f:zz":{{{'), replace(b"another", b"althing")]
+        return results.count(True), results.count(False)
+
     def every_kind(tenant, end):
         # Each watch has its own buffer, and these objects take 8 MB in it.
         owner = {"apiVersion": "example.com/v1", "kind": "X", "uid": "1", "name": "<" * 1_300_000}
@@ -176,7 +193,6 @@ def list_attacks(chain_certificate=""):
     external = {"certificate": chain_certificate, "genesis": documents}
     unbounded = 1_000_000
     steps = {
-        "invalid UTF-8": (1, stateful_set(managedFields=[{"fieldsV1": {"f:\udcff": json.loads("[" * 300 + "]" * 300)}}])),
         "foreign authority": (10, foreign_authority),
         "large Agencies": (100, junk("Agency", spec={"consortium": "trade", "external": external})),
         "many Agencies": (300, junk("Agency", spec={"consortium": "trade"})),
@@ -209,6 +225,7 @@ def list_attacks(chain_certificate=""):
         "renamed Event": renamed_event,
         "long owners": long_owners,
         "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
+        "invalid JSON": invalid_json,
         "every kind": every_kind,
         "many names": many_names,
     }

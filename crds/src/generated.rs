@@ -41,6 +41,7 @@ fn manifests() -> Vec<(String, String)> {
     let definitions = definitions.iter().map(|crd| (manifest_path(crd), yaml(crd)));
     let mut policies = admission::policies();
     policies.extend(field_rights::policies());
+    policies.push(crate::stateful_set_policy::policy());
     let documents = policies
         .iter()
         .flat_map(|(policy, binding)| [document(policy), document(binding)]);

@@ -538,3 +538,41 @@ spec:
   policyName: pod-templates.althing.dev
   validationActions:
   - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: readable-statefulsets.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/managed-by: althing
+    resourceRules:
+    - apiGroups:
+      - apps
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - statefulsets
+      scope: Namespaced
+  validations:
+  - expression: "!object.spec.template.?metadata.?managedFields.hasValue() && object.spec.?volumeClaimTemplates.orValue([]).all(claim, !claim.?metadata.?managedFields.hasValue()) && object.spec.template.?spec.?volumes.orValue([]).all(volume, !volume.?ephemeral.?volumeClaimTemplate.?metadata.?managedFields.hasValue())"
+    message: >-
+      managedFields in a template can make the operator's list of StatefulSets fail;
+      remove them
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: readable-statefulsets.althing.dev
+spec:
+  policyName: readable-statefulsets.althing.dev
+  validationActions:
+  - Deny

@@ -135,6 +135,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(tenants::guarded_fields_need_a_second_right),
         case!(tenants::neighbour_is_served_when_a_budget_is_exceeded),
         case!(tenants::neighbour_is_served_when_a_list_cannot_end),
+        case!(tenants::stateful_set_is_refused_when_it_could_fail_a_list),
         case!(tenants::neighbour_is_served_when_a_role_is_missing),
         case!(tenants::leader_ends_when_it_may_not_renew_the_lease),
         case!(hostile::an_administrator_of_one_namespace_gets_nothing_of_another),

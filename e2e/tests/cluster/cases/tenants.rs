@@ -6,6 +6,7 @@ use std::time::Instant;
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options, definitions};
 use anyhow::{Context, ensure};
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Secret};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::api::{DeleteParams, ListParams, PostParams};
@@ -265,6 +266,31 @@ async fn check_children_are_counted_first(tenant: &Case) -> anyhow::Result<()> {
             Ok(())
         })
         .await
+}
+
+pub(crate) async fn stateful_set_is_refused_when_it_could_fail_a_list(case: Case) -> anyhow::Result<()> {
+    definitions(&case).await?;
+    let labels = json!({"app.kubernetes.io/managed-by": "althing"});
+    let template = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "a", "image": "none"}]}});
+    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
+    let claims = json!([{"metadata": {"name": "a"}, "spec": claim}]);
+    let spec = json!({"selector": {"matchLabels": labels}, "template": template, "volumeClaimTemplates": claims});
+    let dry_run = PostParams {
+        dry_run: true,
+        ..PostParams::default()
+    };
+    for place in ["/spec/template/metadata", "/spec/volumeClaimTemplates/0/metadata"] {
+        let mut set = json!({"metadata": {"name": "a", "labels": labels}, "spec": spec});
+        set.pointer_mut(place).context(place)?["managedFields"] = json!([{"fieldsV1": {}}]);
+        let set = serde_json::from_value(set)?;
+        case.eventually("the policy to refuse it", CONVERGENCE, || async {
+            let response = format!("{:?}", case.api::<StatefulSet>().create(&dry_run, &set).await);
+            ensure!(response.contains("managedFields in a template"), "{response}");
+            Ok(())
+        })
+        .await?;
+    }
+    Ok(())
 }
 
 /// The API server bounds no name of a PodDisruptionBudget, and the URL of a list's next page contains the last name.

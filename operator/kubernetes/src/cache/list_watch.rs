@@ -54,7 +54,7 @@ pub(super) struct ListWatch<K> {
     stream: Events<K>,
     /// The watch from before the current list. It runs until that list ends, so that a long list delays no change.
     previous: Events<K>,
-    /// Whether `stream` has ended its list, and has not failed since.
+    /// Whether `stream` has ended its list.
     is_watching: bool,
     has_short_pages: bool,
     period: Duration,
@@ -92,6 +92,11 @@ where
         self.config.field_selector = Some(terms.join(","));
         self.suspend();
         self.restart();
+    }
+
+    /// Whether changes come from the previous watch, which may be ahead of the list or behind it.
+    pub(super) const fn is_listing(&self) -> bool {
+        !self.is_watching
     }
 
     /// Closes the connections, which frees their buffers, and lists again after a pause.
@@ -145,7 +150,7 @@ where
                     }
                     match &event {
                         Ok(watcher::Event::InitDone) => (self.is_watching, self.previous) = (true, empty().boxed()),
-                        Ok(watcher::Event::Init) | Err(_) => self.is_watching = false,
+                        Ok(watcher::Event::Init) => self.is_watching = false,
                         _ => {}
                     }
                     if event.is_err() {

@@ -73,6 +73,8 @@ struct WatchState {
     listed: BTreeSet<(String, String)>,
     /// Of each namespace, in the current list.
     listed_bytes: BTreeMap<String, usize>,
+    /// Objects that only the previous watch has shown. It may have ended just before their deletion, so they need another list.
+    unconfirmed: BTreeSet<(String, String)>,
     isolated: BTreeSet<String>,
 }
 
@@ -93,10 +95,12 @@ impl<K: WatchedResource> Reflector<K> {
             list_started: self.cache.now(),
             listed: BTreeSet::new(),
             listed_bytes: BTreeMap::new(),
+            unconfirmed: BTreeSet::new(),
             isolated: BTreeSet::new(),
         };
         loop {
-            let needs_list = || self.cache.needs_list(|it| self.covers(&state, it), self.kind);
+            let needs_list =
+                || !state.unconfirmed.is_empty() || self.cache.needs_list(|it| self.covers(&state, it), self.kind);
             let event = tokio::select! {
                 event = list_watch.next_or_list(needs_list) => event,
                 Some(ended) = others.join_next() => match ended {
@@ -104,7 +108,7 @@ impl<K: WatchedResource> Reflector<K> {
                     Err(error) => std::panic::resume_unwind(Box::new(error)),
                 },
             };
-            if let Some(restored) = self.apply(&mut state, &event) {
+            if let Some(restored) = self.apply(&mut state, &event, list_watch.is_listing()) {
                 return restored;
             }
             let Ok(Event::Apply(object) | Event::InitApply(object)) = &event else {
@@ -154,12 +158,18 @@ impl<K: WatchedResource> Reflector<K> {
         })
     }
 
-    fn apply(&self, state: &mut WatchState, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StoreRestored> {
+    fn apply(
+        &self,
+        state: &mut WatchState,
+        event: &watcher::Result<Event<Unparsed<K>>>,
+        is_listing: bool,
+    ) -> Option<StoreRestored> {
         let (cache, kind) = (&self.cache, self.kind);
         match event {
             Ok(Event::Init) => {
                 state.list_started = cache.now();
                 state.listed.clear();
+                state.unconfirmed.clear();
                 state.listed_bytes.clear();
             }
             Ok(Event::InitApply(object)) => {
@@ -182,6 +192,7 @@ impl<K: WatchedResource> Reflector<K> {
             }
             Ok(Event::InitDone) => {
                 let listed = std::mem::take(&mut state.listed);
+                state.unconfirmed.retain(|key| !listed.contains(key));
                 for namespace in cache.retain(|it| self.covers(state, it), kind, &listed, state.list_started) {
                     self.queue.push(&namespace);
                 }
@@ -193,12 +204,22 @@ impl<K: WatchedResource> Reflector<K> {
                 self.set_forbidden(false);
                 state.first.take().into_iter().for_each(FirstList::end);
             }
-            Ok(Event::Apply(object)) => self.put(&object.namespace().unwrap_or_default(), self.entry(object)?),
+            Ok(Event::Apply(object)) => {
+                let entry = self.entry(object)?;
+                let key = (object.namespace().unwrap_or_default(), entry.name.clone());
+                self.put(&key.0, entry);
+                if is_listing && cache.entry(&key.0, kind, &key.1).is_some() {
+                    state.unconfirmed.insert(key);
+                } else {
+                    state.unconfirmed.remove(&key);
+                }
+            }
             Ok(Event::Delete(object)) => {
                 let name = self.name(object);
                 let [namespace, uid, version] =
                     [object.namespace(), object.uid(), object.resource_version()].map(Option::unwrap_or_default);
                 if cache.record_deletion(&namespace, kind, &name, &uid, &version) {
+                    state.unconfirmed.remove(&(namespace.clone(), name));
                     self.queue.push(&namespace);
                 }
             }

@@ -199,7 +199,11 @@ impl ObjectCache {
                 at: self.now(),
             });
         }
-        self.remove(namespace, kind, name, Some(uid))
+        // A list may already have shown that the object regained its labels.
+        let is_late = self
+            .entry(namespace, kind, name)
+            .is_some_and(|known| is_older(version, &known.resource_version));
+        !is_late && self.remove(namespace, kind, name, Some(uid))
     }
 
     /// Forgets an object; one of another uid that has taken its name stays.
@@ -301,6 +305,10 @@ mod tests {
         assert!(!cache.put("a", entry("s", "1", "11")));
         assert!(cache.namespaces().is_empty());
         assert!(cache.put("a", entry("s", "1", "13")), "it had only lost its labels");
+        assert!(
+            !cache.record_deletion("a", Kind::Secret, "s", "1", "12"),
+            "a watch that lags behind"
+        );
         assert!(cache.record_deletion("a", Kind::Secret, "s", "1", "14"));
         assert!(cache.put("a", entry("s", "2", "15")), "another one of its name");
     }

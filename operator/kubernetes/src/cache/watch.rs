@@ -205,6 +205,8 @@ impl WatchBuilder {
             let mut unlisted = std::collections::BTreeMap::new();
             loop {
                 match list_watch.next().await {
+                    // Machines are cached without versions, so the previous watch must not mix with a list.
+                    Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) if list_watch.is_listing() => {}
                     Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(cache.machines()),
                     Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => {
                         unlisted.remove(&machine.name_any());
