@@ -109,21 +109,37 @@ def list_attacks(chain_certificate=""):
         template = {"metadata": {"labels": {"a": "b"}, **metadata}, "spec": {"containers": [{"name": "a", "image": "none"}]}}
         return junk("StatefulSet", spec={"replicas": 0, "selector": {"matchLabels": {"a": "b"}}, "template": template})
 
-    def invalid_json(tenant, _end):
-        # Protobuf carries any bytes in fieldsV1. The object gets the watched label last, when it is already stored with them.
-        request = stateful_set(managedFields=[{"fieldsV1": {"f:zz": {}}}])(next(NUMBERS))[0]
-        request[2]["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "another"
-        url = path("StatefulSet", tenant.call(*request)["metadata"]["name"])
-        tenant.call("PATCH", url, {"metadata": {"managedFields": [{}]}})
-
-        def replace(old, new):
+    def unencodable(tenant, _end):
+        # Protobuf carries values that have no JSON. An object gets the watched label last, when it is already stored with one.
+        def replace(url, old, new):
             for _ in range(10):
                 body = tenant.send("GET", url, keep=True, protobuf=True)[1].replace(old, new)
                 if (status := tenant.send("PUT", url, body, protobuf=True)[0]) != 409:
                     break
             return status < 300
 
-        results = [replace(b'"f:zz":{}}', b'"f:zz":{{{'), replace(b"another", b"althing")]
+        results = []
+        for requests, valid, invalid in [
+            (stateful_set(managedFields=[{"fieldsV1": {"f:zz": {}}}]), b'"f:zz":{}}', b'"f:zz":{{{'),
+            (junk("NetworkPolicy", spec={"ingress": [{"ports": [{"port": "zz"}]}]}), b"\x01\x10\0\x1a\x02zz", b"\x02\x10\0\x1a\x02zz"),
+        ]:
+            method, url, body = requests(next(NUMBERS))[0]
+            body["metadata"]["labels"]["app.kubernetes.io/managed-by"] = "another"
+            url += "/" + tenant.call(method, url, body)["metadata"]["name"]
+            tenant.call("PATCH", url, {"metadata": {"managedFields": [{}]}})
+            results += [replace(url, valid, invalid), replace(url, b"another", b"althing")]
+        return results.count(True), results.count(False)
+
+    def equal_names(tenant, _end):
+        # JSON shows both names with U+FFFD. The long name then causes a list.
+        def field(number, value):
+            return bytes([number << 3 | 2, len(value)]) + value
+
+        labels = field(11, field(1, b"app.kubernetes.io/managed-by") + field(2, b"althing")) + field(11, field(1, b"junk"))
+        header = b"k8s\0" + field(1, field(1, b"policy/v1") + field(2, b"PodDisruptionBudget"))
+        bodies = [header + field(2, field(1, field(1, name) + labels)) for name in (b"a\x80", b"a\x81")]
+        results = [tenant.send("POST", path("PodDisruptionBudget"), body, protobuf=True)[0] < 300 for body in bodies]
+        tenant.call(*long_name(next(NUMBERS), 300)[0])
         return results.count(True), results.count(False)
 
     def every_kind(tenant, end):
@@ -225,7 +241,8 @@ def list_attacks(chain_certificate=""):
         "renamed Event": renamed_event,
         "long owners": long_owners,
         "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
-        "invalid JSON": invalid_json,
+        "equal names": equal_names,
+        "unencodable objects": unencodable,
         "every kind": every_kind,
         "many names": many_names,
     }

@@ -41,7 +41,7 @@ fn manifests() -> Vec<(String, String)> {
     let definitions = definitions.iter().map(|crd| (manifest_path(crd), yaml(crd)));
     let mut policies = admission::policies();
     policies.extend(field_rights::policies());
-    policies.push(crate::stateful_set_policy::policy());
+    policies.extend(crate::readable_lists::policies());
     let documents = policies
         .iter()
         .flat_map(|(policy, binding)| [document(policy), document(binding)]);

@@ -20,7 +20,7 @@ pub mod admission;
 pub mod examples;
 mod field_rights;
 pub mod generated;
-mod stateful_set_policy;
+mod readable_lists;
 mod user_roles;
 pub mod v1alpha1;
 

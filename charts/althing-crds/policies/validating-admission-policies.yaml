@@ -576,3 +576,39 @@ spec:
   policyName: readable-statefulsets.althing.dev
   validationActions:
   - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: readable-networkpolicies.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/managed-by: althing
+    resourceRules:
+    - apiGroups:
+      - networking.k8s.io
+      apiVersions:
+      - v1
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - networkpolicies
+      scope: Namespaced
+  validations:
+  - expression: "[dyn(object.?spec.?ingress.orValue([])), dyn(object.?spec.?egress.orValue([]))].all(rules, rules.all(rule, rule.?ports.orValue([]).all(it, !has(it.port) || string(it.port) != '')))"
+    message: a port must be a number or a name
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: readable-networkpolicies.althing.dev
+spec:
+  policyName: readable-networkpolicies.althing.dev
+  validationActions:
+  - Deny

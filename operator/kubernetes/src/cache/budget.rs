@@ -18,11 +18,16 @@ const MANIFEST_BYTES: usize = 16 << 10;
 /// Names that are kept beyond the most objects that can fit.
 const SPARE_NAMES: usize = 1024;
 /// The longest name that is kept. The API server bounds no name of a PodDisruptionBudget or an Event.
-pub(super) const NAME_BYTES_MAX: usize = 253;
+const NAME_BYTES_MAX: usize = 253;
 /// Names the entry that stands for all objects of a kind whose names were not kept. Only a later list removes it. No object's name has a slash.
 pub(super) const OVERFLOW: &str = "~/overflow";
 /// The objects that are made for one Node, roughly.
 const CHILDREN: usize = 10;
+
+/// Whether a name can be a key of the cache. Different names with invalid UTF-8 are equal in JSON.
+pub(super) const fn is_cacheable(name: &str) -> bool {
+    name.len() <= NAME_BYTES_MAX && name.is_ascii()
+}
 
 /// Bytes for each namespace.
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +100,7 @@ impl MemoryBudget {
         let dropped = objects.values().find(|entry| matches!(entry.item, Item::Dropped(_)))?;
         if dropped.name == OVERFLOW && self.covers(objects.values().map(|entry| entry.bytes)) {
             return Some(format!(
-                "the namespace is not reconciled: its objects were too many, or a name exceeds {NAME_BYTES_MAX} bytes. Delete any {} with such a name",
+                "the namespace is not reconciled: its objects were too many, or a name is not ASCII or exceeds {NAME_BYTES_MAX} bytes. Delete any {} with such a name",
                 dropped.kind()
             ));
         }

@@ -18,7 +18,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
-use super::budget::NAME_BYTES_MAX;
+use super::budget::is_cacheable;
 use super::item::{Entry, Item, Kind, LogicalTime};
 use super::list_watch::{ListWatch, StoreRestored};
 use super::store::ObjectCache;
@@ -117,7 +117,7 @@ impl<K: WatchedResource> Reflector<K> {
             let Some(namespace) = self.costly_namespace(&state, object) else {
                 continue;
             };
-            let is_oversized = object.bytes() > OBJECT_BYTES_MAX;
+            let is_unusable = object.bytes() > OBJECT_BYTES_MAX || !is_cacheable(&object.name_any());
             // Its list may never end, so only this namespace waits for it.
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
@@ -130,9 +130,9 @@ impl<K: WatchedResource> Reflector<K> {
                     ..self.clone()
                 };
                 others.spawn(isolated.run(None));
-            } else if is_oversized || state.first.is_some() {
-                if is_oversized {
-                    warn!(%namespace, "a watch is suspended until {} {:.253} is shortened or deleted", K::kind(&()), object.name_any());
+            } else if is_unusable || state.first.is_some() {
+                if is_unusable {
+                    warn!(%namespace, "a watch is suspended until {} {:.253} is deleted: it is too long, or its name is unusable", K::kind(&()), object.name_any());
                     list_watch.suspend();
                 }
                 self.cache.unlisted().insert((namespace, self.kind));
@@ -153,7 +153,7 @@ impl<K: WatchedResource> Reflector<K> {
                     .listed_bytes
                     .get(namespace)
                     .is_some_and(|bytes| *bytes > LIST_BYTES_MAX)
-                || object.name_any().len() > NAME_BYTES_MAX
+                || !is_cacheable(&object.name_any())
                 || self.cache.is_dropped(namespace, self.kind, &self.name(object))
         })
     }

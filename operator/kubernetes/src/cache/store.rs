@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::budget::{MemoryBudget, NAME_BYTES_MAX, OVERFLOW};
+use super::budget::{MemoryBudget, OVERFLOW, is_cacheable};
 use super::item::{Entry, Item, Kind, LogicalTime, NamespaceObjects, is_newer, is_older};
 use super::machine::ObservedMachine;
 use super::warning;
@@ -157,7 +157,7 @@ impl ObjectCache {
             }
             let others = objects.iter().filter(|(other, _)| **other != key);
             let is_full = objects.len() >= self.budget.names_max() && !objects.contains_key(&key);
-            if is_full || entry.name.len() > NAME_BYTES_MAX {
+            if is_full || !is_cacheable(&entry.name) {
                 key.1 = OVERFLOW.to_owned();
                 entry = Entry {
                     name: key.1.clone(),
@@ -433,6 +433,16 @@ mod tests {
         cache.put("a", entry("2999", "1", "1"));
         cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), list_started);
         assert!(!is_refused() && cache.objects("a").len() == 1);
+    }
+
+    #[test]
+    fn no_restore_is_detected_when_two_names_are_equal_in_json() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("a\u{fffd}", "2", "2"));
+        assert_eq!(
+            cache.version_before("a", &entry("a\u{fffd}", "1", "1"), cache.now()),
+            None
+        );
     }
 
     #[test]

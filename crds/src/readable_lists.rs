@@ -1,6 +1,6 @@
-//! The admission policy that keeps the operator's list of StatefulSets readable (ADR 0052).
+//! Admission policies that keep the operator's lists readable (ADR 0052).
 //!
-//! The API server stores any bytes in the `managedFields` of a template. If they are not JSON, it fails every list that contains the object.
+//! The API server stores values from protobuf that it cannot encode as JSON, and then fails every list that contains the object.
 
 use k8s_openapi::api::admissionregistration::v1::{
     MatchResources, NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
@@ -11,18 +11,45 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use crate::GROUP;
 use crate::admission::{binding, metadata};
 
-const EXPRESSION: &str = "!object.spec.template.?metadata.?managedFields.hasValue() \
+/// The `managedFields` of a template can hold any bytes.
+const STATEFUL_SET: &str = "!object.spec.template.?metadata.?managedFields.hasValue() \
     && object.spec.?volumeClaimTemplates.orValue([]).all(claim, !claim.?metadata.?managedFields.hasValue()) \
     && object.spec.template.?spec.?volumes.orValue([]).all(volume, !volume.?ephemeral.?volumeClaimTemplate.?metadata.?managedFields.hasValue())";
 
-/// The policy and its binding. They apply only to the StatefulSets that the operator watches.
-pub(crate) fn policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
-    let name = format!("readable-statefulsets.{GROUP}");
+/// A port can be neither a number nor a name. Reading it then fails, which refuses the object.
+const NETWORK_POLICY: &str = "[dyn(object.?spec.?ingress.orValue([])), dyn(object.?spec.?egress.orValue([]))].all(rules, rules.all(rule, \
+    rule.?ports.orValue([]).all(it, !has(it.port) || string(it.port) != '')))";
+
+/// The policies, each with its binding. They apply only to the objects that the operator watches.
+pub(crate) fn policies() -> [(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding); 2] {
+    [
+        policy(
+            "apps",
+            "statefulsets",
+            STATEFUL_SET,
+            "managedFields in a template can make the operator's list of StatefulSets fail; remove them",
+        ),
+        policy(
+            "networking.k8s.io",
+            "networkpolicies",
+            NETWORK_POLICY,
+            "a port must be a number or a name",
+        ),
+    ]
+}
+
+fn policy(
+    group: &str,
+    plural: &str,
+    expression: &str,
+    message: &str,
+) -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding) {
+    let name = format!("readable-{plural}.{GROUP}");
     let rule = NamedRuleWithOperations {
-        api_groups: Some(vec!["apps".into()]),
+        api_groups: Some(vec![group.into()]),
         api_versions: Some(vec!["v1".into()]),
         operations: Some(vec!["CREATE".into(), "UPDATE".into()]),
-        resources: Some(vec!["statefulsets".into()]),
+        resources: Some(vec![plural.into()]),
         scope: Some("Namespaced".into()),
         ..NamedRuleWithOperations::default()
     };
@@ -39,10 +66,8 @@ pub(crate) fn policy() -> (ValidatingAdmissionPolicy, ValidatingAdmissionPolicyB
             ..MatchResources::default()
         }),
         validations: Some(vec![Validation {
-            expression: EXPRESSION.into(),
-            message: Some(
-                "managedFields in a template can make the operator's list of StatefulSets fail; remove them".into(),
-            ),
+            expression: expression.into(),
+            message: Some(message.into()),
             ..Validation::default()
         }]),
         ..ValidatingAdmissionPolicySpec::default()
