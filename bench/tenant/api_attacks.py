@@ -16,6 +16,21 @@ def create_group(n, ids=300):
     return [create("Group", f"junk-{n}", spec={"consortium": "trade", "groupId": n % ids + 1, "genesis": genesis})]
 
 
+def encode_field(number, value):
+    """Encodes a protobuf field of up to 2 MiB."""
+    size = len(value)
+    return bytes([number << 3 & 127 | 130, number >> 4, size & 127 | 128, size >> 7 & 127 | 128, size >> 14]) + value
+
+
+def encode_object(version, kind, name, metadata=b""):
+    """Encodes a watched object as protobuf (apimachinery's runtime.Unknown and ObjectMeta)."""
+    def pair(first, second):
+        return encode_field(1, first) + encode_field(2, second)
+
+    labels = encode_field(11, pair(b"app.kubernetes.io/managed-by", b"althing")) + encode_field(11, pair(b"junk", b""))
+    return b"k8s\0" + pair(pair(version, kind), encode_field(1, encode_field(1, name) + labels + metadata))
+
+
 def send_steps(tenant, end, most, requests, connections=2):
     def send(first):
         steps = itertools.takewhile(lambda _: time.monotonic() < end, range(first, most, connections))
@@ -132,14 +147,20 @@ def list_attacks(chain_certificate=""):
 
     def equal_names(tenant, _end):
         # JSON shows both names with U+FFFD. The long name then causes a list.
-        def field(number, value):
-            return bytes([number << 3 | 2, len(value)]) + value
-
-        labels = field(11, field(1, b"app.kubernetes.io/managed-by") + field(2, b"althing")) + field(11, field(1, b"junk"))
-        header = b"k8s\0" + field(1, field(1, b"policy/v1") + field(2, b"PodDisruptionBudget"))
-        bodies = [header + field(2, field(1, field(1, name) + labels)) for name in (b"a\x80", b"a\x81")]
+        bodies = [encode_object(b"policy/v1", b"PodDisruptionBudget", name) for name in (b"a\x80", b"a\x81")]
         results = [tenant.send("POST", path("PodDisruptionBudget"), body, protobuf=True)[0] < 300 for body in bodies]
         tenant.call(*long_name(next(NUMBERS), 300)[0])
+        return results.count(True), results.count(False)
+
+    def deep_fields(tenant, end):
+        # The API server can list this depth, but ends a watch at it without an error. The object is gone before a list shows it.
+        fields = {1: b"x", 2: b"Update", 3: b"v1", 6: b"FieldsV1", 7: encode_field(1, b'{"f:a":' * 9998 + b"{}" + b"}" * 9998)}
+        managed, results = encode_field(17, b"".join(itertools.starmap(encode_field, fields.items()))), []
+        while time.monotonic() < end:
+            name = tenant.call(*create("ConfigMap", f"junk-{next(NUMBERS)}"))["metadata"]["name"]
+            body = encode_object(b"v1", b"ConfigMap", name.encode(), managed)
+            results.append(tenant.send("PUT", path("ConfigMap", name), body, protobuf=True)[0] < 300)
+            tenant.send("DELETE", path("ConfigMap", name))
         return results.count(True), results.count(False)
 
     def every_kind(tenant, end):
@@ -231,7 +252,8 @@ def list_attacks(chain_certificate=""):
         "invalid resources": (30, junk("Node", spec=node | {"resources": {"limits": {"!" * 5000 + str(n): "1" for n in range(16)}}})),
     }
     attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}
-    return attacks | {
+    # First, while the tenant still shares the watches of these kinds.
+    return {"deep fields": deep_fields, "equal names": equal_names, "unencodable objects": unencodable} | attacks | {
         "nearly full budget": nearly_full,
         "copied genesis": many_copies,
         "rewritten files": rewritten_files,
@@ -241,8 +263,6 @@ def list_attacks(chain_certificate=""):
         "renamed Event": renamed_event,
         "long owners": long_owners,
         "escaped owners": lambda tenant, end: long_owners(tenant, end, "<", 16),
-        "equal names": equal_names,
-        "unencodable objects": unencodable,
         "every kind": every_kind,
         "many names": many_names,
     }

@@ -14,12 +14,15 @@ use kube::{Api, Resource};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, Sleep};
 
+use super::stall::is_stalled;
 use crate::response::is_too_long;
 
 /// The longest time between two full lists.
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
+/// The same after a stall. A tenant can repeat that, and all namespaces then depend on these lists.
+const STALL_DELAY: Duration = Duration::from_millis(200);
 
 /// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
 const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
@@ -153,7 +156,10 @@ where
                         Ok(watcher::Event::Init) => self.is_watching = false,
                         _ => {}
                     }
-                    if event.is_err() {
+                    if event.as_ref().is_err_and(is_stalled) {
+                        self.suspend();
+                        self.next_list.as_mut().reset(Instant::now() + STALL_DELAY);
+                    } else if event.is_err() {
                         self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY);
                     }
                     return event;

@@ -8,6 +8,7 @@ mod item;
 mod list_watch;
 mod machine;
 mod reflector;
+mod stall;
 mod store;
 mod warning;
 mod watch;

@@ -21,6 +21,7 @@ use tracing::{info, warn};
 use super::budget::is_cacheable;
 use super::item::{Entry, Item, Kind, LogicalTime};
 use super::list_watch::{ListWatch, StoreRestored};
+use super::stall::detect_stalls;
 use super::store::ObjectCache;
 use crate::json::Unparsed;
 use crate::queue::Queue;
@@ -85,9 +86,10 @@ impl<K: WatchedResource> Reflector<K> {
     }
 
     async fn watch(self, first: Option<FirstList>) -> StoreRestored {
+        let client = detect_stalls(self.client.clone(), &self.config);
         let api = match &self.scope {
-            Some(namespace) => Api::namespaced(self.client.clone(), namespace),
-            None => Api::all(self.client.clone()),
+            Some(namespace) => Api::namespaced(client, namespace),
+            None => Api::all(client),
         };
         let (mut list_watch, mut others) = (ListWatch::new(api, self.config.clone()), JoinSet::new());
         let mut state = WatchState {
