@@ -156,7 +156,12 @@ def list_attacks(chain_certificate=""):
         # The API server can list this depth, but ends a watch at it without an error. The object is gone before a list shows it.
         fields = {1: b"x", 2: b"Update", 3: b"v1", 6: b"FieldsV1", 7: encode_field(1, b'{"f:a":' * 9998 + b"{}" + b"}" * 9998)}
         managed, results = encode_field(17, b"".join(itertools.starmap(encode_field, fields.items()))), []
+        # These lengthen each list, and are too few to get the tenant a watch of its own.
+        duration = end - time.monotonic()
+        send_steps(tenant, end, 2000, junk("ConfigMap"), 8)
+        end = time.monotonic() + duration
         while time.monotonic() < end:
+            time.sleep(1)
             name = tenant.call(*create("ConfigMap", f"junk-{next(NUMBERS)}"))["metadata"]["name"]
             body = encode_object(b"v1", b"ConfigMap", name.encode(), managed)
             results.append(tenant.send("PUT", path("ConfigMap", name), body, protobuf=True)[0] < 300)

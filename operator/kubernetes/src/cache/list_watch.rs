@@ -21,8 +21,10 @@ use crate::response::is_too_long;
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
-/// The same after a stall. A tenant can repeat that, and all namespaces then depend on these lists.
+/// The same after a stall of the shared watch. A tenant can repeat that, and all namespaces then depend on these lists.
 const STALL_DELAY: Duration = Duration::from_millis(200);
+/// Objects in a page of such a list. A tenant's 2,048 small objects would otherwise take 100 requests.
+const STALL_PAGE: u32 = 500;
 
 /// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
 const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
@@ -59,7 +61,10 @@ pub(super) struct ListWatch<K> {
     previous: Events<K>,
     /// Whether `stream` has ended its list.
     is_watching: bool,
-    has_short_pages: bool,
+    /// Of the current list.
+    page_size: Option<u32>,
+    /// Whether the next list follows a stall of the shared watch.
+    is_urgent: bool,
     period: Duration,
     next_list: Pin<Box<Sleep>>,
     /// None while a list is under way.
@@ -77,11 +82,12 @@ where
     fn with_period(api: Api<K>, config: watcher::Config, period: Duration) -> Self {
         Self {
             stream: begin(&api, &config),
+            page_size: config.page_size,
             api,
             config,
             previous: empty().boxed(),
             is_watching: false,
-            has_short_pages: false,
+            is_urgent: false,
             period,
             next_list: Box::pin(tokio::time::sleep(period)),
             next_check: None,
@@ -109,12 +115,22 @@ where
         self.next_list.as_mut().reset(Instant::now() + RELIST_INTERVAL_MIN);
     }
 
+    /// Returns the stream that the new one replaces.
+    fn list_with(&mut self, page_size: Option<u32>) -> Events<K> {
+        self.page_size = page_size;
+        let config = watcher::Config {
+            page_size,
+            ..self.config.clone()
+        };
+        std::mem::replace(&mut self.stream, begin(&self.api, &config))
+    }
+
     fn restart(&mut self) {
-        let replaced = std::mem::replace(&mut self.stream, begin(&self.api, &self.config));
+        let page_size = std::mem::take(&mut self.is_urgent).then_some(STALL_PAGE);
+        let replaced = self.list_with(page_size.or(self.config.page_size));
         if std::mem::take(&mut self.is_watching) {
             self.previous = replaced;
         }
-        self.has_short_pages = false;
         self.next_list.as_mut().reset(Instant::now() + self.period);
     }
 
@@ -146,9 +162,9 @@ where
         loop {
             tokio::select! {
                 Some(event) = self.stream.next() => {
-                    if matches!(&event, Err(watcher::Error::InitialListFailed(error)) if is_too_long(error)) && !self.has_short_pages {
-                        self.has_short_pages = true;
-                        self.stream = begin(&self.api, &self.config.clone().page_size(1));
+                    if matches!(&event, Err(watcher::Error::InitialListFailed(error)) if is_too_long(error)) && self.page_size != Some(1) {
+                        let shorter = self.config.page_size.filter(|size| Some(*size) < self.page_size);
+                        drop(self.list_with(shorter.or(Some(1))));
                         continue;
                     }
                     match &event {
@@ -158,7 +174,9 @@ where
                     }
                     if event.as_ref().is_err_and(is_stalled) {
                         self.suspend();
-                        self.next_list.as_mut().reset(Instant::now() + STALL_DELAY);
+                        self.is_urgent = self.api.namespace().is_none();
+                        let delay = if self.is_urgent { STALL_DELAY } else { RELIST_DELAY };
+                        self.next_list.as_mut().reset(Instant::now() + delay);
                     } else if event.is_err() {
                         self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY);
                     }
