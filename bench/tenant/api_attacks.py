@@ -17,7 +17,7 @@ def create_group(n, ids=300):
 
 
 def encode_field(number, value):
-    """Encodes a protobuf field of up to 2 MiB."""
+    """Encodes a protobuf field of up to 2 MiB. The varints are padded: two bytes for the tag, three for the length."""
     size = len(value)
     return bytes([number << 3 & 127 | 130, number >> 4, size & 127 | 128, size >> 7 & 127 | 128, size >> 14]) + value
 

@@ -175,6 +175,23 @@ pub(crate) fn metadata(name: String) -> ObjectMeta {
     }
 }
 
+/// A policy that matches these requests and fails closed, without its validations.
+pub(crate) fn base_spec(rule: NamedRuleWithOperations, objects: LabelSelector) -> ValidatingAdmissionPolicySpec {
+    ValidatingAdmissionPolicySpec {
+        failure_policy: Some("Fail".to_owned()),
+        match_constraints: Some(MatchResources {
+            // Explicit, as the API server defaults them: this part is one value to it, and a second applier (Helm after kubectl)
+            // would be told that they differ.
+            match_policy: Some("Equivalent".to_owned()),
+            namespace_selector: Some(LabelSelector::default()),
+            object_selector: Some(objects),
+            resource_rules: Some(vec![rule]),
+            ..MatchResources::default()
+        }),
+        ..ValidatingAdmissionPolicySpec::default()
+    }
+}
+
 fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
     // Anybody who may edit a manifest can give it an owner that is gone, so the garbage collector is not exempt there.
     let exempt = if guard.api_group == GROUP {
@@ -197,16 +214,6 @@ fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
         ..NamedRuleWithOperations::default()
     };
     let spec = ValidatingAdmissionPolicySpec {
-        failure_policy: Some("Fail".to_owned()),
-        match_constraints: Some(MatchResources {
-            // Explicit, as the API server defaults them: this part is one value to it, and a second applier (Helm after kubectl)
-            // would be told that they differ.
-            match_policy: Some("Equivalent".to_owned()),
-            namespace_selector: Some(LabelSelector::default()),
-            object_selector: Some(selector(guard)),
-            resource_rules: Some(vec![rule]),
-            ..MatchResources::default()
-        }),
         match_conditions: Some(vec![MatchCondition {
             name: "not-kubernetes-itself".to_owned(),
             expression: format!("!(request.userInfo.username in [{}])", users.join(", ")),
@@ -235,7 +242,7 @@ fn policy(guard: &DeletionGuard) -> ValidatingAdmissionPolicy {
             message_expression: Some(guard.message_expression.to_owned()),
             reason: Some("Forbidden".to_owned()),
         }]),
-        ..ValidatingAdmissionPolicySpec::default()
+        ..base_spec(rule, selector(guard))
     };
     ValidatingAdmissionPolicy {
         metadata: metadata(guard.full_name()),

@@ -2,12 +2,12 @@
 //! the authorizer for a second right.
 
 use k8s_openapi::api::admissionregistration::v1::{
-    MatchResources, NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+    NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
     ValidatingAdmissionPolicySpec, Validation,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 
-use crate::admission::{binding, metadata};
+use crate::admission::{base_spec, binding, metadata};
 use crate::{GROUP, VERSION};
 
 struct FieldGuard {
@@ -82,17 +82,8 @@ impl FieldGuard {
             ..NamedRuleWithOperations::default()
         };
         ValidatingAdmissionPolicySpec {
-            failure_policy: Some("Fail".to_owned()),
-            // With the API server's defaults, as in `admission`.
-            match_constraints: Some(MatchResources {
-                match_policy: Some("Equivalent".to_owned()),
-                namespace_selector: Some(LabelSelector::default()),
-                object_selector: Some(LabelSelector::default()),
-                resource_rules: Some(vec![rule]),
-                ..MatchResources::default()
-            }),
             validations: Some(self.fields.iter().map(|field| self.validation(field)).collect()),
-            ..ValidatingAdmissionPolicySpec::default()
+            ..base_spec(rule, LabelSelector::default())
         }
     }
 

@@ -3,13 +3,13 @@
 //! The API server stores values from protobuf that it cannot encode as JSON, and then fails every list that contains the object.
 
 use k8s_openapi::api::admissionregistration::v1::{
-    MatchResources, NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
+    NamedRuleWithOperations, ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding,
     ValidatingAdmissionPolicySpec, Validation,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 
 use crate::GROUP;
-use crate::admission::{binding, metadata};
+use crate::admission::{base_spec, binding, metadata};
 
 /// The `managedFields` of a template can hold any bytes.
 const STATEFUL_SET: &str = "!object.spec.template.?metadata.?managedFields.hasValue() \
@@ -54,23 +54,18 @@ fn policy(
         ..NamedRuleWithOperations::default()
     };
     let spec = ValidatingAdmissionPolicySpec {
-        failure_policy: Some("Fail".into()),
-        match_constraints: Some(MatchResources {
-            match_policy: Some("Equivalent".into()),
-            namespace_selector: Some(LabelSelector::default()),
-            object_selector: Some(LabelSelector {
-                match_labels: Some([("app.kubernetes.io/managed-by".into(), "althing".into())].into()),
-                match_expressions: None,
-            }),
-            resource_rules: Some(vec![rule]),
-            ..MatchResources::default()
-        }),
         validations: Some(vec![Validation {
             expression: expression.into(),
             message: Some(message.into()),
             ..Validation::default()
         }]),
-        ..ValidatingAdmissionPolicySpec::default()
+        ..base_spec(
+            rule,
+            LabelSelector {
+                match_labels: Some([("app.kubernetes.io/managed-by".into(), "althing".into())].into()),
+                match_expressions: None,
+            },
+        )
     };
     (
         ValidatingAdmissionPolicy {

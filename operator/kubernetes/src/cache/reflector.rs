@@ -30,7 +30,7 @@ use crate::queue::Queue;
 const LARGE: usize = 512 << 10;
 /// The text of one object. Only escapes make one longer, and each watch keeps a buffer of the size of its longest object.
 const OBJECT_BYTES_MAX: usize = 2 << 20;
-/// The part of one list that others wait for a namespace. The budget ignores managed fields and most Events.
+/// The bytes of one namespace in a list, beyond which others no longer wait for it. The budget ignores managed fields and most Events.
 const LIST_BYTES_MAX: usize = 16 << 20;
 /// The least that an object counts in a list, which bounds the number of pages.
 const LISTED_BYTES_MIN: usize = 8 << 10;

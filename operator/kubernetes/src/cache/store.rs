@@ -22,7 +22,7 @@ pub struct ObjectCache {
     tombstones: Mutex<VecDeque<Tombstone>>,
     /// The kinds of a listed namespace whose last list was forbidden.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
-    /// The kinds of a namespace whose own first list is under way, although the operator has started.
+    /// The kinds of a namespace whose own watch is suspended or has not ended its first list.
     unlisted: Mutex<BTreeSet<(String, Kind)>>,
     /// The next [`LogicalTime`].
     clock: AtomicU64,

@@ -59,7 +59,7 @@ pub struct WarningEvent {
 /// The entry of an event; none of one that says nothing, or is about a pod that cannot be a node's.
 pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let regarding = event.regarding.as_ref()?;
-    // The API server does not bound this name, and it is kept even beyond the budget.
+    // The API server does not bound this name, and it is kept even beyond the budget. A slash could forge the overflow entry's name.
     let name = regarding
         .name
         .as_ref()

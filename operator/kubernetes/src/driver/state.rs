@@ -75,6 +75,7 @@ impl Reconciliation<'_> {
                 return Err(WriteError::OverBudget(text.to_owned()));
             }
             // An earlier accepted spec is in force, and may refer to other keys and records.
+            // The old state is dropped first, because each holds a copy of the responses.
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
         }
