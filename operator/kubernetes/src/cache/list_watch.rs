@@ -3,14 +3,16 @@
 //! A restore of etcd resets resource versions, and a watch that resumes from a later version receives nothing until that is reached
 //! again. A restore also interrupts every connection, so the next list detects it.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Debug, Display};
 use std::pin::Pin;
 use std::time::Duration;
 
-use futures::StreamExt;
 use futures::stream::{BoxStream, empty};
+use futures::{StreamExt, TryFutureExt};
+use kube::api::{WatchEvent, WatchParams};
 use kube::runtime::{WatchStreamExt, watcher};
-use kube::{Api, Resource};
+use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, Sleep};
 
@@ -59,6 +61,8 @@ pub(super) struct ListWatch<K> {
     stream: Events<K>,
     /// The watch from before the current list. It runs until that list ends, so that a long list delays no change.
     previous: Events<K>,
+    /// The namespaces that `config` excludes. `previous` may have begun before that.
+    excluded: BTreeSet<String>,
     /// Whether `stream` has ended its list.
     is_watching: bool,
     /// Of the current list.
@@ -86,6 +90,7 @@ where
             api,
             config,
             previous: empty().boxed(),
+            excluded: BTreeSet::new(),
             is_watching: false,
             is_urgent: false,
             period,
@@ -99,8 +104,32 @@ where
         let term = format!("metadata.namespace!={namespace}");
         let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
         self.config.field_selector = Some(terms.join(","));
-        self.suspend();
+        self.excluded.insert(namespace.to_owned());
         self.restart();
+    }
+
+    /// Watches from this version on with the current selectors, without a list. The stream ends at its first error.
+    fn resume(&self, version: String) -> Events<K> {
+        let api = self.api.clone();
+        let params = WatchParams {
+            label_selector: self.config.label_selector.clone(),
+            field_selector: self.config.field_selector.clone(),
+            bookmarks: false,
+            ..WatchParams::default()
+        };
+        let events = async move { api.watch(&params, &version).await }.try_flatten_stream();
+        events
+            .scan((), |(), event| {
+                std::future::ready(match event {
+                    Ok(WatchEvent::Added(object) | WatchEvent::Modified(object)) => {
+                        Some(Ok(watcher::Event::Apply(object)))
+                    }
+                    Ok(WatchEvent::Deleted(object)) => Some(Ok(watcher::Event::Delete(object))),
+                    _ => None,
+                })
+            })
+            .fuse()
+            .boxed()
     }
 
     /// Whether changes come from the previous watch, which may be ahead of the list or behind it.
@@ -183,6 +212,11 @@ where
                     return event;
                 }
                 Some(event) = self.previous.next() => match event {
+                    Ok(watcher::Event::Apply(object) | watcher::Event::Delete(object))
+                        if object.namespace().is_some_and(|it| self.excluded.contains(&it)) =>
+                    {
+                        self.previous = self.resume(object.resource_version().unwrap_or_default());
+                    }
                     Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) => return event,
                     _ => self.previous = empty().boxed(),
                 },
@@ -221,6 +255,38 @@ mod tests {
             let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next()).await;
             assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
         }
+    }
+
+    #[tokio::test]
+    async fn change_arrives_when_another_namespace_is_being_excluded() {
+        let server = tower::service_fn(|request: hyper::Request<_>| async move {
+            let uri = request.uri().to_string();
+            if !["watch=true", "resourceVersion=7", "namespace%21%3Dtenant"]
+                .iter()
+                .all(|it| uri.contains(it))
+            {
+                std::future::pending::<()>().await;
+            }
+            let event = r#"{"type": "ADDED", "object": {"metadata": {"namespace": "trade"}}}"#;
+            Ok::<_, tower::BoxError>(hyper::Response::new(event.to_owned()))
+        });
+        let mut list_watch = ListWatch::new(
+            Api::<ConfigMap>::all(Client::new(server, "")),
+            watcher::Config::default(),
+        );
+        let junk = serde_json::from_str(r#"{"metadata": {"namespace": "tenant", "resourceVersion": "7"}}"#).unwrap();
+        let events = [watcher::Event::InitDone, watcher::Event::Apply(junk)];
+        list_watch.stream = futures::stream::iter(events.map(Ok)).boxed();
+        list_watch.next().await.unwrap();
+        list_watch.exclude("tenant");
+        assert!(matches!(list_watch.next().await, Ok(watcher::Event::Init)));
+        let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next())
+            .await
+            .unwrap();
+        assert!(
+            matches!(&event, Ok(watcher::Event::Apply(it)) if it.namespace().unwrap() == "trade"),
+            "{event:?}"
+        );
     }
 
     #[tokio::test]

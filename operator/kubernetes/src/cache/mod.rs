@@ -5,6 +5,7 @@
 
 mod budget;
 mod item;
+mod list_throttle;
 mod list_watch;
 mod machine;
 mod reflector;

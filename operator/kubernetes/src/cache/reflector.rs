@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -20,6 +21,7 @@ use tracing::{info, warn};
 
 use super::budget::is_cacheable;
 use super::item::{Entry, Item, Kind, LogicalTime};
+use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
 use super::stall::detect_stalls;
 use super::store::ObjectCache;
@@ -36,6 +38,8 @@ const LIST_BYTES_MAX: usize = 16 << 20;
 const LISTED_BYTES_MIN: usize = 8 << 10;
 /// Objects in a page of an isolated namespace. Many such lists may run at once.
 const ISOLATED_PAGE: u32 = 1;
+/// How long the start waits for a list of Events. They only explain a pod's failure, and a tenant can make that list slow.
+const WARNINGS_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) trait WatchedResource:
     Resource<Scope = NamespaceResourceScope, DynamicType = ()> + DeserializeOwned + Clone + Debug + Send + Sync + 'static
@@ -60,6 +64,7 @@ pub(super) struct Reflector<K> {
     pub client: Client,
     pub cache: Arc<ObjectCache>,
     pub queue: Arc<Queue>,
+    pub throttle: Arc<ListThrottle>,
     pub kind: Kind,
     /// None for all namespaces.
     pub scope: Option<String>,
@@ -86,7 +91,13 @@ impl<K: WatchedResource> Reflector<K> {
     }
 
     async fn watch(self, first: Option<FirstList>) -> StoreRestored {
-        let client = detect_stalls(self.client.clone(), &self.config);
+        let is_warning = matches!(self.kind, Kind::Warning(_));
+        let warnings_deadline = tokio::time::Instant::now() + WARNINGS_TIMEOUT;
+        let client = match is_warning {
+            true => self.throttle.wrap(self.client.clone(), self.scope.clone()),
+            false => self.client.clone(),
+        };
+        let client = detect_stalls(client, &self.config);
         let api = match &self.scope {
             Some(namespace) => Api::namespaced(client, namespace),
             None => Api::all(client),
@@ -105,6 +116,10 @@ impl<K: WatchedResource> Reflector<K> {
                 || !state.unconfirmed.is_empty() || self.cache.needs_list(|it| self.covers(&state, it), self.kind);
             let event = tokio::select! {
                 event = list_watch.next_or_list(needs_list) => event,
+                () = tokio::time::sleep_until(warnings_deadline), if is_warning && state.first.is_some() => {
+                    state.first.take().into_iter().for_each(FirstList::end);
+                    continue;
+                }
                 Some(ended) = others.join_next() => match ended {
                     Ok(restored) => return restored,
                     Err(error) => std::panic::resume_unwind(Box::new(error)),

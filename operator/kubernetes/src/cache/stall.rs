@@ -34,13 +34,17 @@ pub(super) fn detect_stalls(client: Client, config: &watcher::Config) -> Client 
                 return Err(BoxError::from(Stalled));
             }
             let response = client.send(request).await?;
-            if response.status().is_success() && uri.query().is_some_and(|query| query.contains("watch=true")) {
+            if response.status().is_success() && is_watch(&uri) {
                 *last() = Some((uri, started));
             }
             Ok(response)
         }
     });
     Client::new(service, "")
+}
+
+pub(super) fn is_watch(uri: &hyper::Uri) -> bool {
+    uri.query().is_some_and(|query| query.contains("watch=true"))
 }
 
 pub(super) fn is_stalled(error: &watcher::Error) -> bool {
@@ -57,8 +61,7 @@ mod tests {
     #[tokio::test]
     async fn list_begins_anew_when_its_watch_ends_without_progress() {
         let server = tower::service_fn(|request: hyper::Request<_>| {
-            let is_watch = request.uri().to_string().contains("watch=true");
-            let text = if is_watch {
+            let text = if is_watch(request.uri()) {
                 ""
             } else {
                 r#"{"metadata": {"resourceVersion": "1"}, "items": []}"#

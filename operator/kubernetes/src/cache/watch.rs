@@ -20,6 +20,7 @@ use tokio::task::JoinSet;
 use tracing::warn;
 
 use super::item::{Entry, Item, Kind, Manifest, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
+use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
 use super::machine::ObservedMachine;
 use super::reflector::{FirstList, Reflector, WatchedResource};
@@ -44,7 +45,7 @@ pub struct Watches {
 }
 
 impl Watches {
-    /// Returns when every watch has had its first complete list: before, what is not seen may still be there.
+    /// Returns when the first lists have ended, except for slow ones of Events and those that only their own namespace waits for.
     pub fn listed(&self) -> impl Future<Output = ()> + use<> {
         let (outstanding, first_list) = (Arc::clone(&self.outstanding), Arc::clone(&self.first_list));
         async move {
@@ -80,6 +81,7 @@ pub fn start(
     let mut builder = WatchBuilder {
         client: client.clone(),
         seconds: options.seconds,
+        throttle: Arc::default(),
         cache: Arc::clone(cache),
         queue: Arc::clone(queue),
         watches: Watches {
@@ -104,6 +106,7 @@ pub fn start(
 struct WatchBuilder {
     client: Client,
     seconds: u32,
+    throttle: Arc<ListThrottle>,
     cache: Arc<ObjectCache>,
     queue: Arc<Queue>,
     watches: Watches,
@@ -179,6 +182,7 @@ impl WatchBuilder {
             client: self.client.clone(),
             cache: Arc::clone(&self.cache),
             queue: Arc::clone(&self.queue),
+            throttle: Arc::clone(&self.throttle),
             kind,
             scope: scope.map(str::to_owned),
             config,

@@ -45,7 +45,7 @@ impl Context {
     }
 
     /// Without a plan, nothing would close a node's PodDisruptionBudget when another sealer fails.
-    async fn block_evictions(&self, namespace: &str) -> Result<(), WriteError> {
+    pub(super) async fn block_evictions(&self, namespace: &str) -> Result<(), WriteError> {
         let (objects, kind) = (self.cache.objects(namespace), ChildKind::PodDisruptionBudget);
         let target = Target::of(kind.into());
         let budgets = objects.values().filter(|entry| entry.kind() == target.kind);

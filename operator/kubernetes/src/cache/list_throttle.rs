@@ -1,0 +1,80 @@
+//! Throttles the lists of Events (ADR 0053).
+//!
+//! The API server has no watch cache for Events. A list with a field selector therefore reads every Event of its scope from etcd, however few
+//! it returns, and a tenant decides how many there are.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use kube::Client;
+use tokio::time::{Instant, sleep_until};
+
+use super::stall::is_watch;
+
+/// The part of a request's duration that causes no pause.
+const FREE: Duration = Duration::from_millis(100);
+/// The pause, as a multiple of the rest.
+const PAUSE_FACTOR: u32 = 3;
+/// A request may also have waited for an API server that was down.
+const PAUSE_MAX: Duration = Duration::from_secs(15);
+
+/// The earliest start of a scope's next list request. The lock is held during a request.
+type NextList = Arc<tokio::sync::Mutex<Instant>>;
+
+/// Allows one list request at a time in each scope, with a pause after a slow one.
+#[derive(Default)]
+pub(super) struct ListThrottle(Mutex<HashMap<Option<String>, NextList>>);
+
+impl ListThrottle {
+    /// Wraps a client of one namespace, or of all. Its watch requests do not wait.
+    pub(super) fn wrap(&self, client: Client, scope: Option<String>) -> Client {
+        let mut scopes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let next_list = Arc::clone(scopes.entry(scope).or_insert_with(|| Arc::new(Instant::now().into())));
+        let service = tower::service_fn(move |request: hyper::Request<_>| {
+            let (client, next_list) = (client.clone(), Arc::clone(&next_list));
+            async move {
+                if is_watch(request.uri()) {
+                    return client.send(request).await;
+                }
+                let mut next_list = next_list.lock().await;
+                sleep_until(*next_list).await;
+                let started = Instant::now();
+                let response = client.send(request).await;
+                *next_list = Instant::now() + PAUSE_MAX.min(started.elapsed().saturating_sub(FREE) * PAUSE_FACTOR);
+                response
+            }
+        });
+        Client::new(service, "")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    async fn send(client: &Client, uri: &str) {
+        let request = hyper::Request::get(uri).body(Vec::new()).unwrap();
+        tokio::time::timeout(Duration::from_secs(30), client.request_text(request))
+            .await
+            .unwrap()
+            .unwrap();
+    }
+
+    #[tokio::test]
+    async fn list_waits_only_when_one_of_its_own_scope_is_slow() {
+        let server = tower::service_fn(|_| async {
+            tokio::time::sleep(2 * FREE).await;
+            Ok::<_, tower::BoxError>(hyper::Response::new(String::new()))
+        });
+        let (client, throttle, started) = (Client::new(server, ""), ListThrottle::default(), Instant::now());
+        let [first, second, other] =
+            [None, None, Some("trade".into())].map(|scope| throttle.wrap(client.clone(), scope));
+        tokio::join!(send(&first, "/"), send(&second, "/"));
+        assert!(started.elapsed() >= FREE * (4 + PAUSE_FACTOR));
+
+        let next_list = Arc::clone(&throttle.0.lock().unwrap()[&None]);
+        let _in_flight = next_list.lock().await;
+        tokio::join!(send(&first, "/?watch=true"), send(&other, "/"));
+    }
+}
