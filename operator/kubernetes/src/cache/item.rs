@@ -91,7 +91,7 @@ pub enum Item {
     Warning(WarningKind, WarningEvent),
     /// An object beyond its namespace's budget.
     Dropped(Kind),
-    /// A child or pod that cannot be parsed, and why.
+    /// A child or pod that cannot be parsed, or an object that is too long, and why.
     Unreadable(Kind, String),
 }
 

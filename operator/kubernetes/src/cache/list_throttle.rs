@@ -37,15 +37,28 @@ impl ListThrottle {
                 if is_watch(request.uri()) {
                     return client.send(request).await;
                 }
-                let mut next_list = next_list.lock().await;
+                let next_list = next_list.lock().await;
                 sleep_until(*next_list).await;
-                let started = Instant::now();
-                let response = client.send(request).await;
-                *next_list = Instant::now() + PAUSE_MAX.min(started.elapsed().saturating_sub(FREE) * PAUSE_FACTOR);
-                response
+                let _request = InFlight {
+                    started: Instant::now(),
+                    next_list,
+                };
+                client.send(request).await
             }
         });
         Client::new(service, "")
+    }
+}
+
+/// Sets the pause when it is dropped, because a cancelled request has cost the API server time too.
+struct InFlight<'a> {
+    started: Instant,
+    next_list: tokio::sync::MutexGuard<'a, Instant>,
+}
+
+impl Drop for InFlight<'_> {
+    fn drop(&mut self) {
+        *self.next_list = Instant::now() + PAUSE_MAX.min(self.started.elapsed().saturating_sub(FREE) * PAUSE_FACTOR);
     }
 }
 

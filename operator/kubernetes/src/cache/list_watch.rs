@@ -17,7 +17,6 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, Sleep};
 
 use super::stall::is_stalled;
-use crate::response::is_too_long;
 
 /// The longest time between two full lists.
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
@@ -65,9 +64,7 @@ pub(super) struct ListWatch<K> {
     excluded: BTreeSet<String>,
     /// Whether `stream` has ended its list.
     is_watching: bool,
-    /// Of the current list.
-    page_size: Option<u32>,
-    /// Whether the next list follows a stall of the shared watch.
+    /// Whether the shared watch has stalled since the last complete list.
     is_urgent: bool,
     period: Duration,
     next_list: Pin<Box<Sleep>>,
@@ -86,7 +83,6 @@ where
     fn with_period(api: Api<K>, config: watcher::Config, period: Duration) -> Self {
         Self {
             stream: begin(&api, &config),
-            page_size: config.page_size,
             api,
             config,
             previous: empty().boxed(),
@@ -99,13 +95,16 @@ where
         }
     }
 
-    /// Begins anew without the objects of a namespace.
-    pub(super) fn exclude(&mut self, namespace: &str) {
+    /// Begins anew without the objects of a namespace. If the last event was a change, its `version` lets the watch drop them at once.
+    pub(super) fn exclude(&mut self, namespace: &str, version: Option<String>) {
         let term = format!("metadata.namespace!={namespace}");
         let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
         self.config.field_selector = Some(terms.join(","));
         self.excluded.insert(namespace.to_owned());
         self.restart();
+        if let Some(version) = version {
+            self.previous = self.resume(version);
+        }
     }
 
     /// Watches from this version on with the current selectors, without a list. The stream ends at its first error.
@@ -144,19 +143,19 @@ where
         self.next_list.as_mut().reset(Instant::now() + RELIST_INTERVAL_MIN);
     }
 
-    /// Returns the stream that the new one replaces.
-    fn list_with(&mut self, page_size: Option<u32>) -> Events<K> {
-        self.page_size = page_size;
-        let config = watcher::Config {
-            page_size,
-            ..self.config.clone()
-        };
-        std::mem::replace(&mut self.stream, begin(&self.api, &config))
+    fn recover_from_stall(&mut self) {
+        self.suspend();
+        self.is_urgent = self.api.namespace().is_none();
+        let delay = if self.is_urgent { STALL_DELAY } else { RELIST_DELAY };
+        self.next_list.as_mut().reset(Instant::now() + delay);
     }
 
     fn restart(&mut self) {
-        let page_size = std::mem::take(&mut self.is_urgent).then_some(STALL_PAGE);
-        let replaced = self.list_with(page_size.or(self.config.page_size));
+        let config = watcher::Config {
+            page_size: self.is_urgent.then_some(STALL_PAGE).or(self.config.page_size),
+            ..self.config.clone()
+        };
+        let replaced = std::mem::replace(&mut self.stream, begin(&self.api, &config));
         if std::mem::take(&mut self.is_watching) {
             self.previous = replaced;
         }
@@ -191,23 +190,16 @@ where
         loop {
             tokio::select! {
                 Some(event) = self.stream.next() => {
-                    if matches!(&event, Err(watcher::Error::InitialListFailed(error)) if is_too_long(error)) && self.page_size != Some(1) {
-                        let shorter = self.config.page_size.filter(|size| Some(*size) < self.page_size);
-                        drop(self.list_with(shorter.or(Some(1))));
-                        continue;
-                    }
                     match &event {
-                        Ok(watcher::Event::InitDone) => (self.is_watching, self.previous) = (true, empty().boxed()),
-                        Ok(watcher::Event::Init) => self.is_watching = false,
-                        _ => {}
-                    }
-                    if event.as_ref().is_err_and(is_stalled) {
-                        self.suspend();
-                        self.is_urgent = self.api.namespace().is_none();
-                        let delay = if self.is_urgent { STALL_DELAY } else { RELIST_DELAY };
-                        self.next_list.as_mut().reset(Instant::now() + delay);
-                    } else if event.is_err() {
-                        self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY);
+                        Ok(watcher::Event::InitDone) => (self.is_watching, self.is_urgent, self.previous) = (true, false, empty().boxed()),
+                        Ok(watcher::Event::Init) => {
+                            // After some errors, kube begins a list itself. The timer must not abort that one.
+                            self.is_watching = false;
+                            self.next_list.as_mut().reset(Instant::now() + self.period);
+                        }
+                        Ok(_) => {}
+                        Err(error) if is_stalled(error) => self.recover_from_stall(),
+                        Err(_) => self.next_list.as_mut().reset(Instant::now() + RELIST_DELAY),
                     }
                     return event;
                 }
@@ -218,6 +210,7 @@ where
                         self.previous = self.resume(object.resource_version().unwrap_or_default());
                     }
                     Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) => return event,
+                    Err(error) if is_stalled(&error) => self.recover_from_stall(),
                     _ => self.previous = empty().boxed(),
                 },
                 () = &mut self.next_list => {
@@ -278,7 +271,7 @@ mod tests {
         let events = [watcher::Event::InitDone, watcher::Event::Apply(junk)];
         list_watch.stream = futures::stream::iter(events.map(Ok)).boxed();
         list_watch.next().await.unwrap();
-        list_watch.exclude("tenant");
+        list_watch.exclude("tenant", None);
         assert!(matches!(list_watch.next().await, Ok(watcher::Event::Init)));
         let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next())
             .await

@@ -8,9 +8,11 @@ mod item;
 mod list_throttle;
 mod list_watch;
 mod machine;
+mod paging;
 mod reflector;
 mod stall;
 mod store;
+mod traffic;
 mod warning;
 mod watch;
 

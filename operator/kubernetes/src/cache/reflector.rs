@@ -1,13 +1,13 @@
 //! One watch of one kind: its objects go into the cache, and their namespaces into the queue.
 //!
-//! In a watch of all namespaces every change waits behind the bytes before it. A namespace that sends large objects, or exceeds its budget, is
+//! In a watch of all namespaces every change waits behind the bytes before it. A namespace that sends large objects or many bytes, or exceeds its budget, is
 //! therefore moved to a watch of its own for as long as the process runs (ADR 0046).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -23,8 +23,10 @@ use super::budget::is_cacheable;
 use super::item::{Entry, Item, Kind, LogicalTime};
 use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
+use super::paging::split_long_pages;
 use super::stall::detect_stalls;
 use super::store::ObjectCache;
+use super::traffic::Traffic;
 use crate::json::Unparsed;
 use crate::queue::Queue;
 
@@ -32,10 +34,6 @@ use crate::queue::Queue;
 const LARGE: usize = 512 << 10;
 /// The text of one object. Only escapes make one longer, and each watch keeps a buffer of the size of its longest object.
 const OBJECT_BYTES_MAX: usize = 2 << 20;
-/// The bytes of one namespace in a list, beyond which others no longer wait for it. The budget ignores managed fields and most Events.
-const LIST_BYTES_MAX: usize = 16 << 20;
-/// The least that an object counts in a list, which bounds the number of pages.
-const LISTED_BYTES_MIN: usize = 8 << 10;
 /// Objects in a page of an isolated namespace. Many such lists may run at once.
 const ISOLATED_PAGE: u32 = 1;
 /// How long the start waits for a list of Events. They only explain a pod's failure, and a tenant can make that list slow.
@@ -77,8 +75,7 @@ struct WatchState {
     /// The moment before the current list was requested.
     list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
-    /// Of each namespace, in the current list.
-    listed_bytes: BTreeMap<String, usize>,
+    traffic: Traffic,
     /// Objects that only the previous watch has shown. It may have ended just before their deletion, so they need another list.
     unconfirmed: BTreeSet<(String, String)>,
     isolated: BTreeSet<String>,
@@ -97,7 +94,7 @@ impl<K: WatchedResource> Reflector<K> {
             true => self.throttle.wrap(self.client.clone(), self.scope.clone()),
             false => self.client.clone(),
         };
-        let client = detect_stalls(client, &self.config);
+        let client = detect_stalls(split_long_pages(client), &self.config);
         let api = match &self.scope {
             Some(namespace) => Api::namespaced(client, namespace),
             None => Api::all(client),
@@ -107,7 +104,7 @@ impl<K: WatchedResource> Reflector<K> {
             first,
             list_started: self.cache.now(),
             listed: BTreeSet::new(),
-            listed_bytes: BTreeMap::new(),
+            traffic: Traffic::default(),
             unconfirmed: BTreeSet::new(),
             isolated: BTreeSet::new(),
         };
@@ -138,8 +135,11 @@ impl<K: WatchedResource> Reflector<K> {
             // Its list may never end, so only this namespace waits for it.
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
-                self.cache.unlisted().insert((namespace.clone(), self.kind));
-                list_watch.exclude(&namespace);
+                self.set_unlisted(&namespace);
+                let version = object
+                    .resource_version()
+                    .filter(|_| matches!(event, Ok(Event::Apply(_))));
+                list_watch.exclude(&namespace, version);
                 state.isolated.insert(namespace.clone());
                 let isolated = Self {
                     scope: Some(namespace),
@@ -152,7 +152,7 @@ impl<K: WatchedResource> Reflector<K> {
                     warn!(%namespace, "a watch is suspended until {} {:.253} is deleted: it is too long, or its name is unusable", K::kind(&()), object.name_any());
                     list_watch.suspend();
                 }
-                self.cache.unlisted().insert((namespace, self.kind));
+                self.set_unlisted(&namespace);
                 state.first.take().into_iter().for_each(FirstList::end);
             }
         }
@@ -166,10 +166,7 @@ impl<K: WatchedResource> Reflector<K> {
     fn costly_namespace(&self, state: &WatchState, object: &Unparsed<K>) -> Option<String> {
         object.namespace().filter(|namespace| {
             object.cost() >= LARGE
-                || state
-                    .listed_bytes
-                    .get(namespace)
-                    .is_some_and(|bytes| *bytes > LIST_BYTES_MAX)
+                || state.traffic.is_excessive(namespace)
                 || !is_cacheable(&object.name_any())
                 || self.cache.is_dropped(namespace, self.kind, &self.name(object))
         })
@@ -187,11 +184,11 @@ impl<K: WatchedResource> Reflector<K> {
                 state.list_started = cache.now();
                 state.listed.clear();
                 state.unconfirmed.clear();
-                state.listed_bytes.clear();
+                state.traffic = Traffic::default();
             }
             Ok(Event::InitApply(object)) => {
                 let namespace = object.namespace().unwrap_or_default();
-                *state.listed_bytes.entry(namespace.clone()).or_default() += object.bytes().max(LISTED_BYTES_MIN);
+                state.traffic.count_listed(namespace.clone(), object.bytes());
                 let entry = self.entry(object)?;
                 if let Some(before) = cache.version_before(&namespace, &entry, state.list_started) {
                     let object = format!("{} {namespace}/{}", K::kind(&()), entry.name);
@@ -222,8 +219,12 @@ impl<K: WatchedResource> Reflector<K> {
                 state.first.take().into_iter().for_each(FirstList::end);
             }
             Ok(Event::Apply(object)) => {
+                let namespace = object.namespace().unwrap_or_default();
+                state
+                    .traffic
+                    .count_change(namespace.clone(), object.bytes(), Instant::now());
                 let entry = self.entry(object)?;
-                let key = (object.namespace().unwrap_or_default(), entry.name.clone());
+                let key = (namespace, entry.name.clone());
                 self.put(&key.0, entry);
                 if is_listing && cache.entry(&key.0, kind, &key.1).is_some() {
                     state.unconfirmed.insert(key);
@@ -259,14 +260,16 @@ impl<K: WatchedResource> Reflector<K> {
     }
 
     fn entry(&self, object: &Unparsed<K>) -> Option<Entry> {
-        let parsed = match object.bytes() > OBJECT_BYTES_MAX {
-            true => Err(format!(
+        if object.bytes() > OBJECT_BYTES_MAX {
+            // Its watch is suspended, so even a manifest must refuse the whole namespace.
+            let why = format!(
                 "its JSON exceeds {} MiB; the operator's log names any other such object",
                 OBJECT_BYTES_MAX >> 20
-            )),
-            false => object.parse(),
-        };
-        match parsed {
+            );
+            return (!matches!(self.kind, Kind::Warning(_)))
+                .then(|| Entry::of(object.meta(), Item::Unreadable(self.kind, why)));
+        }
+        match object.parse() {
             Ok(object) => (self.read)(&object),
             Err(why) => Some(Entry::of(object.meta(), Item::unreadable(self.kind, why)?)),
         }
@@ -274,6 +277,12 @@ impl<K: WatchedResource> Reflector<K> {
 
     fn put(&self, namespace: &str, entry: Entry) {
         if self.cache.put(namespace, entry) {
+            self.queue.push(namespace);
+        }
+    }
+
+    fn set_unlisted(&self, namespace: &str) {
+        if self.cache.unlisted().insert((namespace.to_owned(), self.kind)) {
             self.queue.push(namespace);
         }
     }
@@ -300,12 +309,12 @@ impl FirstList {
         Self(Arc::clone(outstanding), Arc::clone(ended))
     }
 
-    fn end(self) {
+    pub(super) fn end(self) {
         self.0.fetch_sub(1, Ordering::AcqRel);
         self.1.notify_one();
     }
 }
 
-fn is_forbidden(error: &watcher::Error) -> bool {
+pub(super) fn is_forbidden(error: &watcher::Error) -> bool {
     matches!(error, watcher::Error::InitialListFailed(kube::Error::Api(status)) if status.is_forbidden())
 }

@@ -456,7 +456,7 @@ mod tests {
     #[test]
     fn event_keeps_one_entry_when_it_names_another_object() {
         let cache = ObjectCache::default();
-        for name in ["a", "b", OVERFLOW] {
+        for name in ["a", "b", OVERFLOW, "é"] {
             let metadata = json!({"uid": "1", "creationTimestamp": "2026-01-01T00:00:00Z"});
             let event = serde_json::from_value(json!({"metadata": metadata, "regarding": {"name": name}, "note": "x"}));
             if let Some(entry) = warning::warning(warning::WarningKind::PodCreation, &event.unwrap()) {

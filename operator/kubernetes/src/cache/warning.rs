@@ -63,7 +63,7 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let name = regarding
         .name
         .as_ref()
-        .filter(|name| name.len() <= NAME_BYTES_MAX && !name.contains('/'))?;
+        .filter(|name| name.len() <= NAME_BYTES_MAX && name.is_ascii() && !name.contains('/'))?;
     if kind.events().1 == "Pod" {
         names::node_of_pod(name)?;
     }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
-use k8s_openapi::ClusterResourceScope;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node as Machine, PersistentVolumeClaim, Pod, Secret, Service, ServiceAccount,
@@ -13,7 +12,7 @@ use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use kube::core::PartialObjectMeta;
 use kube::runtime::watcher;
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
@@ -23,14 +22,15 @@ use super::item::{Entry, Item, Kind, Manifest, ObservedPod, ObservedStatefulSet,
 use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
 use super::machine::ObservedMachine;
-use super::reflector::{FirstList, Reflector, WatchedResource};
+use super::paging::split_long_pages;
+use super::reflector::{FirstList, Reflector, WatchedResource, is_forbidden};
 use super::store::ObjectCache;
 use super::warning::{WarningKind, warning};
 use crate::child::ChildKind;
 use crate::names::label;
 use crate::queue::Queue;
 
-/// Objects in one page of a list. A page is in memory before any budget applies; `list_watch` shortens one that is too long.
+/// Objects in one page of a list. A page is in memory before any budget applies; `paging` splits one that is too long.
 const PAGE: u32 = 20;
 
 /// The watches of one operator.
@@ -194,7 +194,9 @@ impl WatchBuilder {
 
     /// Watches whether machines accept new pods: for a drain, the budget of one node at a time is opened.
     fn machines(&mut self) {
-        let mut list_watch = ListWatch::new(cluster_api::<Machine>(&self.client), self.all());
+        let mut list_watch = ListWatch::new(Api::<Machine>::all(split_long_pages(self.client.clone())), self.all());
+        // An unknown machine counts as open, so an earlier plan could delete a pod whose successor cannot start.
+        let mut first = Some(FirstList::begin(&self.watches.outstanding, &self.watches.first_list));
         let (cache, queue) = (Arc::clone(&self.cache), Arc::clone(&self.queue));
         self.watches.tasks.spawn(async move {
             let set = |name: &str, facts: ObservedMachine| {
@@ -208,7 +210,11 @@ impl WatchBuilder {
             // A machine that a complete list lacks was deleted while the watch was interrupted.
             let mut unlisted = std::collections::BTreeMap::new();
             loop {
-                match list_watch.next().await {
+                let event = list_watch.next().await;
+                if matches!(event, Ok(watcher::Event::InitDone)) || event.as_ref().is_err_and(is_forbidden) {
+                    first.take().into_iter().for_each(FirstList::end);
+                }
+                match event {
                     // Machines are cached without versions, so the previous watch must not mix with a list.
                     Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) if list_watch.is_listing() => {}
                     Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(cache.machines()),
@@ -227,10 +233,6 @@ impl WatchBuilder {
     }
 }
 
-fn cluster_api<K: Resource<Scope = ClusterResourceScope, DynamicType = ()>>(client: &Client) -> Api<K> {
-    Api::all(client.clone())
-}
-
 fn stateful_set(set: &StatefulSet) -> Option<Entry> {
     child(ChildKind::StatefulSet, set, Some(ObservedStatefulSet::of(set)))
 }
@@ -238,4 +240,53 @@ fn stateful_set(set: &StatefulSet) -> Option<Entry> {
 fn child<K: Serialize>(kind: ChildKind, object: &K, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
     let object = serde_json::from_value(serde_json::to_value(object).ok()?).ok()?;
     child_entry(kind, object, facts)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::super::stall::is_watch;
+    use super::*;
+
+    #[tokio::test]
+    async fn start_waits_for_machines_but_not_for_slow_events() {
+        let (machines_gate, event_lists) = (Arc::new(Notify::new()), Arc::new(AtomicUsize::new(0)));
+        let shared = (Arc::clone(&machines_gate), Arc::clone(&event_lists));
+        let server = tower::service_fn(move |request: hyper::Request<_>| {
+            let ((machines_gate, event_lists), uri) = (shared.clone(), request.uri().clone());
+            async move {
+                let is_events = uri.path().ends_with("/events");
+                event_lists.fetch_add(is_events.into(), Ordering::AcqRel);
+                if is_events || is_watch(&uri) {
+                    std::future::pending::<()>().await;
+                } else if uri.path() == "/api/v1/nodes" {
+                    machines_gate.notified().await;
+                }
+                let list = r#"{"metadata": {"resourceVersion": "1"}, "items": []}"#;
+                Ok::<_, tower::BoxError>(hyper::Response::new(list.to_owned()))
+            }
+        });
+        let options = WatchOptions {
+            machines: true,
+            seconds: 60,
+        };
+        let watches = start(
+            &Client::new(server, ""),
+            &[],
+            &options,
+            &Arc::default(),
+            &Arc::default(),
+        );
+        let outstanding = || watches.outstanding.load(Ordering::Acquire);
+        let scenario = async {
+            while outstanding() > 1 {
+                watches.first_list.notified().await;
+            }
+            assert_eq!((outstanding(), event_lists.load(Ordering::Acquire)), (1, 1));
+            machines_gate.notify_one();
+            watches.listed().await;
+        };
+        tokio::time::timeout(Duration::from_secs(30), scenario).await.unwrap();
+    }
 }

@@ -34,9 +34,7 @@ impl Context {
             }
         }
         let found = found?;
-        if let Err(error) = self.block_evictions(namespace).await {
-            warn!(%namespace, "{error}");
-        }
+        self.block_evictions(namespace).await;
         if found.is_none_or(|found| found["data"][mark::REFUSAL] == text) {
             return Ok(());
         }
@@ -44,23 +42,42 @@ impl Context {
         self.writer.merge(namespace, &target, mark::NAME, &patch).await
     }
 
+    /// Blocks evictions in a namespace that waits for its own list, if this operator holds it.
+    pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
+        // If the wait lasts, the absence of its series fires AlthingNamespaceWithoutOperator.
+        self.metrics.forget(namespace);
+        let found = match mark::watched(objects) {
+            None => self.writer.get(namespace, &Target::of(mark::KIND), mark::NAME).await?,
+            cached => cached,
+        };
+        if found.is_some_and(|found| mark::holder(&found) == self.settings.operator_namespace) {
+            self.block_evictions(namespace).await;
+        }
+        Ok(())
+    }
+
     /// Without a plan, nothing would close a node's PodDisruptionBudget when another sealer fails.
-    pub(super) async fn block_evictions(&self, namespace: &str) -> Result<(), WriteError> {
+    async fn block_evictions(&self, namespace: &str) {
         let (objects, kind) = (self.cache.objects(namespace), ChildKind::PodDisruptionBudget);
         let target = Target::of(kind.into());
         let budgets = objects.values().filter(|entry| entry.kind() == target.kind);
         for entry in budgets.filter(|entry| objects.contains_key(&(Kind::Node, entry.name.clone()))) {
             let budget = match child(&objects, kind, &entry.name) {
-                None => self.writer.get(namespace, &target, &entry.name).await?,
-                cached => cached,
+                None => self.writer.get(namespace, &target, &entry.name).await,
+                cached => Ok(cached),
             };
-            if budget.as_ref().is_some_and(is_open) {
-                self.writer
-                    .merge(namespace, &target, &entry.name, &closing_patch(&entry.uid))
-                    .await?;
+            let closed = match budget {
+                Ok(Some(budget)) if is_open(&budget) => {
+                    self.writer
+                        .merge(namespace, &target, &entry.name, &closing_patch(&entry.uid))
+                        .await
+                }
+                other => other.map(drop),
+            };
+            if let Err(error) = closed {
+                warn!(%namespace, "{error}");
             }
         }
-        Ok(())
     }
 
     /// Resets the metric and the mark. A failure is only logged, so that a policy that protects the mark stops no renewal.

@@ -22,7 +22,6 @@ use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
 use crate::diff::IncompleteNode;
 use crate::lower::LiveFacts;
-use crate::mark;
 use crate::observe::{ObservationInput, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
 use crate::secrets::key_locations;
@@ -52,9 +51,7 @@ impl Reconciliation<'_> {
             return Err(WriteError::OverBudget(text));
         }
         if !is_listed {
-            if mark::watched(&objects).is_some_and(|it| mark::holder(&it) == context.settings.operator_namespace) {
-                context.block_evictions(namespace).await?;
-            }
+            context.protect_unlisted(namespace, &objects).await?;
             return Ok(None);
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);

@@ -1,0 +1,93 @@
+//! Repeats a page that is too long with fewer objects.
+//!
+//! The list goes on in the same snapshot, and so reaches the large objects and their namespace. A tenant could hide them from a new list.
+
+use std::sync::Arc;
+
+use kube::Client;
+use kube::client::Body;
+use tokio::sync::Mutex;
+use tower::BoxError;
+
+use super::stall::{is_later_page, is_watch};
+use crate::response::is_too_long;
+
+/// How many pages replace one that is too long. Later ones have the full size again.
+const PARTS: u32 = 25;
+
+/// Wraps the client of one watcher.
+pub(super) fn split_long_pages(client: Client) -> Client {
+    // The sizes of the next pages, last first.
+    let sizes: Arc<Mutex<Vec<u32>>> = Arc::default();
+    let service = tower::service_fn(move |request: hyper::Request<Body>| {
+        let (client, sizes) = (client.clone(), Arc::clone(&sizes));
+        async move {
+            let uri = request.uri().to_string();
+            let limit = uri.split('&').find_map(|it| it.strip_prefix("limit=")?.parse().ok());
+            let Some(limit) = limit.filter(|_| !is_watch(request.uri())) else {
+                return Ok::<_, BoxError>(client.send(request).await?);
+            };
+            let (mut sizes, (mut head, _)) = (sizes.lock().await, request.into_parts());
+            if !is_later_page(&head.uri) {
+                sizes.clear();
+            }
+            loop {
+                let size = sizes.pop().unwrap_or(limit);
+                head.uri = uri
+                    .replace(&format!("&limit={limit}"), &format!("&limit={size}"))
+                    .parse()?;
+                let request = hyper::Request::from_parts(head.clone(), Body::empty());
+                let (head, body) = client.send(request).await?.into_parts();
+                match body.collect_bytes().await {
+                    Err(error) if size > 1 && is_too_long(&error) => {
+                        sizes.extend((0..size.min(PARTS)).map(|_| size.div_ceil(PARTS)))
+                    }
+                    bytes => return Ok(hyper::Response::from_parts(head, Body::from(bytes?))),
+                }
+            }
+        }
+    });
+    Client::new(service, "")
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::ConfigMap;
+    use kube::api::{Api, ListParams};
+
+    use super::*;
+    use crate::response::{LINE_BYTES_MAX, bounded};
+
+    #[tokio::test]
+    async fn list_goes_on_in_short_pages_when_one_is_too_long() {
+        // A page with both of the objects 530 and 531 is too long.
+        let server = tower::service_fn(|request: hyper::Request<_>| {
+            let uri = request.uri().to_string();
+            let number = |key| {
+                uri.split('&')
+                    .find_map(|it| it.strip_prefix(key)?.parse::<u32>().ok())
+                    .unwrap()
+            };
+            let (start, end) = (number("continue="), number("continue=") + number("limit="));
+            let text = match start <= 530 && end > 531 {
+                true => "x".repeat(LINE_BYTES_MAX + 1),
+                false => format!(r#"{{"metadata": {{"continue": "{end}"}}, "items": []}}"#),
+            };
+            let body = http_body_util::BodyExt::map_err(text, BoxError::from);
+            std::future::ready(Ok::<_, BoxError>(hyper::Response::new(bounded(body))))
+        });
+        // The error must be recognised through a further wrapper.
+        let client = super::super::list_throttle::ListThrottle::default().wrap(Client::new(server, ""), None);
+        let api = Api::<ConfigMap>::all(split_long_pages(client));
+        let mut params = ListParams::default().limit(500).continue_token("0");
+        for end in [500]
+            .into_iter()
+            .chain(520..540)
+            .chain((540..=1000).step_by(20))
+            .chain([1500])
+        {
+            params.continue_token = api.list(&params).await.unwrap().metadata.continue_;
+            assert_eq!(params.continue_token, Some(end.to_string()));
+        }
+    }
+}
