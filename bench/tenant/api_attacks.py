@@ -152,21 +152,39 @@ def list_attacks(chain_certificate=""):
         tenant.call(*long_name(next(NUMBERS), 300)[0])
         return results.count(True), results.count(False)
 
-    def deep_fields(tenant, end):
+    def stall_watch(tenant):
         # The API server can list this depth, but ends a watch at it without an error. The object is gone before a list shows it.
         fields = {1: b"x", 2: b"Update", 3: b"v1", 6: b"FieldsV1", 7: encode_field(1, b'{"f:a":' * 9998 + b"{}" + b"}" * 9998)}
-        managed, results = encode_field(17, b"".join(itertools.starmap(encode_field, fields.items()))), []
+        managed = encode_field(17, b"".join(itertools.starmap(encode_field, fields.items())))
+        name = tenant.call(*create("ConfigMap", f"junk-{next(NUMBERS)}"))["metadata"]["name"]
+        body = encode_object(b"v1", b"ConfigMap", name.encode(), managed)
+        status = tenant.send("PUT", path("ConfigMap", name), body, protobuf=True)[0]
+        tenant.send("DELETE", path("ConfigMap", name))
+        return status < 300
+
+    def deep_fields(tenant, end):
         # These lengthen each list, and are too few to get the tenant a watch of its own.
-        duration = end - time.monotonic()
+        duration, results = end - time.monotonic(), []
         send_steps(tenant, end, 2000, junk("ConfigMap"), 8)
         end = time.monotonic() + duration
         while time.monotonic() < end:
             time.sleep(1)
-            name = tenant.call(*create("ConfigMap", f"junk-{next(NUMBERS)}"))["metadata"]["name"]
-            body = encode_object(b"v1", b"ConfigMap", name.encode(), managed)
-            results.append(tenant.send("PUT", path("ConfigMap", name), body, protobuf=True)[0] < 300)
-            tenant.send("DELETE", path("ConfigMap", name))
+            results.append(stall_watch(tenant))
         return results.count(True), results.count(False)
+
+    def long_pages(tenant, end):
+        # No object is large, and they come slowly. Together they exceed the bound on a response.
+        for _ in range(28):
+            tenant.call(*junk("ConfigMap", data={"junk": "x" * 470_000})(next(NUMBERS))[0])
+            time.sleep(0.5)
+        return deep_fields(tenant, end)
+
+    def frequent_changes(tenant, end):
+        # A small patch sends the whole object through the watch.
+        request = junk("Service", spec={"clusterIP": "None"})(next(NUMBERS))[0]
+        request[2]["metadata"]["annotations"] = {"junk": "<" * 75_000}
+        name = tenant.call(*request)["metadata"]["name"]
+        return send_steps(tenant, end, unbounded, patch("Service", name, lambda n: {"metadata": {"labels": {"n": str(n)}}}))
 
     def every_kind(tenant, end):
         # Each watch has its own buffer, and these objects take 8 MB in it.
@@ -258,7 +276,14 @@ def list_attacks(chain_certificate=""):
     }
     attacks = {name: lambda tenant, end, it=it: send_steps(tenant, end, *it) for name, it in steps.items()}
     # First, while the tenant still shares the watches of these kinds.
-    return {"deep fields": deep_fields, "equal names": equal_names, "unencodable objects": unencodable} | attacks | {
+    shared = {
+        "deep fields": deep_fields,
+        "long pages": long_pages,
+        "frequent changes": frequent_changes,
+        "equal names": equal_names,
+        "unencodable objects": unencodable,
+    }
+    return shared | attacks | {
         "nearly full budget": nearly_full,
         "copied genesis": many_copies,
         "rewritten files": rewritten_files,

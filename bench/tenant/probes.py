@@ -1,5 +1,6 @@
 """Measures the victim's delays, each from before its request until the result is visible."""
 
+import concurrent.futures
 import http.client
 import itertools
 import json
@@ -10,7 +11,7 @@ import time
 from api import path, read_secret
 from pod_attacks import node_address
 
-# A stall that begins during the pause is measured too short by at most this much.
+# A stall of the operator is measured too short by at most one pause, and that of a single watch by three pauses and two steps.
 PAUSE_SECONDS = 0.2
 # The x coordinate of secp256k1's generator (SEC 2, 2.4.1).
 GENERATOR = bytes.fromhex("79be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798")
@@ -38,13 +39,16 @@ def change_node(client, namespace, node, n, seconds=30):
 
 
 def cause_repair(victim, n):
-    """Every third step damages a label of another child, because each kind has its own watch."""
+    """Every third step damages a label of four other children at once, because each kind has its own watch."""
+    def damage(kind):
+        child, label = path(kind, "node-5", "trade"), "app.kubernetes.io/name"
+        victim.call("PATCH", child, {"metadata": {"labels": {label: "damaged"}}})
+        return wait(lambda: victim.call("GET", child)["metadata"]["labels"][label] != "damaged")
+
     if n % 3 < 2:
         return change_node(victim, "trade", "node-5", n - n // 3)
-    kind = ("StatefulSet", "PodDisruptionBudget", "Service", "NetworkPolicy")[n // 3 % 4]
-    child, label = path(kind, "node-5", "trade"), "app.kubernetes.io/name"
-    victim.call("PATCH", child, {"metadata": {"labels": {label: "damaged"}}})
-    return wait(lambda: victim.call("GET", child)["metadata"]["labels"][label] != "damaged")
+    with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        return all(pool.map(damage, ("StatefulSet", "PodDisruptionBudget", "Service", "NetworkPolicy")))
 
 
 def connect_ledger(victim):
