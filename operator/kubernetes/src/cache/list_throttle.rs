@@ -1,4 +1,4 @@
-//! Throttles the lists of Events (ADR 0053).
+//! Throttles the lists of Events and of isolated namespaces (ADR 0053).
 //!
 //! The API server has no watch cache for Events. A list with a field selector therefore reads every Event of its scope from etcd, however few
 //! it returns, and a tenant decides how many there are.
@@ -24,13 +24,17 @@ type NextList = Arc<tokio::sync::Mutex<Instant>>;
 
 /// Allows one list request at a time in each scope, with a pause after a slow one.
 #[derive(Default)]
-pub(super) struct ListThrottle(Mutex<HashMap<Option<String>, NextList>>);
+pub(super) struct ListThrottle(Mutex<HashMap<(Option<String>, bool), NextList>>);
 
 impl ListThrottle {
-    /// Wraps a client of one namespace, or of all. Its watch requests do not wait.
-    pub(super) fn wrap(&self, client: Client, scope: Option<String>) -> Client {
+    /// Wraps a client of one namespace, or of all. Its watch requests do not wait, and other kinds do not wait for Events.
+    pub(super) fn wrap(&self, client: Client, scope: Option<String>, is_events: bool) -> Client {
         let mut scopes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let next_list = Arc::clone(scopes.entry(scope).or_insert_with(|| Arc::new(Instant::now().into())));
+        let next_list = Arc::clone(
+            scopes
+                .entry((scope, is_events))
+                .or_insert_with(|| Arc::new(Instant::now().into())),
+        );
         let service = tower::service_fn(move |request: hyper::Request<_>| {
             let (client, next_list) = (client.clone(), Arc::clone(&next_list));
             async move {
@@ -82,11 +86,11 @@ mod tests {
         });
         let (client, throttle, started) = (Client::new(server, ""), ListThrottle::default(), Instant::now());
         let [first, second, other] =
-            [None, None, Some("trade".into())].map(|scope| throttle.wrap(client.clone(), scope));
+            [None, None, Some("trade".into())].map(|scope| throttle.wrap(client.clone(), scope, true));
         tokio::join!(send(&first, "/"), send(&second, "/"));
         assert!(started.elapsed() >= FREE * (4 + PAUSE_FACTOR));
 
-        let next_list = Arc::clone(&throttle.0.lock().unwrap()[&None]);
+        let next_list = Arc::clone(&throttle.0.lock().unwrap()[&(None, true)]);
         let _in_flight = next_list.lock().await;
         tokio::join!(send(&first, "/?watch=true"), send(&other, "/"));
     }

@@ -16,10 +16,12 @@ use kube::{Api, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, Sleep};
 
-use super::stall::is_stalled;
+use super::stall::{is_stalled, stall_error};
 
 /// The longest time between two full lists.
 const RELIST_PERIOD: Duration = Duration::from_secs(600);
+/// How long a resumed watch runs until a list replaces it. kube's watcher cannot begin at a given version.
+const RESUMED_PERIOD: Duration = Duration::from_secs(60);
 /// How soon after an interruption everything is listed: late enough for an API server that only starts again.
 const RELIST_DELAY: Duration = Duration::from_secs(5);
 /// The same after a stall of the shared watch. A tenant can repeat that, and all namespaces then depend on these lists.
@@ -28,7 +30,7 @@ const STALL_DELAY: Duration = Duration::from_millis(200);
 const STALL_PAGE: u32 = 500;
 
 /// How often a list can be had on demand. Tenants cause that demand, and a list costs all of them.
-const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
+pub(super) const RELIST_INTERVAL_MIN: Duration = Duration::from_secs(15);
 
 /// The API server's store was restored while this process ran.
 #[derive(Debug)]
@@ -95,19 +97,28 @@ where
         }
     }
 
-    /// Begins anew without the objects of a namespace. If the last event was a change, its `version` lets the watch drop them at once.
+    /// Goes on without the objects of a namespace. If the last event was a change, its `version` lets the watch drop them at once.
     pub(super) fn exclude(&mut self, namespace: &str, version: Option<String>) {
         let term = format!("metadata.namespace!={namespace}");
         let terms: Vec<_> = self.config.field_selector.take().into_iter().chain([term]).collect();
         self.config.field_selector = Some(terms.join(","));
         self.excluded.insert(namespace.to_owned());
-        self.restart();
-        if let Some(version) = version {
-            self.previous = self.resume(version);
+        match version.map(|version| self.resume(version)) {
+            // Nothing was missed, so the list can wait. The API server may be busy with that namespace now.
+            Some(resumed) if self.is_watching => {
+                self.stream = resumed;
+                let deadline = self.next_list.deadline().min(Instant::now() + RESUMED_PERIOD);
+                self.next_list.as_mut().reset(deadline);
+            }
+            Some(resumed) => {
+                self.restart();
+                self.previous = resumed;
+            }
+            None => self.restart(),
         }
     }
 
-    /// Watches from this version on with the current selectors, without a list. The stream ends at its first error.
+    /// Watches from this version on with the current selectors, without a list. It cannot reconnect, so its end counts as a stall.
     fn resume(&self, version: String) -> Events<K> {
         let api = self.api.clone();
         let params = WatchParams {
@@ -127,6 +138,7 @@ where
                     _ => None,
                 })
             })
+            .chain(futures::stream::iter([Err(stall_error())]))
             .fuse()
             .boxed()
     }
@@ -280,6 +292,15 @@ mod tests {
             matches!(&event, Ok(watcher::Event::Apply(it)) if it.namespace().unwrap() == "trade"),
             "{event:?}"
         );
+
+        list_watch.is_watching = true;
+        list_watch.previous = empty().boxed();
+        list_watch.exclude("another", Some("7".into()));
+        assert!(
+            matches!(list_watch.next().await, Ok(watcher::Event::Apply(_))),
+            "a known version needs no list"
+        );
+        assert!(list_watch.next().await.is_err_and(|error| is_stalled(&error)));
     }
 
     #[tokio::test]

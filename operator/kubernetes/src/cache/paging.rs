@@ -77,7 +77,7 @@ mod tests {
             std::future::ready(Ok::<_, BoxError>(hyper::Response::new(bounded(body))))
         });
         // The error must be recognised through a further wrapper.
-        let client = super::super::list_throttle::ListThrottle::default().wrap(Client::new(server, ""), None);
+        let client = super::super::list_throttle::ListThrottle::default().wrap(Client::new(server, ""), None, false);
         let api = Api::<ConfigMap>::all(split_long_pages(client));
         let mut params = ListParams::default().limit(500).continue_token("0");
         for end in [500]

@@ -22,7 +22,7 @@ use tracing::{info, warn};
 use super::budget::is_cacheable;
 use super::item::{Entry, Item, Kind, LogicalTime};
 use super::list_throttle::ListThrottle;
-use super::list_watch::{ListWatch, StoreRestored};
+use super::list_watch::{ListWatch, RELIST_INTERVAL_MIN, StoreRestored};
 use super::paging::split_long_pages;
 use super::stall::detect_stalls;
 use super::store::ObjectCache;
@@ -34,6 +34,8 @@ use crate::queue::Queue;
 const LARGE: usize = 512 << 10;
 /// The text of one object. Only escapes make one longer, and each watch keeps a buffer of the size of its longest object.
 const OBJECT_BYTES_MAX: usize = 2 << 20;
+/// Many small fields take longer to parse than their text suggests. This much of their cost counts as a byte of traffic.
+const COST_PER_BYTE: usize = 16;
 /// Objects in a page of an isolated namespace. Many such lists may run at once.
 const ISOLATED_PAGE: u32 = 1;
 /// How long the start waits for a list of Events. They only explain a pod's failure, and a tenant can make that list slow.
@@ -90,8 +92,9 @@ impl<K: WatchedResource> Reflector<K> {
     async fn watch(self, first: Option<FirstList>) -> StoreRestored {
         let is_warning = matches!(self.kind, Kind::Warning(_));
         let warnings_deadline = tokio::time::Instant::now() + WARNINGS_TIMEOUT;
-        let client = match is_warning {
-            true => self.throttle.wrap(self.client.clone(), self.scope.clone()),
+        let is_isolated = first.is_none();
+        let client = match is_warning || is_isolated {
+            true => self.throttle.wrap(self.client.clone(), self.scope.clone(), is_warning),
             false => self.client.clone(),
         };
         let client = detect_stalls(split_long_pages(client), &self.config);
@@ -125,9 +128,21 @@ impl<K: WatchedResource> Reflector<K> {
             if let Some(restored) = self.apply(&mut state, &event, list_watch.is_listing()) {
                 return restored;
             }
-            let Ok(Event::Apply(object) | Event::InitApply(object)) = &event else {
-                continue;
+            let (object, is_change) = match &event {
+                Ok(Event::InitApply(object)) => (object, false),
+                Ok(Event::Apply(object)) => (object, true),
+                // A deletion carries the whole object too.
+                Ok(Event::Delete(object)) if self.scope.is_none() => (object, true),
+                _ => continue,
             };
+            let (sender, bytes) = (
+                object.namespace().unwrap_or_default(),
+                object.bytes().max(object.cost() / COST_PER_BYTE),
+            );
+            match is_change {
+                true => state.traffic.count_change(sender, bytes, Instant::now()),
+                false => state.traffic.count_listed(sender, bytes),
+            }
             let Some(namespace) = self.costly_namespace(&state, object) else {
                 continue;
             };
@@ -136,9 +151,7 @@ impl<K: WatchedResource> Reflector<K> {
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
                 self.set_unlisted(&namespace);
-                let version = object
-                    .resource_version()
-                    .filter(|_| matches!(event, Ok(Event::Apply(_))));
+                let version = object.resource_version().filter(|_| is_change);
                 list_watch.exclude(&namespace, version);
                 state.isolated.insert(namespace.clone());
                 let isolated = Self {
@@ -146,7 +159,13 @@ impl<K: WatchedResource> Reflector<K> {
                     config: self.config.clone().page_size(ISOLATED_PAGE),
                     ..self.clone()
                 };
-                others.spawn(isolated.run(None));
+                others.spawn(async move {
+                    // An immediate list would only make the API server encode the same object again.
+                    if is_unusable {
+                        tokio::time::sleep(RELIST_INTERVAL_MIN).await;
+                    }
+                    isolated.run(None).await
+                });
             } else if is_unusable || state.first.is_some() {
                 if is_unusable {
                     warn!(%namespace, "a watch is suspended until {} {:.253} is deleted: it is too long, or its name is unusable", K::kind(&()), object.name_any());
@@ -188,7 +207,6 @@ impl<K: WatchedResource> Reflector<K> {
             }
             Ok(Event::InitApply(object)) => {
                 let namespace = object.namespace().unwrap_or_default();
-                state.traffic.count_listed(namespace.clone(), object.bytes());
                 let entry = self.entry(object)?;
                 if let Some(before) = cache.version_before(&namespace, &entry, state.list_started) {
                     let object = format!("{} {namespace}/{}", K::kind(&()), entry.name);
@@ -219,12 +237,8 @@ impl<K: WatchedResource> Reflector<K> {
                 state.first.take().into_iter().for_each(FirstList::end);
             }
             Ok(Event::Apply(object)) => {
-                let namespace = object.namespace().unwrap_or_default();
-                state
-                    .traffic
-                    .count_change(namespace.clone(), object.bytes(), Instant::now());
                 let entry = self.entry(object)?;
-                let key = (namespace, entry.name.clone());
+                let key = (object.namespace().unwrap_or_default(), entry.name.clone());
                 self.put(&key.0, entry);
                 if is_listing && cache.entry(&key.0, kind, &key.1).is_some() {
                     state.unconfirmed.insert(key);
@@ -317,4 +331,44 @@ impl FirstList {
 
 pub(super) fn is_forbidden(error: &watcher::Error) -> bool {
     matches!(error, watcher::Error::InitialListFailed(kube::Error::Api(status)) if status.is_forbidden())
+}
+
+#[cfg(test)]
+mod tests {
+    use k8s_openapi::api::core::v1::Secret;
+    use serde_json::json;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn namespace_is_isolated_when_its_small_objects_add_up() {
+        for change in ["MODIFIED", "DELETED"] {
+            let (uris, mut requested) = tokio::sync::mpsc::unbounded_channel();
+            let server = tower::service_fn(move |request: hyper::Request<_>| {
+                let metadata = json!({"namespace": "tenant", "name": "a", "resourceVersion": "2"});
+                let object = json!({"metadata": metadata, "type": "x".repeat(400_000)});
+                let text = match super::super::stall::is_watch(request.uri()) {
+                    true => format!("{{\"type\": \"{change}\", \"object\": {object}}}\n").repeat(30),
+                    false => json!({"metadata": {"resourceVersion": "1"}, "items": []}).to_string(),
+                };
+                std::future::ready(uris.send(request.uri().clone()).map(|()| hyper::Response::new(text)))
+            });
+            let reflector = Reflector::<Secret> {
+                client: Client::new(server, ""),
+                cache: Arc::default(),
+                queue: Arc::default(),
+                throttle: Arc::default(),
+                kind: Kind::Secret,
+                scope: None,
+                config: watcher::Config::default(),
+                read: Arc::new(|_| None),
+            };
+            let task = tokio::spawn(reflector.run(None));
+            let isolated = async { while !requested.recv().await.unwrap().path().contains("/tenant/") {} };
+            tokio::time::timeout(Duration::from_secs(30), isolated)
+                .await
+                .expect(change);
+            task.abort();
+        }
+    }
 }

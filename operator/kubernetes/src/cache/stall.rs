@@ -53,6 +53,10 @@ pub(super) fn is_later_page(uri: &hyper::Uri) -> bool {
     uri.query().is_some_and(|query| query.contains("continue="))
 }
 
+pub(super) fn stall_error() -> watcher::Error {
+    watcher::Error::WatchStartFailed(kube::Error::Service(Stalled.into()))
+}
+
 pub(super) fn is_stalled(error: &watcher::Error) -> bool {
     matches!(error, watcher::Error::WatchStartFailed(kube::Error::Service(error)) if error.is::<Stalled>())
 }

@@ -1,5 +1,7 @@
 //! Refuses a namespace that exceeds its budget, and withdraws the refusal.
 
+use std::time::Duration;
+
 use althing_operator::status::ObjectRef;
 use serde_json::json;
 use tracing::warn;
@@ -11,6 +13,9 @@ use crate::child::ChildKind;
 use crate::lower::{closing_patch, is_open};
 use crate::mark;
 use crate::observe::child;
+
+/// Each listed object queues its namespace. The pause also retries a failed write.
+const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
 
 impl Context {
     /// Blocks evictions, sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
@@ -44,6 +49,7 @@ impl Context {
 
     /// Blocks evictions in a namespace that waits for its own list, if this operator holds it.
     pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
+        self.queue.pause(namespace, UNLISTED_PAUSE);
         // If the wait lasts, the absence of its series fires AlthingNamespaceWithoutOperator.
         self.metrics.forget(namespace);
         let found = match mark::watched(objects) {
