@@ -3,7 +3,7 @@
     python3 bench/tenant MINUTES [PATTERN]
 
 MINUTES is at least 1; all attacks take about 55. PATTERN is a regular expression that selects attacks by name.
-Run it as root, with KUBECONFIG naming a new cluster of `make cluster`. Exits with 1 if a target is missed.
+Run it as root, with KUBECONFIG naming a new cluster of `ALTHING_E2E_GO_DEFAULTS=1 make cluster`. Exits with 1 if a target is missed.
 """
 
 import itertools
