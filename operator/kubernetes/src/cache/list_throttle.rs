@@ -10,6 +10,7 @@ use std::time::Duration;
 use kube::Client;
 use tokio::time::{Instant, sleep_until};
 
+use super::paging::read_page;
 use super::stall::is_watch;
 
 /// The part of a request's duration that causes no pause.
@@ -22,7 +23,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(15);
 /// The earliest start of a scope's next list request. The lock is held during a request.
 type NextList = Arc<tokio::sync::Mutex<Instant>>;
 
-/// Allows one list request at a time in each scope, with a pause after a slow one.
+/// Allows one list request at a time in each scope, with a pause after a slow one for Events.
 #[derive(Default)]
 pub(super) struct ListThrottle(Mutex<HashMap<(Option<String>, bool), NextList>>);
 
@@ -42,12 +43,15 @@ impl ListThrottle {
                     return client.send(request).await;
                 }
                 let next_list = next_list.lock().await;
-                sleep_until(*next_list).await;
+                // A plan needs the other kinds, and their latency may be another tenant's doing.
+                if is_events {
+                    sleep_until(*next_list).await;
+                }
                 let _request = InFlight {
                     started: Instant::now(),
                     next_list,
                 };
-                client.send(request).await
+                read_page(&client, request).await
             }
         });
         Client::new(service, "")

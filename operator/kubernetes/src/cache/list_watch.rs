@@ -104,7 +104,7 @@ where
         self.config.field_selector = Some(terms.join(","));
         self.excluded.insert(namespace.to_owned());
         match version.map(|version| self.resume(version)) {
-            // Nothing was missed, so the list can wait. The API server may be busy with that namespace now.
+            // The API server may be busy with that namespace now. The list can wait: only Events that expired in the same revision are missed.
             Some(resumed) if self.is_watching => {
                 self.stream = resumed;
                 let deadline = self.next_list.deadline().min(Instant::now() + RESUMED_PERIOD);
@@ -135,7 +135,10 @@ where
                         Some(Ok(watcher::Event::Apply(object)))
                     }
                     Ok(WatchEvent::Deleted(object)) => Some(Ok(watcher::Event::Delete(object))),
-                    _ => None,
+                    other => {
+                        tracing::warn!("a resumed watch was interrupted: {other:?}");
+                        None
+                    }
                 })
             })
             .chain(futures::stream::iter([Err(stall_error())]))

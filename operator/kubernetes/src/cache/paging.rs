@@ -37,17 +37,22 @@ pub(super) fn split_long_pages(client: Client) -> Client {
                     .replace(&format!("&limit={limit}"), &format!("&limit={size}"))
                     .parse()?;
                 let request = hyper::Request::from_parts(head.clone(), Body::empty());
-                let (head, body) = client.send(request).await?.into_parts();
-                match body.collect_bytes().await {
+                match read_page(&client, request).await {
                     Err(error) if size > 1 && is_too_long(&error) => {
                         sizes.extend((0..size.min(PARTS)).map(|_| size.div_ceil(PARTS)))
                     }
-                    bytes => return Ok(hyper::Response::from_parts(head, Body::from(bytes?))),
+                    page => return Ok(page?),
                 }
             }
         }
     });
     Client::new(service, "")
+}
+
+/// Returns when the whole response has arrived.
+pub(super) async fn read_page(client: &Client, request: hyper::Request<Body>) -> kube::Result<hyper::Response<Body>> {
+    let (head, body) = client.send(request).await?.into_parts();
+    Ok(hyper::Response::from_parts(head, body.collect_bytes().await?.into()))
 }
 
 #[cfg(test)]

@@ -49,7 +49,6 @@ impl Context {
 
     /// Blocks evictions in a namespace that waits for its own list, if this operator holds it.
     pub(super) async fn protect_unlisted(&self, namespace: &str, objects: &NamespaceObjects) -> Result<(), WriteError> {
-        self.queue.pause(namespace, UNLISTED_PAUSE);
         // If the wait lasts, the absence of its series fires AlthingNamespaceWithoutOperator.
         self.metrics.forget(namespace);
         let found = match mark::watched(objects) {
@@ -59,6 +58,7 @@ impl Context {
         if found.is_some_and(|found| mark::holder(&found) == self.settings.operator_namespace) {
             self.block_evictions(namespace).await;
         }
+        self.queue.pause(namespace, UNLISTED_PAUSE);
         Ok(())
     }
 
