@@ -136,7 +136,10 @@ where
                     }
                     Ok(WatchEvent::Deleted(object)) => Some(Ok(watcher::Event::Delete(object))),
                     other => {
-                        tracing::warn!("a resumed watch was interrupted: {other:?}");
+                        tracing::warn!(
+                            "a resumed watch was interrupted, and a list follows: {:.500}",
+                            format!("{other:?}")
+                        );
                         None
                     }
                 })
@@ -208,8 +211,8 @@ where
                     match &event {
                         Ok(watcher::Event::InitDone) => (self.is_watching, self.is_urgent, self.previous) = (true, false, empty().boxed()),
                         Ok(watcher::Event::Init) => {
-                            // After some errors, kube begins a list itself. The timer must not abort that one.
                             self.is_watching = false;
+                            // After some errors, kube begins a list itself. The timer must not abort that one.
                             self.next_list.as_mut().reset(Instant::now() + self.period);
                         }
                         Ok(_) => {}

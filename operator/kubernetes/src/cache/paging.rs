@@ -9,13 +9,13 @@ use kube::client::Body;
 use tokio::sync::Mutex;
 use tower::BoxError;
 
-use super::stall::{is_later_page, is_watch};
+use super::stall::is_later_page;
 use crate::response::is_too_long;
 
 /// How many pages replace one that is too long. Later ones have the full size again.
 const PARTS: u32 = 25;
 
-/// Wraps the client of one watcher.
+/// Wraps the client of one watcher. Requests without a page size, such as watches, pass unchanged.
 pub(super) fn split_long_pages(client: Client) -> Client {
     // The sizes of the next pages, last first.
     let sizes: Arc<Mutex<Vec<u32>>> = Arc::default();
@@ -24,7 +24,7 @@ pub(super) fn split_long_pages(client: Client) -> Client {
         async move {
             let uri = request.uri().to_string();
             let limit = uri.split('&').find_map(|it| it.strip_prefix("limit=")?.parse().ok());
-            let Some(limit) = limit.filter(|_| !is_watch(request.uri())) else {
+            let Some(limit) = limit else {
                 return Ok::<_, BoxError>(client.send(request).await?);
             };
             let (mut sizes, (mut head, _)) = (sizes.lock().await, request.into_parts());

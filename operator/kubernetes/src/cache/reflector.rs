@@ -36,7 +36,7 @@ const LARGE: usize = 512 << 10;
 const OBJECT_BYTES_MAX: usize = 2 << 20;
 /// Many small fields take longer to parse than their text suggests. This much of their cost counts as a byte of traffic.
 const COST_PER_BYTE: usize = 16;
-/// Objects in a page of an isolated namespace. Many such lists may run at once.
+/// Objects in a page of an isolated namespace. Many namespaces may list at once.
 const ISOLATED_PAGE: u32 = 1;
 /// How long the start waits for a list of Events. They only explain a pod's failure, and a tenant can make that list slow.
 const WARNINGS_TIMEOUT: Duration = Duration::from_secs(1);

@@ -1,6 +1,4 @@
-//! Refuses a namespace that exceeds its budget, and withdraws the refusal.
-
-use std::time::Duration;
+//! Refuses a namespace that exceeds its budget, and withdraws the refusal. Blocks evictions while a namespace has no plan.
 
 use althing_operator::status::ObjectRef;
 use serde_json::json;
@@ -13,9 +11,6 @@ use crate::child::ChildKind;
 use crate::lower::{closing_patch, is_open};
 use crate::mark;
 use crate::observe::child;
-
-/// Each listed object queues its namespace. The pause also retries a failed write.
-const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
 
 impl Context {
     /// Blocks evictions, sets the metric and writes the text into the mark. The first time, it also logs the text and publishes an event.
@@ -58,7 +53,6 @@ impl Context {
         if found.is_some_and(|found| mark::holder(&found) == self.settings.operator_namespace) {
             self.block_evictions(namespace).await;
         }
-        self.queue.pause(namespace, UNLISTED_PAUSE);
         Ok(())
     }
 

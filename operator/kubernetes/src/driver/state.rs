@@ -26,6 +26,8 @@ use crate::observe::{ObservationInput, collect_manifests, live_children, observe
 use crate::placement::placement;
 use crate::secrets::key_locations;
 
+/// Each listed object queues its namespace. The pause also retries a failed write.
+const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
 /// How often the mark of another operator is read again.
 const MARK_POLL: Duration = Duration::from_secs(30);
 
@@ -51,8 +53,9 @@ impl Reconciliation<'_> {
             return Err(WriteError::OverBudget(text));
         }
         if !is_listed {
-            context.protect_unlisted(namespace, &objects).await?;
-            return Ok(None);
+            let protected = context.protect_unlisted(namespace, &objects).await;
+            context.queue.pause(namespace, UNLISTED_PAUSE);
+            return protected.map(|()| None);
         }
         let mut cached = collect_manifests(self.namespace.clone(), &objects);
         if cached.manifests.is_empty() && cached.unreadable.is_empty() {
