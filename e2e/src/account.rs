@@ -193,7 +193,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_account_signs_recovers_to_it() {
+    fn signed_transaction_recovers_to_its_account() {
         let account = Account::of("a test", 7).unwrap();
         let (raw, hash) = account.nothing(3);
         let bytes = hex::decode(raw).unwrap();
@@ -206,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_sm_account_signs_carries_its_key() {
+    fn sm_transaction_carries_the_public_key_of_its_account() {
         let chain = SmChain {
             chain_id: 7,
             group: 1,

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_quantity_equals_only_itself() {
+    fn invalid_quantity_equals_only_itself() {
         for text in [
             "",
             "Gi",

@@ -128,7 +128,7 @@ fn an_annotation_allows_it_unless_it_says_false() {
 }
 
 #[test]
-fn what_takes_part_in_nothing_is_deleted_freely() {
+fn deletion_is_allowed_when_node_or_group_is_unused() {
     for status in [Value::Null, json!({}), json!({"groups": []})] {
         assert!(
             passes("ledgernodes", &object(&examples::node(), status.clone())),
@@ -237,7 +237,7 @@ fn policy_protects_only_althing_definitions() {
 }
 
 #[test]
-fn what_cannot_be_made_again_is_not_deleted_by_accident() {
+fn deletion_needs_annotation_when_object_is_irreplaceable() {
     let object = |name: &str, status: Value| json!({"metadata": {"name": name}, "status": status});
     for (plural, object, words) in [
         (

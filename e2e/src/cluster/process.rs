@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_has_ended_is_not_signalled_again() {
+    async fn signal_succeeds_when_process_has_already_ended() {
         let mut child = Command::new("sleep").arg("60").kill_on_drop(true).spawn().unwrap();
         let process = Process::of(child.id().unwrap().try_into().unwrap()).unwrap();
         assert!(process.runs());

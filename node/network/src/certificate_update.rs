@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_is_read_back() {
+    fn certificate_update_round_trips() {
         let bytes = update().encode().unwrap();
         assert_eq!(CertificateUpdate::decode(bytes).unwrap(), update());
     }

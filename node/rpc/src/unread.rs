@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_takes_no_answers_waits_for_the_next() {
+    async fn connection_waits_when_its_unread_responses_exceed_limit() {
         let answers = ClientBacklogs::default();
         let [slow, other] = [(); 2].map(|()| of(&answers, "10.0.0.1"));
         slow.add(CONNECTION_BYTES_MAX + 100);

@@ -139,7 +139,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_no_answer_is_an_error_that_says_what_was_found() {
+    fn parse_error_quotes_response_when_it_is_malformed() {
         for (response, says) in [
             (json!({}), "{}"),
             (json!([]), "[]"),

@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_sm2_key_signs_was_hashed_with_sm3() {
+    fn sm2_signature_covers_the_sm3_digest() {
         let key = PrivateKey::generate(KeyKind::Sm2, &mut entropy(1)).unwrap();
         let signature = sign(&key, b"abc").unwrap();
         // GB/T 32905, A.1.

@@ -153,7 +153,7 @@ fn other_kinds_and_versions_are_refused_with_what_is_accepted() {
 }
 
 #[test]
-fn what_is_no_yaml_is_named_by_file_and_line() {
+fn error_names_the_file_when_yaml_is_invalid() {
     check("a: [\n", &["x.yaml", "not readable as YAML"]);
     check(
         &format!("{NODE}  agency: agency-b\n"),
@@ -217,7 +217,7 @@ fn a_status_in_a_manifest_is_not_read() {
 
 proptest::proptest! {
     #[test]
-    fn whatever_is_in_a_file_ends_in_objects_or_in_errors(text in "\\PC*", field in "[a-zA-Z]{1,12}", value in "[\\[\\]{}:,a-z0-9\"' -]{0,40}") {
+    fn manifest_reader_does_not_panic_on_any_text(text in "\\PC*", field in "[a-zA-Z]{1,12}", value in "[\\[\\]{}:,a-z0-9\"' -]{0,40}") {
         let namespace = Namespace::new("default").unwrap();
         let _ = read(&[SourceFile { name: "x".into(), text }], &namespace);
         let _ = read(&[SourceFile { name: "x".into(), text: format!("{NODE}  {field}: {value}\n") }], &namespace);

@@ -134,7 +134,7 @@ fn status_differs_by_generation_message_or_fact_not_subseconds() {
 }
 
 #[test]
-fn what_somebody_wrote_into_a_status_breaks_nothing() {
+fn status_reader_skips_invalid_values() {
     let mut manifests = manifests();
     let object = manifests.nodes.get_mut(&node("node-0")).unwrap();
     let condition = |type_: &str, status: &str, reason: &str| LiveCondition {
@@ -180,7 +180,7 @@ fn somebody_elses_conditions_are_no_reason_to_write() {
 }
 
 #[test]
-fn what_others_vote_for_is_written_even_if_nothing_else_changed() {
+fn status_is_written_when_only_pending_changes_differ() {
     let (mut manifests, mut status) = group_1();
     write(&mut manifests, &status.object, &status_body(&status, Some(1)));
     assert!(is_current(&manifests, &status));

@@ -160,7 +160,7 @@ fn seatless_agency_requests_only_its_own_nodes_and_seat() {
 }
 
 #[test]
-fn what_is_granted_is_asked_for_no_more() {
+fn wish_is_withdrawn_when_granted() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"members": [{"node": "node-5", "role": "Observer", "change": 1}]}));
     fixture.publish_reports();

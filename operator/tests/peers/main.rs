@@ -43,7 +43,7 @@ fn a_p_256_leaf_under_an_sm2_agency_of_the_same_name_is_refused() {
 }
 
 #[test]
-fn what_was_changed_after_it_was_signed_is_refused() {
+fn signed_file_is_refused_when_changed_after_signing() {
     let made = in_sm();
     let changed = made.folder.file("changed.pem");
     for peer in PEERS {

@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_account_decides_is_no_vote() {
+    fn single_account_function_makes_no_change_request() {
         let account = [Argument::Address(althing_types::Address::ZERO)];
         assert_eq!(Function::FreezeContract.change_request(&account), None);
         for voted in [Function::GrantMember, Function::GrantOperator, Function::FreezeAccount] {

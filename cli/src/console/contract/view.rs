@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_contract_answered_is_no_answer() {
+    fn view_decodes_nothing_when_output_is_empty_or_short() {
         for view in [
             View::Members,
             View::Threshold,

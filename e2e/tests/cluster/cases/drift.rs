@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::Watchdog;
+use althing_e2e::report_time;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
@@ -228,7 +229,7 @@ async fn repaired(case: &Case, drift: &Drift) -> anyhow::Result<Duration> {
     Ok(started.elapsed())
 }
 
-pub(crate) async fn what_somebody_changes_is_repaired_soon_and_without_a_restart(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn drift_is_repaired_soon_and_without_a_restart(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let watchdog = Watchdog::start(&running.ledger).await?;
     let (mut times, mut wrong) = (vec![], vec![]);
@@ -259,8 +260,7 @@ pub(crate) async fn what_somebody_changes_is_repaired_soon_and_without_a_restart
     ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
     times.sort();
     let p95 = times.get((times.len() * 95).div_ceil(100) - 1).context("no drift")?;
-    eprintln!("    {} drifts, p95 {} ms", times.len(), p95.as_millis());
-    ensure!(*p95 <= PROMISED, "p95 is {p95:?}");
+    report_time(&format!("p95 of {} repairs", times.len()), *p95, PROMISED)?;
     running.is_whole().await?;
     watchdog.finish(Duration::from_secs(40)).await?;
     running.ends_well().await

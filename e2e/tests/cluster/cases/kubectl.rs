@@ -22,7 +22,7 @@ pub(crate) async fn status_why_and_bundle_say_what_a_person_needs(case: Case) ->
     let plugin = Plugin::new(&case)?;
     all_is_well(&plugin).await?;
     the_console_asks_and_administers(&plugin).await?;
-    who_may_not_reach_pods_sees_question_marks(&case, &plugin).await?;
+    status_shows_question_marks_when_pods_are_forbidden(&case, &plugin).await?;
     a_bundle_is_accepted_elsewhere(&case, &plugin).await?;
     a_blocked_restart_is_explained(&case, &plugin).await?;
     running.is_whole().await?;
@@ -75,7 +75,7 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn who_may_not_reach_pods_sees_question_marks(case: &Case, plugin: &Plugin) -> anyhow::Result<()> {
+async fn status_shows_question_marks_when_pods_are_forbidden(case: &Case, plugin: &Plugin) -> anyhow::Result<()> {
     let resources =
         "--resource=consortiums.althing.dev,agencies.althing.dev,ledgergroups.althing.dev,ledgernodes.althing.dev,pods";
     let account = format!("--serviceaccount={}:looker", case.namespace());
@@ -157,7 +157,7 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
         changes.len() == 4 && changes.iter().all(|change| change["outcome"] == "same"),
         "{changes:?}"
     );
-    what_somebody_changed_on_the_way_is_refused(&reader, &bundle.out).await?;
+    import_is_refused_when_bundle_was_tampered_with(&reader, &bundle.out).await?;
     let own = plugin.run(&["bundle", "import", &file]).await?;
     ensure!(
         own.code == Some(1)
@@ -212,7 +212,7 @@ async fn a_reader_without_the_chain_or_a_part_refuses(
     Ok(())
 }
 
-async fn what_somebody_changed_on_the_way_is_refused(reader: &Plugin, bundle: &str) -> anyhow::Result<()> {
+async fn import_is_refused_when_bundle_was_tampered_with(reader: &Plugin, bundle: &str) -> anyhow::Result<()> {
     let file = reader.folder.path().join("changed.yaml");
     std::fs::write(&file, bundle.replace(":30300", ":30301"))?;
     let import = reader

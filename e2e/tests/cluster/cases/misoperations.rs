@@ -476,6 +476,6 @@ fn at_one_node() -> Vec<Misoperation> {
     ]
 }
 
-pub(crate) async fn what_disturbs_one_node_leaves_the_quorum_and_heals(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn quorum_holds_and_node_heals_when_one_node_is_disturbed(case: Case) -> anyhow::Result<()> {
     all(&Running::start(&case, 4).await?, &at_one_node(), false).await
 }

@@ -71,14 +71,14 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(mistakes::a_wrong_manifest_is_reported_and_can_be_taken_back),
         case!(seed_000::seed_000_sm_between_four_agencies_runs_on_bundles),
         // These mostly wait: beside the longest they leave the processors to them, and at the end they would leave them idle.
-        case!(waiting::what_is_not_there_yet_is_waited_for),
+        case!(waiting::object_waits_when_its_reference_is_missing),
         case!(waiting::an_image_that_cannot_be_pulled_is_named_and_replaced),
         case!(waiting::a_volume_that_cannot_bind_is_named_and_made_again),
         case!(waiting::a_node_that_finds_no_room_says_so_though_its_claim_waits),
         case!(waiting::pod_over_quota_is_reported_and_starts_when_allowed),
         case!(waiting::a_certificate_that_does_not_chain_is_refused_until_it_does),
         case!(waiting::a_genesis_that_differs_from_its_pin_starts_nothing),
-        case!(waiting::what_is_wrong_in_itself_is_refused_with_what_is_accepted),
+        case!(waiting::invalid_object_is_refused_with_the_accepted_values),
         case!(waiting::kubectl_wait_waits_for_what_is_ready),
         case!(api_faults::calls_that_fail_in_every_way_are_tried_again),
         case!(api_faults::an_api_server_that_only_refuses_is_waited_for),
@@ -91,7 +91,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         // The others. Those with further clusters or many operators stand apart: side by side they starve the ledgers whose pauses they bound.
         case!(outages::lost_or_drained_machines_and_a_restored_store_stop_no_group),
         case!(registry::registrar_without_nodes_rolls_over_and_revokes_agency),
-        case!(misoperations::what_disturbs_one_node_leaves_the_quorum_and_heals),
+        case!(misoperations::quorum_holds_and_node_heals_when_one_node_is_disturbed),
         case!(misoperations::operator_reports_mistakes_that_heal_without_restart),
         case!(points::changes_survive_kills_and_partitions_at_random_points),
         case!(leases::two_agencies_that_each_restart_one_of_four_sealers_at_once),
@@ -109,7 +109,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(deletion::the_deletion_policy_decides_about_key_and_volume),
         case!(deletion::deleted_group_and_consortium_leave_records_and_keys),
         case!(deletion::namespace_is_deleted_with_or_without_operator),
-        case!(drift::what_somebody_changes_is_repaired_soon_and_without_a_restart),
+        case!(drift::drift_is_repaired_soon_and_without_a_restart),
         case!(rollout::a_changed_image_rolls_one_node_at_a_time),
         case!(rollout::the_leader_is_restarted_last),
         case!(rollout::a_group_without_a_fault_to_spare_waits_for_its_pause),
@@ -152,7 +152,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(machine::a_privileged_pod_is_refused_in_a_restricted_namespace),
         case!(machine::a_changed_secret_reaches_a_running_pod),
         case!(machine::a_pod_is_dialled_from_the_machine),
-        case!(refusals::what_a_schema_can_refuse_is_refused_with_what_is_accepted),
+        case!(refusals::schema_refusal_names_the_accepted_values),
         alone!(machine::pods_go_on_while_the_api_server_is_killed_and_comes_back),
     ];
     // As long as it is told to last, and on four machines of its own: `make year`.

@@ -100,7 +100,7 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
     ]
 }
 
-pub(crate) async fn what_a_schema_can_refuse_is_refused_with_what_is_accepted(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn schema_refusal_names_the_accepted_values(case: Case) -> anyhow::Result<()> {
     althing_e2e::operator::definitions(&case).await?;
     case.apply(&manifests(1)).await?;
     let before = uid(&case, "ledgergroup/group-1").await?;

@@ -57,7 +57,7 @@ async fn ends_well(case: &Case, operator: Operator, audit: Option<Audit>) -> any
     operator.stop().await
 }
 
-pub(crate) async fn what_is_not_there_yet_is_waited_for(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn object_waits_when_its_reference_is_missing(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let audit = Audit::begin(&case)?;
     let node = document("Node", "node-0", "{agency: agency-z}");
@@ -351,7 +351,7 @@ fn refused() -> Vec<(String, &'static str)> {
     ]
 }
 
-pub(crate) async fn what_is_wrong_in_itself_is_refused_with_what_is_accepted(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn invalid_object_is_refused_with_the_accepted_values(case: Case) -> anyhow::Result<()> {
     definitions(&case).await?;
     let node = document("Node", "node-0", "{agency: agency-a}");
     case.apply(&(consortium() + &agency("agency-a") + &node + &group("node-0", "")))

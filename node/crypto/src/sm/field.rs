@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_below_the_prime_is_no_number() {
+    fn field_element_is_refused_when_not_below_the_prime() {
         assert_eq!(Fe::new(SM2_PRIME), None);
         assert_eq!(Fe::new(U256::MAX), None);
         assert_eq!(Fe::new(U256::ZERO), Some(Fe::ZERO));

@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_on_no_curve_is_no_point() {
+    fn point_is_refused_when_not_on_the_curve() {
         let (x, y) = GENERATOR;
         assert!(Affine::new(x, y).is_some());
         assert!(Affine::new(x, y + U256::from(1)).is_none());

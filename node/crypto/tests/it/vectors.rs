@@ -77,7 +77,7 @@ fn the_signature_of_gb_t_32918_5_verifies_and_no_other() {
 }
 
 #[test]
-fn what_is_signed_is_the_digest_under_the_default_identity() {
+fn sm2_key_signs_the_digest_under_the_default_identity() {
     let digest = B256::repeat_byte(0xab);
     let key = SmSuite.node_key(&pkcs8(crate::support::SM2, &SECRET, None)).unwrap();
     let own = SigningKey::from_slice(IDENTITY, &SECRET).unwrap();

@@ -26,7 +26,7 @@ fn freezing_takes_a_majority_as_every_change_does() {
 }
 
 #[test]
-fn who_decides_is_never_frozen_and_who_is_frozen_never_decides() {
+fn seat_and_frozen_status_exclude_each_other() {
     let mut fixture = Fixture::new(4, 4);
     let refused = fixture.vote(1, freeze(2)).unwrap_err();
     assert_eq!(
@@ -102,7 +102,7 @@ fn without_a_committee_anybody_freezes_and_thaws() {
 }
 
 #[test]
-fn what_changes_often_moves_nothing_of_the_accounts() {
+fn encoded_accounts_stay_in_place_when_other_state_changes() {
     let mut fixture = Fixture::new(4, 4);
     for number in 20..120 {
         fixture.agree(&freeze(number));
@@ -126,7 +126,7 @@ fn nth(number: u64) -> Address {
 }
 
 #[test]
-fn nobody_makes_the_state_large_with_accounts() {
+fn account_change_is_refused_when_table_is_full() {
     let mut fixture = Fixture::new(1, 0);
     let before = fixture.group.encode().len();
     let is_full = |outcome| matches!(outcome, Err(GovernanceRefusal::Full { .. }));

@@ -256,7 +256,7 @@ fn lapsed_change_is_kept_until_next_decision_on_its_node() {
 }
 
 #[test]
-fn what_is_carried_out_or_overtaken_has_not_lapsed() {
+fn ballot_does_not_lapse_when_applied_or_superseded() {
     let sealer = ballot(role(9, Role::Sealer), 1, false);
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);

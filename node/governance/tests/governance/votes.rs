@@ -33,7 +33,7 @@ fn weight_counts_and_not_heads() {
 }
 
 #[test]
-fn who_has_no_seat_decides_nothing() {
+fn vote_is_refused_when_account_has_no_seat() {
     let mut fixture = Fixture::new(4, 4);
     let before = fixture.group.clone();
     assert_eq!(fixture.vote(9, observer(9)), Err(GovernanceRefusal::NoSeat(account(9))));
@@ -73,7 +73,7 @@ fn passed_change_advances_counter_and_voids_rivals() {
 }
 
 #[test]
-fn what_is_so_already_is_no_change() {
+fn vote_is_refused_when_value_is_already_decided() {
     let mut fixture = Fixture::new(4, 4);
     let sealer = |number| ChangeRequest::Role(node(number), Role::Sealer);
     assert_eq!(fixture.vote(1, sealer(1)), Err(GovernanceRefusal::NoChange));
@@ -489,7 +489,7 @@ fn an_account_cannot_open_votes_without_end() {
 }
 
 #[test]
-fn what_happened_is_told_in_order_and_once() {
+fn events_are_reported_once_and_in_order() {
     let mut fixture = Fixture::new(4, 4);
     fixture.agree(&observer(9));
     let told = fixture.group.take_events();

@@ -97,7 +97,7 @@ fn expired_future_and_client_certificates_fail_distinctly() {
 }
 
 #[test]
-fn what_is_no_certificate_is_named() {
+fn startup_error_names_file_when_certificate_is_invalid() {
     for file in ["node.crt", "ca.crt"].map(identity) {
         let folder = Folder::new();
         folder.write(&file, "nothing");

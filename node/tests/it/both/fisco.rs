@@ -154,7 +154,7 @@ fn wrong_group_or_block_limit_is_refused_with_fisco_names() {
 }
 
 #[test]
-fn what_was_included_is_refused_before_and_after_a_restart() {
+fn included_random_id_is_refused_before_and_after_a_restart() {
     let folder = Folder::new();
     let running = start(&folder);
     for id in 1..=20 {

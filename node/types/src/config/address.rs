@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_peer_address_is_refused() {
+    fn peer_address_is_refused_when_malformed() {
         let long = format!("{}:1", "a".repeat(64));
         for text in [
             "", "a", "a:", ":1", "a:0", "a:65536", "a:+1", "::1:5", "[::1:5", "[a]:5", "1.2.3:5", "a b:5", "-a:5",

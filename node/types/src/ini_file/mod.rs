@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_given_twice_is_refused_with_both_lines() {
+    fn duplicate_key_or_section_is_refused_with_both_lines() {
         assert!(refusal("[p2p]\nport=1\nport=2").contains("line 3: [p2p] port is given twice, first in line 2"));
         assert!(refusal("[p2p]\nport=1\nlisten_port=2").contains("under its two names"));
         assert!(refusal("[p2p]\n[p2p]").contains("[p2p] is given twice"));
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_be_read_in_two_ways_is_refused() {
+    fn ini_line_is_refused_when_ambiguous() {
         for line in [
             "port",
             "port=1 ; the port",

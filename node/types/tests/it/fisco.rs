@@ -93,7 +93,7 @@ fn with(index: usize, item: Vec<u8>) -> Vec<u8> {
 }
 
 #[test]
-fn what_java_sdk_signs_is_made_and_read_byte_for_byte() {
+fn java_sdk_transaction_is_encoded_and_decoded_byte_for_byte() {
     assert_eq!(alloy_rlp::encode(request()), UNSIGNED);
     assert_eq!(
         request().signing_hash(hash),

@@ -39,7 +39,7 @@ fn a_recovery_reads_back_from_its_text_and_from_its_bytes() {
 }
 
 #[test]
-fn what_is_signed_is_everything_but_the_signatures() {
+fn recovery_digest_covers_everything_but_the_signatures() {
     let first = recovery();
     let digest = first.digest(hash);
     let signed_by_more = Recovery {

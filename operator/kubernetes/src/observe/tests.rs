@@ -504,7 +504,7 @@ fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
 }
 
 #[test]
-fn what_a_registrar_answered_to_another_agency_is_found_again() {
+fn certificate_issued_to_external_agency_is_observed() {
     let mut node_0 = NodeFixture::new();
     let agency = AgencyName::new("agency-d").unwrap();
     let spec = json!({"consortium": "trade", "external": {"certificateSigningRequest": "a request"}});

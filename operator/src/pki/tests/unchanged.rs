@@ -58,7 +58,7 @@ fn a_request_says_what_it_said() {
 }
 
 #[test]
-fn what_rcgen_issued_is_renewed_under_what_rcgen_issued() {
+fn rcgen_certificate_is_renewed_under_rcgen_issuer() {
     let agency_key = PrivateKey::from_pem(KeyPurpose::Identity, AGENCY_KEY).unwrap();
     let old = inspect::first(include_str!("../testdata/rcgen/node.crt")).unwrap();
     let mut order = order(

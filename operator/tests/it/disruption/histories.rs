@@ -189,7 +189,7 @@ proptest! {
     }
 
     #[test]
-    fn what_is_healthy_is_replaced_to_the_last_node(world in world(4), unready_for in 0..4_usize) {
+    fn rollout_replaces_every_node_when_all_are_healthy(world in world(4), unready_for in 0..4_usize) {
         let mut world = world;
         for member in &mut world.members {
             (member.own, member.up, member.in_sync, member.answers) = (true, true, true, true);

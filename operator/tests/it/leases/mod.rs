@@ -263,7 +263,7 @@ fn expiring_lease_is_renewed_before_disruption() {
 }
 
 #[test]
-fn what_a_person_took_by_hand_is_neither_used_nor_given_back() {
+fn lease_is_neither_used_nor_released_when_taken_by_hand() {
     let mut world = two_agencies();
     let block = world.groups[0].blocks.last_mut().unwrap();
     let (now, id) = (block.view.now, world_id());

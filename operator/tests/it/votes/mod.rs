@@ -356,7 +356,7 @@ fn committee_and_forced_changes_need_manual_approval() {
 }
 
 #[test]
-fn what_the_chain_would_refuse_is_not_sent_but_said() {
+fn vote_is_reported_and_not_sent_when_chain_would_refuse_it() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"systemConfig": [{"key": "tx_count_limit", "value": "0", "change": 1}]}));
     let plan = fixture.plan();

@@ -71,7 +71,7 @@ fn no_seat_alone_freezes_an_account_and_a_majority_does() {
 }
 
 #[test]
-fn what_cannot_be_frozen_gets_fisco_s_code_and_changes_nothing() {
+fn freeze_returns_fisco_code_when_refused() {
     let mut chain = Chain::new();
     let account = chain.existing_account(7);
     let before = chain.group();
@@ -176,7 +176,7 @@ fn operator_vote_updates_both_fisco_tables() {
 }
 
 #[test]
-fn what_is_no_change_of_operators_gets_fisco_s_code() {
+fn operator_change_returns_fisco_code_when_refused() {
     let mut chain = Chain::new();
     chain.agree(CHAIN_GOVERNANCE, &grant(sender(7)));
     let member = grantCommitteeMemberCall { user: sender(7) }.abi_encode();
@@ -270,7 +270,7 @@ fn permissions_match_governance_after_any_votes() {
 }
 
 #[test]
-fn what_is_no_call_ends_as_an_exception() {
+fn account_call_fails_when_input_is_truncated() {
     let mut chain = Chain::new();
     let cut = |input: Vec<u8>| input[..20].to_vec();
     let cuts = [

@@ -109,7 +109,7 @@ fn sm2_verify_fails_with_wrong_message_key_or_length() {
 }
 
 #[test]
-fn what_it_does_not_know_ends_as_an_exception() {
+fn crypto_call_fails_when_selector_is_unknown() {
     let text = String::new;
     let vrf = curve25519VRFVerifyCall {
         input: text(),
@@ -163,7 +163,7 @@ fn gas_is_charged_up_front_per_word_and_verification() {
 
 proptest! {
     #[test]
-    fn whatever_it_is_given_it_answers_or_refuses(
+    fn crypto_contract_answers_or_refuses_any_input(
         selector in prop::sample::select(vec![
             sm3Call::SELECTOR, keccak256HashCall::SELECTOR, keccak256Call::SELECTOR, sm2VerifyCall::SELECTOR,
         ]),

@@ -347,7 +347,7 @@ fn a_frozen_account_does_nothing_in_this_format_either() {
 proptest! {
     /// A leader is offered anything; what it makes is what voters take, and no randomid is in it twice.
     #[test]
-    fn what_a_leader_makes_of_both_formats_voters_take(
+    fn voters_accept_built_block_when_it_mixes_both_formats(
         offers in proptest::collection::vec((0..3_u8, 0..4_u64, 0..6_u64, any::<bool>()), 0..40),
         used in proptest::collection::vec((0..3_u8, 0..4_u64), 0..6),
     ) {

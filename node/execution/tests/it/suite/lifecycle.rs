@@ -197,7 +197,7 @@ fn a_view_that_would_write_is_refused() {
 }
 
 #[test]
-fn what_is_no_call_ends_as_an_exception() {
+fn lifecycle_call_fails_when_input_is_malformed() {
     let mut chain = Chain::new();
     let mut cuts = vec![vec![], vec![1, 2, 3, 4]];
     for input in [

@@ -60,7 +60,7 @@ fn a_seat_alone_says_who_deploys_and_who_writes_names() {
 }
 
 #[test]
-fn what_is_no_row_gets_fisco_s_code() {
+fn permission_change_returns_fisco_code_when_row_is_invalid() {
     let mut chain = Chain::new();
     let account = hex(sender(7));
     assert_eq!(
@@ -168,7 +168,7 @@ fn managers_say_who_writes_to_a_contract_and_seats_do_not() {
 }
 
 #[test]
-fn nobody_makes_the_lists_long() {
+fn permission_grant_is_refused_when_list_is_full() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     for number in 0..64 {
@@ -186,7 +186,7 @@ fn nobody_makes_the_lists_long() {
 }
 
 #[test]
-fn what_is_no_call_ends_as_an_exception() {
+fn permission_call_fails_when_input_is_malformed() {
     let mut chain = Chain::new();
     let mut cuts = vec![vec![], vec![1, 2, 3, 4]];
     for input in [

@@ -173,7 +173,7 @@ fn recovery_fails_with_few_signers_wrong_parent_or_bad_bytes() {
 }
 
 #[test]
-fn who_signed_is_who_holds_the_keys() {
+fn recovery_signers_are_the_accounts_of_the_signing_keys() {
     let found = recovery_signers(&recovery(&[2, 1]), &*suite());
     assert_eq!(found, Ok([account(1), account(2)].into()));
     assert!(recovery_signers(&recovery(&[]), &*suite()).unwrap().is_empty());

@@ -180,7 +180,7 @@ fn deployment_is_open_until_the_block_after_the_first_grant() {
 }
 
 #[test]
-fn who_may_not_deploy_may_not_through_a_contract_either() {
+fn factory_creates_nothing_when_sender_may_not_deploy() {
     let mut chain = Chain::new();
     let factory = chain.deploy(sender(7), FACTORY);
     let operator = grantOperatorCall { user: sender(7) }.abi_encode();
@@ -203,7 +203,7 @@ fn who_may_not_deploy_may_not_through_a_contract_either() {
 }
 
 #[test]
-fn who_may_not_write_to_a_contract_reads_it_and_writes_nothing() {
+fn contract_is_read_only_when_sender_lacks_write_permission() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     let reader = chain.deploy(sender(7), READ);
@@ -229,7 +229,7 @@ fn who_may_not_write_to_a_contract_reads_it_and_writes_nothing() {
 }
 
 #[test]
-fn who_signed_is_who_writes_however_deep() {
+fn write_permission_follows_signer_when_call_is_nested() {
     let mut chain = Chain::new();
     let contract = chain.deploy(sender(7), STORE);
     let caller = chain.deploy(sender(7), &proxy(contract));

@@ -476,7 +476,7 @@ fn call_pays_for_each_byte_when_its_input_is_long() {
 }
 
 #[test]
-fn what_no_contract_knows_ends_as_an_exception() {
+fn consensus_call_fails_when_input_is_malformed() {
     let mut chain = Chain::new();
     for input in [vec![], vec![1, 2, 3], vec![0xff; 4], observer(7)[..40].to_vec()] {
         let (status, ..) = chain.call(sender(1), CONSENSUS, input);
@@ -486,7 +486,7 @@ fn what_no_contract_knows_ends_as_an_exception() {
 }
 
 #[test]
-fn what_happened_is_told_as_events() {
+fn vote_emits_governance_logs_when_it_passes() {
     let mut chain = Chain::new();
     chain.code(1, CONSENSUS, observer(7));
     chain.code(2, CONSENSUS, observer(7));

@@ -260,7 +260,7 @@ async fn a_signature_beside_its_key_is_shown_as_fisco_shows_it() {
 }
 
 #[tokio::test]
-async fn what_the_pool_refuses_has_fiscos_name_and_number() {
+async fn pool_refusal_has_fisco_name_and_number() {
     let server = start(Limits::default()).await;
     let raw = |change: fn(FiscoRequest) -> FiscoRequest| json!(fisco(change(fisco_request(2))).transaction.raw());
     let known = raw(|request| request);

@@ -93,7 +93,7 @@ async fn stalled_or_invalid_tls_handshake_is_dropped_and_counted() {
 }
 
 #[tokio::test]
-async fn what_is_no_http_or_has_an_over_long_head_is_refused() {
+async fn request_is_refused_when_not_http_or_head_is_too_long() {
     let server = start(impatient()).await;
     let long_head = format!("POST / HTTP/1.1\r\nhost: a\r\nx: {}\r\n\r\n", "y".repeat(1 << 20));
     let many_heads = format!("POST / HTTP/1.1\r\nhost: a\r\n{}\r\n", "x: y\r\n".repeat(10_000));

@@ -101,7 +101,7 @@ async fn log_query_is_refused_when_over_block_or_event_limit() {
 }
 
 #[tokio::test]
-async fn what_takes_too_long_ends_with_an_error_and_frees_its_place() {
+async fn request_fails_and_frees_its_slot_when_it_times_out() {
     let limits = Limits {
         request_timeout: Duration::from_millis(200),
         computations: 1,

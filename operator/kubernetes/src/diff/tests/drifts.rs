@@ -390,7 +390,7 @@ fn a_drift_is_found_in_its_field_and_repaired_by_one_round() {
 }
 
 #[test]
-fn what_only_another_strategy_may_have_goes_together_with_it() {
+fn rolling_update_is_removed_when_strategy_is_restored() {
     let mut case = Case::new();
     case.edit(StatefulSet, "node-0", |body| {
         body["spec"]["updateStrategy"] = json!({"type": "RollingUpdate", "rollingUpdate": {"partition": 0}});

@@ -122,7 +122,7 @@ fn applied_child_needs_no_write_when_server_adds_defaults() {
 }
 
 #[test]
-fn what_is_missing_is_applied_in_the_written_order() {
+fn missing_children_are_applied_in_kind_order() {
     let case = Case::new();
     let writes = writes(&case.children, &LiveChildren::new());
     let kinds: Vec<ChildKind> = writes.apply.iter().map(|apply| apply.child.kind).collect();
@@ -155,7 +155,7 @@ fn an_equal_value_written_otherwise_is_no_drift() {
 }
 
 #[test]
-fn what_administrators_and_controllers_add_is_left_to_them() {
+fn diff_writes_nothing_when_others_add_fields() {
     let mut case = Case::new();
     case.edit(ServiceAccount, "node-0", |body| {
         body["imagePullSecrets"] = json!([{"name": "registry"}])

@@ -10,7 +10,7 @@ use crate::testing::merge;
 use ChildKind::{ConfigMap, PersistentVolumeClaim, Secret, Service, StatefulSet};
 
 #[test]
-fn what_cannot_be_changed_is_named_and_not_written() {
+fn immutable_field_is_reported_and_not_written() {
     let cases: [(ChildKind, &str, &str, Edit); 10] = [
         (StatefulSet, "node-0", "spec.serviceName", |body| {
             body["spec"]["serviceName"] = json!("x")

@@ -103,7 +103,7 @@ fn image_note_is_cleared_when_the_next_image_has_run_well() {
 }
 
 #[test]
-fn what_a_pod_runs_with_is_read_back_from_its_annotation() {
+fn pod_process_round_trips_through_its_annotation() {
     let fixture = Fixture::four_agencies();
     for process in &fixture.plan.as_ref().unwrap().desired.processes {
         let set = fixture.child(ChildKind::StatefulSet, process.node.as_str());
@@ -118,7 +118,7 @@ fn what_a_pod_runs_with_is_read_back_from_its_annotation() {
 }
 
 #[test]
-fn what_makes_another_pod_shows_in_the_template() {
+fn pod_template_changes_when_spec_change_needs_a_restart() {
     let fixture = Fixture::four_agencies();
     let before = fixture.child(ChildKind::StatefulSet, "node-0");
     let change = |change: fn(&mut NodeSpec)| {
