@@ -9,9 +9,10 @@ use anyhow::{Context, bail};
 /// The named one, else the one beside this program, else the first on PATH.
 pub(crate) fn find(named: Option<&Path>) -> anyhow::Result<PathBuf> {
     if let Some(path) = named {
-        return match path.is_file() {
-            true => std::path::absolute(path).with_context(|| format!("find {}", path.display())),
-            false => bail!("--node-binary {}: there is no such file", path.display()),
+        return if path.is_file() {
+            std::path::absolute(path).with_context(|| format!("find {}", path.display()))
+        } else {
+            bail!("--node-binary {}: there is no such file", path.display())
         };
     }
     let own_folder = env::current_exe().ok().and_then(|own| own.parent().map(Path::to_owned));

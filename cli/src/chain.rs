@@ -110,10 +110,7 @@ async fn submit_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<a
         let answer = post(node, group, &rpc::send(&signed)).await?;
         rpc::parse_submission(&answer, signed.len()).context("send a transaction")
     };
-    match runs {
-        true => Some(sent.await),
-        false => None,
-    }
+    if runs { Some(sent.await) } else { None }
 }
 
 fn running(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Vec<LocalNode>> {

@@ -75,9 +75,10 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
 }
 
 fn summary(report: &Report, directory: &Path) -> String {
-    let rest = match report.deleted {
-        true => format!("{} is removed", directory.display()),
-        false => format!("keys and data stay in {}", directory.display()),
+    let rest = if report.deleted {
+        format!("{} is removed", directory.display())
+    } else {
+        format!("keys and data stay in {}", directory.display())
     };
     format!("{} nodes stopped; {rest}\n", report.stopped.len())
 }

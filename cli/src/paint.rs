@@ -48,9 +48,10 @@ impl Painter {
             Style::Dim => "2",
             Style::Strong => "1",
         };
-        match self.is_on && !text.is_empty() {
-            true => format!("\u{1b}[{code}m{text}\u{1b}[0m"),
-            false => text.to_owned(),
+        if self.is_on && !text.is_empty() {
+            format!("\u{1b}[{code}m{text}\u{1b}[0m")
+        } else {
+            text.to_owned()
         }
     }
 }

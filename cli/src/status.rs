@@ -108,9 +108,10 @@ fn group_table(report: &MachineReport) -> Table {
 
 /// The namespace is shown only if there are several.
 fn name_of(report: &MachineReport, node: &NodeReport) -> String {
-    match report.nodes.iter().all(|other| other.namespace == node.namespace) {
-        true => node.name.clone(),
-        false => format!("{}/{}", node.namespace, node.name),
+    if report.nodes.iter().all(|other| other.namespace == node.namespace) {
+        node.name.clone()
+    } else {
+        format!("{}/{}", node.namespace, node.name)
     }
 }
 

@@ -172,9 +172,10 @@ impl Consortium {
     fn edition(&self) -> anyhow::Result<Edition> {
         let members = self.members()?;
         let first = members.first().context("no node runs")?;
-        Ok(match first.folder.join("conf/gmnode.key").exists() {
-            true => Edition::Sm,
-            false => Edition::Standard,
+        Ok(if first.folder.join("conf/gmnode.key").exists() {
+            Edition::Sm
+        } else {
+            Edition::Standard
         })
     }
 

@@ -273,9 +273,10 @@ impl NodeFiles {
                 what: format!("[group] id is {}, the file's name says {group}", genesis.group_id),
             });
         }
-        let settings = match settings_file.exists() {
-            true => Some(read(&settings_file, "make it readable")?),
-            false => None,
+        let settings = if settings_file.exists() {
+            Some(read(&settings_file, "make it readable")?)
+        } else {
+            None
         };
         let config = match &settings {
             Some(text) => parse_group_config(&name(&settings_file), text)?,

@@ -121,9 +121,10 @@ impl Groups {
     pub fn readiness(&self) -> Result<(), String> {
         self.readiness_among(|_| true)?;
         let running = self.running();
-        match running.is_empty() || running.iter().any(|group| group.is_member()) {
-            true => Ok(()),
-            false => Err("this node is neither sealer nor observer of any group that it runs".to_owned()),
+        if running.is_empty() || running.iter().any(|group| group.is_member()) {
+            Ok(())
+        } else {
+            Err("this node is neither sealer nor observer of any group that it runs".to_owned())
         }
     }
 
@@ -141,9 +142,10 @@ impl Groups {
 
     /// Succeeds if any group serves clients, even while abstaining, or if there are no groups. Otherwise returns the first group's error.
     pub fn serves(&self) -> Result<(), String> {
-        match self.running().iter().any(|group| group.serves().is_ok()) {
-            true => Ok(()),
-            false => self.readiness_among(|_| true),
+        if self.running().iter().any(|group| group.serves().is_ok()) {
+            Ok(())
+        } else {
+            self.readiness_among(|_| true)
         }
     }
 

@@ -298,9 +298,10 @@ const fn alert(reason: RefusalReason) -> CertificateError {
 fn certificates(file: &PemText) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
     let read = CertificateDer::pem_slice_iter(file.bytes());
     let chain: Vec<_> = read.collect::<Result<_, _>>().map_err(|e| content(file, e))?;
-    match chain.is_empty() {
-        true => Err(content(file, "found no certificate; accepted is PEM")),
-        false => Ok(chain),
+    if chain.is_empty() {
+        Err(content(file, "found no certificate; accepted is PEM"))
+    } else {
+        Ok(chain)
     }
 }
 

@@ -67,9 +67,10 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
         // Otherwise a closed standard error would be reported on standard error, which panics.
         .log_internal_errors(false)
         .with_ansi(false);
-    let builder = builder.with_writer(match config.console || !config.enable {
-        true => BoxMakeWriter::new(io::stderr),
-        false => BoxMakeWriter::new(open(config, base)?),
+    let builder = builder.with_writer(if config.console || !config.enable {
+        BoxMakeWriter::new(io::stderr)
+    } else {
+        BoxMakeWriter::new(open(config, base)?)
     });
     let limit = LogLimit::default();
     let installed = match config.format {

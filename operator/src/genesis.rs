@@ -184,13 +184,14 @@ fn sealers(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<SealerSet
     });
     let ids = ids.collect::<Outcome<Vec<_>>>()?;
     let set = SealerSet::new(ids.clone());
-    match set.len() == ids.len() {
-        true => Ok(set),
-        false => Err(Hold::field(
+    if set.len() == ids.len() {
+        Ok(set)
+    } else {
+        Err(Hold::field(
             "spec.genesis.sealers",
             "two nodes with one nodeID",
             "every identity once",
-        )),
+        ))
     }
 }
 

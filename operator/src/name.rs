@@ -72,14 +72,15 @@ macro_rules! names {
             /// Checks a text.
             pub fn new(text: impl Into<String>) -> Result<Self, NameError> {
                 let text = text.into();
-                match is_label(&text, $bytes_max, FirstCharacter::$first) {
-                    true => Ok(Self(text)),
-                    false => Err(NameError {
+                if is_label(&text, $bytes_max, FirstCharacter::$first) {
+                    Ok(Self(text))
+                } else {
+                    Err(NameError {
                         kind: $kind,
                         found: text,
                         accepted: $bytes_max,
                         first: FirstCharacter::$first,
-                    }),
+                    })
                 }
             }
 

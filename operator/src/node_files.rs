@@ -128,15 +128,14 @@ pub fn node_files(
 fn non_default_lines(text: &str, defaults: &str) -> String {
     fn lines(text: &str) -> impl Iterator<Item = (&str, &str)> {
         let mut section = "";
-        text.lines()
-            .map(str::trim)
-            .filter_map(move |line| match line.starts_with('[') {
-                true => {
-                    section = line;
-                    None
-                }
-                false => (!line.is_empty()).then_some((section, line)),
-            })
+        text.lines().map(str::trim).filter_map(move |line| {
+            if line.starts_with('[') {
+                section = line;
+                None
+            } else {
+                (!line.is_empty()).then_some((section, line))
+            }
+        })
     }
     let defaults: BTreeSet<_> = lines(defaults).collect();
     let decided = lines(text).filter(|line| !defaults.contains(line));

@@ -57,9 +57,10 @@ fn decimal_exponent(suffix: &str) -> Option<i32> {
 /// `value · 10^exponent`, rounded up.
 fn scaled(value: i128, exponent: i32) -> Option<i128> {
     let power = 10_i128.checked_pow(exponent.unsigned_abs())?;
-    match exponent < 0 {
-        true => Some(value / power + i128::from(value % power != 0)),
-        false => value.checked_mul(power),
+    if exponent < 0 {
+        Some(value / power + i128::from(value % power != 0))
+    } else {
+        value.checked_mul(power)
     }
 }
 

@@ -23,9 +23,10 @@ impl Case {
     pub(super) fn new(name: &str, setup: &[u8], body: &[u8]) -> Self {
         // Another loop around what takes long would only make it end later.
         let is_long = name.contains(' ');
-        let (repeats, left): (usize, [u8; 4]) = match is_long {
-            true => (1, LEFT_BY_LONG.to_be_bytes()),
-            false => (100, LEFT.to_be_bytes()),
+        let (repeats, left): (usize, [u8; 4]) = if is_long {
+            (1, LEFT_BY_LONG.to_be_bytes())
+        } else {
+            (100, LEFT.to_be_bytes())
         };
         let start = u16::try_from(setup.len()).unwrap_or(u16::MAX).to_be_bytes();
         // GAS, PUSH4 left, LT, PUSH2 start, JUMPI, STOP

@@ -46,9 +46,10 @@ impl<P: ConsoleBackend> Console<P> {
     async fn run_pipe(&mut self, input: impl BufRead) -> anyhow::Result<ExitStatus> {
         for (index, line) in input.lines().enumerate() {
             let line = line.with_context(|| format!("read line {} of standard input", index + 1))?;
-            let read = match line.len() > LINE_MAX {
-                true => Err(ParseError::Long { limit: LINE_MAX }),
-                false => parse::line(&line, &self.session.names()),
+            let read = if line.len() > LINE_MAX {
+                Err(ParseError::Long { limit: LINE_MAX })
+            } else {
+                parse::line(&line, &self.session.names())
             };
             match self.answer(read).await? {
                 None => break,

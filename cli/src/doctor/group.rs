@@ -186,15 +186,16 @@ pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     if worst.value.abs() <= CLOCK_SKEW_MAX_MS {
         return None;
     }
-    let (direction, cost) = match worst.value > 0.0 {
-        true => (
+    let (direction, cost) = if worst.value > 0.0 {
+        (
             "behind",
             "with more than 15 s it rejects their blocks as being from the future",
-        ),
-        false => (
+        )
+    } else {
+        (
             "ahead of",
             "with more than 15 s they refuse the blocks that it proposes",
-        ),
+        )
     };
     Some(Finding::problem(
         node,

@@ -54,9 +54,10 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         }
     }
     let lines = log::last_lines(&node.folder, &node.output, LAST_LINES);
-    let why = match lines.is_empty() {
-        true => format!("nothing is in its log ({})", node.output.display()),
-        false => format!("the end of its log ({}):\n{lines}", node.folder.join("log").display()),
+    let why = if lines.is_empty() {
+        format!("nothing is in its log ({})", node.output.display())
+    } else {
+        format!("the end of its log ({}):\n{lines}", node.folder.join("log").display())
     };
     // A full or read-only disk has its own finding, from `disk`.
     let advice = "remove the cause the log names, then run althing up again; keys and data are kept";

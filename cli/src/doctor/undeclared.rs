@@ -14,11 +14,12 @@ pub(super) fn examine(report: &MachineReport, group: &GroupReport) -> Vec<Findin
             format!("group {id}"),
             format!("runs on {}, and the manifests do not say so", unnamed.join(", ")),
             "it was made by generateGroup, its genesis was copied there, or its Group was taken out; althing up does not guard its quorum in restarts",
-            match group.declared {
-                true => "name them in spec.agreed.members of the Group (docs/operations/changes.md), or vote them out; do not stop the group on a sealer".to_owned(),
-                false => format!(
+            if group.declared {
+                "name them in spec.agreed.members of the Group (docs/operations/changes.md), or vote them out; do not stop the group on a sealer".to_owned()
+            } else {
+                format!(
                     "put its Group back if it had one; a new Group needs another groupId. To end it, on each of them: althing console stopGroup NODE {id}, then removeGroup NODE {id}"
-                ),
+                )
             },
         )
     });

@@ -97,9 +97,10 @@ pub async fn run(
     format: Format,
 ) -> anyhow::Result<bool> {
     let context = RecoveryContext::fetch(backend, index, options).await?;
-    let mut document = match options.documents.is_empty() {
-        true => context.create(options)?,
-        false => merge(&options.documents, context.genesis.genesis.cryptography)?,
+    let mut document = if options.documents.is_empty() {
+        context.create(options)?
+    } else {
+        merge(&options.documents, context.genesis.genesis.cryptography)?
     };
     context.check(&document)?;
     // Checking an existing document without signing it is always allowed.

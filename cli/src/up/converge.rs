@@ -89,9 +89,10 @@ pub(super) async fn converge(
             continue;
         }
         let unsent = vote(&view, &plans, &mut voted, progress).await;
-        let in_progress = match until_agreed {
-            true => [in_progress(&plans), held_leases(&plans), rollovers(&plans)].concat(),
-            false => vec![],
+        let in_progress = if until_agreed {
+            [in_progress(&plans), held_leases(&plans), rollovers(&plans)].concat()
+        } else {
+            vec![]
         };
         let waits: Vec<String> = blocked.into_iter().chain(unsent).chain(in_progress).collect();
         if waits.is_empty() {

@@ -188,9 +188,10 @@ impl NamespaceBallots {
             if let Some(view) = view {
                 let governance = &view.governance;
                 if governance.next_number(&subject) > open.ballot.number {
-                    return Ok(match governance.target_value(&subject) == open.ballot.request.to() {
-                        true => format!("passed: {name} is to be {}", value_text(&open.ballot.request.to())),
-                        false => format!("another change of {name} passed first"),
+                    return Ok(if governance.target_value(&subject) == open.ballot.request.to() {
+                        format!("passed: {name} is to be {}", value_text(&open.ballot.request.to()))
+                    } else {
+                        format!("another change of {name} passed first")
                     });
                 }
                 if governance.has_voted(&account, &open.ballot) != is_withdrawn {

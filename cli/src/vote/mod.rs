@@ -91,20 +91,19 @@ pub async fn cast(backend: &impl VoteBackend, index: NamespaceIndex, vote_args: 
     let subject = open.ballot.request.subject();
     let account = all.index.accounts.get(&agency).copied().unwrap_or_default();
     let name = all.names().subject(&subject);
-    let call = match vote_args.withdraw {
-        true => {
-            let found = ballots.view.governance.vote_of(&subject, &account);
-            let found = found
-                .with_context(|| format!("{agency} has no vote on {name} in group {} to take back", ballots.group))?;
-            Call::Withdraw {
-                subject,
-                voted_in: found.at.height,
-            }
+    let call = if vote_args.withdraw {
+        let found = ballots.view.governance.vote_of(&subject, &account);
+        let found =
+            found.with_context(|| format!("{agency} has no vote on {name} in group {} to take back", ballots.group))?;
+        Call::Withdraw {
+            subject,
+            voted_in: found.at.height,
         }
-        false => Call::Vote {
+    } else {
+        Call::Vote {
             ballot: open.ballot.clone(),
             seen: ballots.view.now.height,
-        },
+        }
     };
     let act = Act {
         group: ballots.group.clone(),

@@ -57,9 +57,10 @@ pub(super) fn table(rows: &[Row]) -> Table {
 
 /// A nodeID is shown by its beginning.
 fn clipped(subject: &str) -> String {
-    match subject.len() > SUBJECT_LETTERS {
-        true => format!("{}…", subject.chars().take(8).collect::<String>()),
-        false => subject.to_owned(),
+    if subject.len() > SUBJECT_LETTERS {
+        format!("{}…", subject.chars().take(8).collect::<String>())
+    } else {
+        subject.to_owned()
     }
 }
 

@@ -119,9 +119,10 @@ impl Catalogue {
         let (start, names) = fitting.max_by_key(|(start, _)| start.len())?;
         // A new object of another agency needs signatures.
         let is_new = start.is_empty() && rng.below(ANEW) == 0;
-        let name = match is_new {
-            true => format!("{NEW}-{number}"),
-            false => names.get(rng.index(names.len()))?.clone(),
+        let name = if is_new {
+            format!("{NEW}-{number}")
+        } else {
+            names.get(rng.index(names.len()))?.clone()
         };
         let around = self.written.around.get(kind).into_iter().flatten();
         let around = around.filter(|(start, _)| path.starts_with(start.as_str()));

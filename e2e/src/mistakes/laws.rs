@@ -134,9 +134,10 @@ pub fn problems_are_reported(
             return vec![];
         }
         let (before, under) = (consequences(before), consequences(under));
-        return match is_unseen || before.same_as(&under).is_err() {
-            true => vec![],
-            false => vec!["it has no effect, and nothing says so".to_owned()],
+        return if is_unseen || before.same_as(&under).is_err() {
+            vec![]
+        } else {
+            vec!["it has no effect, and nothing says so".to_owned()]
         };
     }
     let leads = |text: &str| {

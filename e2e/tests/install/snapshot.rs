@@ -120,9 +120,10 @@ fn normal(object: &Value) -> Value {
     let is_ours = object["apiVersion"]
         .as_str()
         .is_some_and(|version| version.starts_with("althing.dev/"));
-    normal["status"] = match is_ours {
-        true => conditions(&object["status"]["conditions"]),
-        false => Value::Null,
+    normal["status"] = if is_ours {
+        conditions(&object["status"]["conditions"])
+    } else {
+        Value::Null
     };
     without_identities(&mut normal);
     normal

@@ -314,9 +314,10 @@ async fn membership_changes_survive_kills_at_random_points() {
         let changed = 2 + dice.index(2);
         let joins = !listed(&scene.rpc, "getSealerList").await.contains(&ids[changed]);
         let node = ids[changed].clone();
-        let input = match joins {
-            true => addSealerCall { node }.abi_encode(),
-            false => addObserverCall { node }.abi_encode(),
+        let input = if joins {
+            addSealerCall { node }.abi_encode()
+        } else {
+            addObserverCall { node }.abi_encode()
         };
         let nonce = u64::try_from(round).unwrap();
         let (raw, _) = scene.seat.sign(nonce, TxKind::Call(CONSENSUS), input.into(), GAS);

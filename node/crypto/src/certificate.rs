@@ -196,13 +196,14 @@ impl<'a> SignedObject<'a> {
             .unwrap_or_default();
         AlgorithmIdentifierRef::from_der(written).map_err(|_| broken("no algorithm"))?;
         let (behind, signature) = BitString::from_der(after).map_err(|_| broken("no signature"))?;
-        match behind.is_empty() && signature.unused_bits == 0 {
-            true => Ok(Self {
+        if behind.is_empty() && signature.unused_bits == 0 {
+            Ok(Self {
                 body,
                 algorithm,
                 signature,
-            }),
-            false => Err(broken("the signature is no string of bytes, or something is behind it")),
+            })
+        } else {
+            Err(broken("the signature is no string of bytes, or something is behind it"))
         }
     }
 

@@ -77,9 +77,10 @@ impl CurveParameters {
             return SignatureError::KeyOffCurve;
         }
         let (r, s) = halves(compact);
-        match self.has_scalar(&r) && self.has_scalar(&s) {
-            true => SignatureError::Mismatch,
-            false => SignatureError::OutOfRange,
+        if self.has_scalar(&r) && self.has_scalar(&s) {
+            SignatureError::Mismatch
+        } else {
+            SignatureError::OutOfRange
         }
     }
 

@@ -76,13 +76,14 @@ fn checked_secret(
         .map_err(|_| malformed(format!("its number has {} bytes, accepted are 32", found.len())))?;
     let secret = Zeroizing::new(secret);
     let own = (curve.public_key)(&secret).ok_or_else(|| curve.out_of_range())?;
-    match [key.public_key, point]
+    if [key.public_key, point]
         .into_iter()
         .flatten()
         .all(|point| encodes_key(point, &own))
     {
-        true => Ok(secret),
-        false => Err(malformed("its public key is another private key's".to_owned())),
+        Ok(secret)
+    } else {
+        Err(malformed("its public key is another private key's".to_owned()))
     }
 }
 

@@ -170,9 +170,10 @@ impl<'a> Execution<'a> {
         check_block_limit(fisco, self.block.number)?;
         let number = fisco.request.random_id;
         let random_id = RandomId::new(&recovered.sender, &number, self.rules.suite().hash_fn());
-        match self.used.contains(&random_id) || self.random_ids.contains(&random_id) {
-            false => Ok(random_id),
-            true => Err(InvalidReason::RandomIdUsed(number)),
+        if self.used.contains(&random_id) || self.random_ids.contains(&random_id) {
+            Err(InvalidReason::RandomIdUsed(number))
+        } else {
+            Ok(random_id)
         }
     }
 

@@ -92,9 +92,10 @@ fn tstore<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
 /// A transaction that writes more words than it may has no gas left.
 fn count_write(host: &mut Host<'_>) -> InstructionExecResult {
     host.chain.writes += 1;
-    match host.chain.writes > prices::WRITES_MAX {
-        true => Err(InstructionResult::OutOfGas),
-        false => Ok(()),
+    if host.chain.writes > prices::WRITES_MAX {
+        Err(InstructionResult::OutOfGas)
+    } else {
+        Ok(())
     }
 }
 
@@ -103,10 +104,10 @@ fn event<'a, const TOPICS: usize>(context: Context<'_, 'a>) -> InstructionExecRe
     // Below its offset.
     let bytes = context.interpreter.stack.peek(1).unwrap_or_default();
     let extra = prices::large_event_gas(usize::try_from(bytes).unwrap_or(usize::MAX));
-    match context.interpreter.gas.record_regular_cost(extra) {
-        true => ethereum::host::log::<TOPICS, _>(context),
-        false => Err(InstructionResult::OutOfGas),
+    if !context.interpreter.gas.record_regular_cost(extra) {
+        return Err(InstructionResult::OutOfGas);
     }
+    ethereum::host::log::<TOPICS, _>(context)
 }
 
 /// Opcode 0x20, `KECCAK256` by its name: the hash of a piece of memory, by the hash of the group's EVM.
@@ -128,9 +129,10 @@ fn hash<'a>(context: Context<'_, 'a>) -> InstructionExecResult {
             (host.chain.hash)(&interpreter.memory.slice_len(offset, length))
         }
     };
-    match interpreter.stack.push(found.into()) {
-        true => Ok(()),
-        false => Err(InstructionResult::StackOverflow),
+    if interpreter.stack.push(found.into()) {
+        Ok(())
+    } else {
+        Err(InstructionResult::StackOverflow)
     }
 }
 

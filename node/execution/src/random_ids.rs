@@ -85,13 +85,14 @@ pub const fn block_limits(height: u64) -> RangeInclusive<u64> {
 /// Whether a block of this height takes the transaction's limit.
 pub fn check_block_limit(transaction: &FiscoTransaction, height: u64) -> Result<(), InvalidReason> {
     let (found, accepted) = (transaction.request.block_limit, block_limits(height));
-    match accepted.contains(&found) {
-        true => Ok(()),
-        false => Err(InvalidReason::BlockLimit {
+    if accepted.contains(&found) {
+        Ok(())
+    } else {
+        Err(InvalidReason::BlockLimit {
             found,
             first: *accepted.start(),
             last: *accepted.end(),
-        }),
+        })
     }
 }
 

@@ -112,9 +112,10 @@ pub enum InvalidReason {
 /// limit for one transaction.
 pub(crate) fn environment(recovered: &RecoveredTransaction, limits: &BlockLimits) -> TxEnv {
     let asked = of_envelope(&recovered.transaction, recovered.sender, limits.gas);
-    let gas_limit = match asked.gas_limit > limits.gas {
-        true => asked.gas_limit,
-        false => asked.gas_limit.min(limits.transaction_gas_max()),
+    let gas_limit = if asked.gas_limit > limits.gas {
+        asked.gas_limit
+    } else {
+        asked.gas_limit.min(limits.transaction_gas_max())
     };
     TxEnv { gas_limit, ..asked }
 }

@@ -68,9 +68,10 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     let found = found.ok_or_else(|| refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat"))?;
     // One way of writing a number: what is voted on has one identity.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
-    match number.is_some_and(|number| found.values.contains(&number)) {
-        true => Ok(()),
-        false => Err(refusal(found.accepted)),
+    if number.is_some_and(|number| found.values.contains(&number)) {
+        Ok(())
+    } else {
+        Err(refusal(found.accepted))
     }
 }
 

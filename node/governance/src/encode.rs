@@ -207,9 +207,10 @@ impl Governance {
         };
         let found = Document::decode(&mut rest)?.value()?;
         // Encoding again refuses unsorted and repeated rows, which the maps would silently accept.
-        match rest.is_empty() && found.encode() == bytes {
-            true => Ok(found),
-            false => Err(DecodeError::Form("its encoding is not canonical")),
+        if rest.is_empty() && found.encode() == bytes {
+            Ok(found)
+        } else {
+            Err(DecodeError::Form("its encoding is not canonical"))
         }
     }
 }

@@ -84,9 +84,10 @@ impl Governance {
             asked: now,
         });
         self.try_grant_lease(now);
-        match self.lease.as_ref().is_some_and(|lease| lease.granted) {
-            true => Ok(GovernanceOutcome::Passed),
-            false => Ok(GovernanceOutcome::Recorded),
+        if self.lease.as_ref().is_some_and(|lease| lease.granted) {
+            Ok(GovernanceOutcome::Passed)
+        } else {
+            Ok(GovernanceOutcome::Recorded)
         }
     }
 

@@ -68,9 +68,10 @@ impl Governance {
             found.waiting_since_ms = None;
         }
         self.apply_approved(now);
-        match self.approved.iter().any(|found| found.id == id) {
-            true => Ok(GovernanceOutcome::Recorded),
-            false => Ok(GovernanceOutcome::Passed),
+        if self.approved.iter().any(|found| found.id == id) {
+            Ok(GovernanceOutcome::Recorded)
+        } else {
+            Ok(GovernanceOutcome::Passed)
         }
     }
 
@@ -143,9 +144,10 @@ impl Governance {
             live.iter().filter(|node| sealers.contains(node)).count(),
             self.fault_model.quorum(sealers.len()),
         );
-        match live >= needed {
-            true => Ok(next),
-            false => Err(BlockedReason::Quorum { live, needed }),
+        if live >= needed {
+            Ok(next)
+        } else {
+            Err(BlockedReason::Quorum { live, needed })
         }
     }
 

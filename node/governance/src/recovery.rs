@@ -44,9 +44,10 @@ impl Governance {
             return Err(RecoveryRefusal::NotAMember(*non_member));
         }
         let (found, needed) = (self.weight_of(signers), self.required_weight());
-        match found >= needed {
-            true => Ok(()),
-            false => Err(RecoveryRefusal::Weight { found, needed }),
+        if found >= needed {
+            Ok(())
+        } else {
+            Err(RecoveryRefusal::Weight { found, needed })
         }
     }
 
@@ -91,9 +92,12 @@ impl Governance {
 
 /// The role changes that a recovery makes, as `(node, from, to)`.
 fn role_changes(members: &BTreeMap<NodeId, Role>, recovery: &Recovery) -> Vec<(NodeId, Role, Role)> {
-    let to = |node: &NodeId| match recovery.sealers.contains(node) {
-        true => Role::Sealer,
-        false => Role::Observer,
+    let to = |node: &NodeId| {
+        if recovery.sealers.contains(node) {
+            Role::Sealer
+        } else {
+            Role::Observer
+        }
     };
     let role_changes = members.iter().map(|(node, from)| (*node, *from, to(node)));
     role_changes.filter(|(_, from, to)| from != to).collect()

@@ -246,9 +246,10 @@ impl Governance {
 
     /// Checks that the account has a seat. Without a committee every account is admitted, as in FISCO.
     pub(crate) fn check_seat(&self, account: &Address) -> Result<(), GovernanceRefusal> {
-        match self.may_decide(account) {
-            true => Ok(()),
-            false => Err(GovernanceRefusal::NoSeat(*account)),
+        if self.may_decide(account) {
+            Ok(())
+        } else {
+            Err(GovernanceRefusal::NoSeat(*account))
         }
     }
 

@@ -219,13 +219,14 @@ impl Governance {
         if self.seats.contains_key(account) {
             return Err(GovernanceRefusal::SeatCannotBeOperator(*account));
         }
-        match self.operators.len() < GovernanceLimits::OPERATORS {
-            true => Ok(()),
-            false => Err(GovernanceRefusal::Full {
+        if self.operators.len() < GovernanceLimits::OPERATORS {
+            Ok(())
+        } else {
+            Err(GovernanceRefusal::Full {
                 what: "operators",
                 found: self.operators.len(),
                 accepted: GovernanceLimits::OPERATORS,
-            }),
+            })
         }
     }
 
@@ -255,13 +256,14 @@ impl Governance {
         let mut others: BTreeSet<NodeId> = joining.map(|change| change.node).collect();
         others.extend(self.sealers().as_slice());
         others.remove(node);
-        match others.len() < SEALERS_MAX {
-            true => Ok(()),
-            false => Err(GovernanceRefusal::Full {
+        if others.len() < SEALERS_MAX {
+            Ok(())
+        } else {
+            Err(GovernanceRefusal::Full {
                 what: "current and approved sealers",
                 found: others.len(),
                 accepted: SEALERS_MAX,
-            }),
+            })
         }
     }
 
@@ -326,13 +328,14 @@ impl Governance {
             return Ok(());
         }
         let found = self.counters.keys().filter(|subject| is_account(subject)).count();
-        match found < GovernanceLimits::ACCOUNTS {
-            true => Ok(()),
-            false => Err(GovernanceRefusal::Full {
+        if found < GovernanceLimits::ACCOUNTS {
+            Ok(())
+        } else {
+            Err(GovernanceRefusal::Full {
                 what: "accounts with a vote history",
                 found,
                 accepted: GovernanceLimits::ACCOUNTS,
-            }),
+            })
         }
     }
 

@@ -341,9 +341,10 @@ fn next(bytes: &[u8]) -> NextRecord<'_> {
             after,
         };
     }
-    match after.iter().all(|byte| *byte == 0) {
-        true => NextRecord::Torn,
-        false => NextRecord::Damaged("a record does not match its checksum"),
+    if after.iter().all(|byte| *byte == 0) {
+        NextRecord::Torn
+    } else {
+        NextRecord::Damaged("a record does not match its checksum")
     }
 }
 

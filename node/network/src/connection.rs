@@ -185,12 +185,11 @@ impl Connection {
         let (mut own_budget, mut permit) = (new_budget(), None);
         loop {
             let is_member = context.table.is_member(&self.node_id);
-            let cost = match is_member {
-                true => self.take_frames_throttled(&mut own_budget, context, &mut buffer).await,
-                false => {
-                    self.take_frames_throttled(&mut *quota.budget.lock().await, context, &mut buffer)
-                        .await
-                }
+            let cost = if is_member {
+                self.take_frames_throttled(&mut own_budget, context, &mut buffer).await
+            } else {
+                self.take_frames_throttled(&mut *quota.budget.lock().await, context, &mut buffer)
+                    .await
             };
             if let Err(refusal) = cost {
                 return ReadError::Offence(refusal);

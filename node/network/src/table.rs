@@ -160,9 +160,10 @@ impl PeerTable {
     pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
         if self.members.read().get(&group) != Some(members) {
             let mut groups = self.members.write();
-            match members.is_empty() {
-                true => drop(groups.remove(&group)),
-                false => drop(groups.insert(group, members.clone())),
+            if members.is_empty() {
+                groups.remove(&group);
+            } else {
+                groups.insert(group, members.clone());
             }
         }
     }

@@ -214,9 +214,10 @@ impl Answers {
                 return too_large;
             }
         }
-        match answers.is_empty() && self.notified {
-            true => MethodResponse::notification(),
-            false => MethodResponse::from_batch(answers.finish()),
+        if answers.is_empty() && self.notified {
+            MethodResponse::notification()
+        } else {
+            MethodResponse::from_batch(answers.finish())
         }
     }
 }

@@ -49,9 +49,10 @@ pub(crate) async fn read(
         bytes.extend_from_slice(&data);
         while memory.len() < permits_for(bytes.len()) {
             // A body that holds permits does not wait for more: several of them would wait for each other.
-            let permit = match memory.is_empty() {
-                true => context.bodies.acquire(client_id).await,
-                false => context.bodies.try_acquire(client_id),
+            let permit = if memory.is_empty() {
+                context.bodies.acquire(client_id).await
+            } else {
+                context.bodies.try_acquire(client_id)
             };
             memory.push(permit.ok_or_else(|| {
                 let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");

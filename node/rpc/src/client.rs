@@ -66,9 +66,10 @@ pub(crate) enum Access {
 impl Access {
     /// Of a plain listener at this address.
     pub(crate) const fn of_plain(listen: SocketAddr) -> Self {
-        match listen.ip().to_canonical().is_loopback() {
-            true => Self::Loopback,
-            false => Self::Plain,
+        if listen.ip().to_canonical().is_loopback() {
+            Self::Loopback
+        } else {
+            Self::Plain
         }
     }
 

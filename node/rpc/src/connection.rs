@@ -235,9 +235,10 @@ impl Connection {
             let error = RpcError::new(UNAVAILABLE, error.to_string());
             refusal(StatusCode::INTERNAL_SERVER_ERROR, &error)
         });
-        match is_upgrade && response.status() != StatusCode::SWITCHING_PROTOCOLS {
-            true => closing(response),
-            false => response,
+        if is_upgrade && response.status() != StatusCode::SWITCHING_PROTOCOLS {
+            closing(response)
+        } else {
+            response
         }
     }
 }

@@ -86,9 +86,10 @@ impl FlowControl {
     }
 
     fn check(&self) -> io::Result<()> {
-        match self.aborted.load(Ordering::Acquire) {
-            true => Err(io::Error::from(io::ErrorKind::ConnectionAborted)),
-            false => Ok(()),
+        if self.aborted.load(Ordering::Acquire) {
+            Err(io::Error::from(io::ErrorKind::ConnectionAborted))
+        } else {
+            Ok(())
         }
     }
 

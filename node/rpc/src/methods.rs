@@ -20,9 +20,10 @@ pub(crate) struct Method {
 impl Method {
     /// Fails if the method is administrative and the client is no administrator.
     pub(crate) fn authorize(&self, session: &Session) -> Result<(), RpcError> {
-        match self.administrative {
-            true => session.access.authorize_admin(self.name),
-            false => Ok(()),
+        if self.administrative {
+            session.access.authorize_admin(self.name)
+        } else {
+            Ok(())
         }
     }
 }

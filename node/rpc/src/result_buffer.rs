@@ -32,12 +32,15 @@ impl ResultBuffers {
             of_listener: &self.0,
             turn: None,
         };
-        serde_json::to_writer(&mut buffer, value).map_err(|error| match error.is_io() {
-            true => RpcError {
-                data: Some(format!("Exceeded max limit of {limit}")),
-                ..RpcError::new(OVERSIZED_RESPONSE_CODE, OVERSIZED_RESPONSE_MSG)
-            },
-            false => failed(error),
+        serde_json::to_writer(&mut buffer, value).map_err(|error| {
+            if error.is_io() {
+                RpcError {
+                    data: Some(format!("Exceeded max limit of {limit}")),
+                    ..RpcError::new(OVERSIZED_RESPONSE_CODE, OVERSIZED_RESPONSE_MSG)
+                }
+            } else {
+                failed(error)
+            }
         })?;
         RawValue::from_string(String::from_utf8(buffer.bytes).map_err(failed)?).map_err(failed)
     }

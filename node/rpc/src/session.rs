@@ -96,9 +96,10 @@ impl Session {
     /// from them that its node has left.
     pub(crate) fn group_of(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         let group = self.context.node.group(id)?;
-        match group.is_member() || self.access.is_administrator() {
-            true => Ok(group),
-            false => Err(GroupUnavailable::NotMember(id)),
+        if group.is_member() || self.access.is_administrator() {
+            Ok(group)
+        } else {
+            Err(GroupUnavailable::NotMember(id))
         }
     }
 

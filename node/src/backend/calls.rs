@@ -25,12 +25,11 @@ fn with_state<T>(
     let assembler = group.assembler();
     let is_newest = context.in_next_block || context.height == ledger.head().height;
     let config = assembler.active_config().of_block(header.header.gas_limit, is_newest);
-    let (height, unix_ms, proposer) = match context.in_next_block {
-        true => {
-            let unix_ms = group.clock().unix_ms().max(header.section.unix_ms + 1);
-            (context.height + 1, unix_ms, group.consensus().leader)
-        }
-        false => (context.height, header.section.unix_ms, header.section.proposer()),
+    let (height, unix_ms, proposer) = if context.in_next_block {
+        let unix_ms = group.clock().unix_ms().max(header.section.unix_ms + 1);
+        (context.height + 1, unix_ms, group.consensus().leader)
+    } else {
+        (context.height, header.section.unix_ms, header.section.proposer())
     };
     let block = assembler.context(height, unix_ms, proposer.as_ref(), &config);
     let state_overrides = context
@@ -184,11 +183,12 @@ fn check(over: &BlockOverrides) -> Result<(), BackendError> {
         let why = format!("block override baseFee: found {found}, the base fee of this ledger is always 0");
         return Err(BackendError::Unsupported(why));
     }
-    match over.block_hashes.is_empty() {
-        true => Ok(()),
-        false => Err(BackendError::Unsupported(
+    if over.block_hashes.is_empty() {
+        Ok(())
+    } else {
+        Err(BackendError::Unsupported(
             "block override blockHash: block hashes cannot be replaced; leave it out".to_owned(),
-        )),
+        ))
     }
 }
 

@@ -48,12 +48,13 @@ impl ActiveConfig {
     /// The configuration for a query at a block. A past block takes its gas limit from the header and the rest from genesis, which votes in
     /// the state override. The newest block uses the next block's configuration, so that the result also holds for a transaction.
     pub fn of_block(&self, header_gas: u64, is_newest: bool) -> SystemConfig {
-        match is_newest {
-            true => self.config(),
-            false => SystemConfig {
+        if is_newest {
+            self.config()
+        } else {
+            SystemConfig {
                 gas: header_gas,
                 ..self.genesis
-            },
+            }
         }
     }
 

@@ -19,12 +19,13 @@ const KEPT: NonZeroUsize = NonZeroUsize::new(4).expect("four is not zero");
 pub(super) fn read(bytes: &[u8], suite: &dyn Suite) -> Result<Block, DecodeError> {
     let block = Block::decode(bytes, suite.hash_fn())?;
     let raw: Vec<_> = block.transactions.iter().map(|it| it.raw().to_vec()).collect();
-    match suite.ordered_root(&raw) == block.header.transactions_root {
-        true => Ok(block),
-        false => Err(DecodeError::malformed(
+    if suite.ordered_root(&raw) == block.header.transactions_root {
+        Ok(block)
+    } else {
+        Err(DecodeError::malformed(
             "a block",
             "its transactions are not those of its header",
-        )),
+        ))
     }
 }
 

@@ -52,9 +52,10 @@ impl Group {
             view: consensus.view,
             leader: consensus.leader,
             sealers: consensus.sealers.as_slice().to_vec(),
-            role: Some(match consensus.sealing {
-                true => GroupRole::Sealer,
-                false => GroupRole::Observer,
+            role: Some(if consensus.sealing {
+                GroupRole::Sealer
+            } else {
+                GroupRole::Observer
             }),
             in_sync,
             not_ready: self

@@ -70,13 +70,14 @@ impl UsedIds {
         let next = self.ids.read().head().saturating_add(1);
         check_block_limit(transaction, next)?;
         let (found, first) = (transaction.request.block_limit, next.saturating_add(before));
-        match found < first {
-            false => Ok(()),
-            true => Err(InvalidReason::BlockLimit {
+        if found < first {
+            Err(InvalidReason::BlockLimit {
                 found,
                 first,
                 last: *block_limits(next).end(),
-            }),
+            })
+        } else {
+            Ok(())
         }
     }
 
@@ -87,9 +88,10 @@ impl UsedIds {
         };
         let number = fisco.request.random_id;
         let id = RandomId::new(&recovered.sender, &number, self.hash);
-        match self.ids.read().contains(&id) {
-            false => Ok(()),
-            true => Err(InvalidReason::RandomIdUsed(number)),
+        if self.ids.read().contains(&id) {
+            Err(InvalidReason::RandomIdUsed(number))
+        } else {
+            Ok(())
         }
     }
 }

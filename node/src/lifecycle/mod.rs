@@ -210,11 +210,10 @@ impl GroupLifecycles {
             group.stop();
             wait_closed(group)
         });
-        Ok(match is_closed {
-            true => format!("group {id} is stopped"),
-            false => {
-                format!("group {id} has stopped sealing; its ledger closes once the requests under way have ended")
-            }
+        Ok(if is_closed {
+            format!("group {id} is stopped")
+        } else {
+            format!("group {id} has stopped sealing; its ledger closes once the requests under way have ended")
         })
     }
 

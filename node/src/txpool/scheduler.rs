@@ -241,9 +241,10 @@ impl Scheduler {
     pub(super) fn limit_of_node(&self, limit: usize) -> usize {
         let mut nodes = self.present().map(|(origin, _)| origin.peer);
         let first = nodes.next();
-        match nodes.any(|node| Some(node) != first) {
-            true => limit.div_ceil(2),
-            false => limit,
+        if nodes.any(|node| Some(node) != first) {
+            limit.div_ceil(2)
+        } else {
+            limit
         }
     }
 

@@ -11,9 +11,10 @@ pub(super) struct Standstill {
 
 impl Standstill {
     pub(super) fn update(&mut self, now_ms: u64, height: u64, has_work: bool) {
-        match self.height.replace(height) == Some(height) && has_work {
-            true => self.stood_ms = now_ms,
-            false => self.moved_ms = now_ms,
+        if self.height.replace(height) == Some(height) && has_work {
+            self.stood_ms = now_ms;
+        } else {
+            self.moved_ms = now_ms;
         }
     }
 

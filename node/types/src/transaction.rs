@@ -36,9 +36,10 @@ impl Transaction {
     /// Decodes what a client signed. The signature is not checked here: that is the pool's work, done once.
     pub fn decode(raw: Bytes, hash: HashFn) -> Result<Self, DecodeError> {
         bounded("a transaction", &raw, TRANSACTION_BYTES_MAX)?;
-        let envelope = match is_fisco(&raw) {
-            true => Envelope::Fisco(FiscoTransaction::decode(&raw)?),
-            false => Envelope::Ethereum(ethereum(&raw)?),
+        let envelope = if is_fisco(&raw) {
+            Envelope::Fisco(FiscoTransaction::decode(&raw)?)
+        } else {
+            Envelope::Ethereum(ethereum(&raw)?)
         };
         let digest = hash(&raw);
         Ok(Self {

@@ -166,9 +166,10 @@ fn is_abnormal(condition: &Condition) -> bool {
 
 fn event(condition: &Condition) -> Event {
     let is_usual = matches!(condition.kind, ConditionType::Ready | ConditionType::RestartPending);
-    let type_ = match is_abnormal(condition) && !is_usual {
-        true => EventType::Warning,
-        false => EventType::Normal,
+    let type_ = if is_abnormal(condition) && !is_usual {
+        EventType::Warning
+    } else {
+        EventType::Normal
     };
     Event {
         type_,

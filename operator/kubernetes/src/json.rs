@@ -58,9 +58,10 @@ pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, 
     }
     let parse = || serde_json::from_str(text).map_err(|error| truncate(&error.to_string()));
     let has_workers = || Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread);
-    match cost > INLINE_COST_MAX && has_workers() {
-        true => tokio::task::block_in_place(parse),
-        false => parse(),
+    if cost > INLINE_COST_MAX && has_workers() {
+        tokio::task::block_in_place(parse)
+    } else {
+        parse()
     }
 }
 

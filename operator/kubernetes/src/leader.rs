@@ -77,10 +77,10 @@ impl Leadership {
                 won = held.wait_for(|held| *held) => won.map(|_| true).context("the election has ended")?,
                 () = release_future_lease(Api::namespaced(client.clone(), namespace)) => false,
             };
-            match has_won {
-                true => break (held, task.abort_handle()),
-                false => task.abort(),
+            if has_won {
+                break (held, task.abort_handle());
             }
+            task.abort();
         };
         info!(%identity, "this replica leads");
         tokio::spawn(monitor_lease(
@@ -170,9 +170,10 @@ impl Leadership {
             .context("read the Lease")?;
         let spec = lease.spec;
         let holder = spec.and_then(|spec| spec.holder_identity).unwrap_or_default();
-        match holder == *identity {
-            true => Ok(Some(lease.metadata)),
-            false => bail!("the Lease is held by {holder:?}"),
+        if holder == *identity {
+            Ok(Some(lease.metadata))
+        } else {
+            bail!("the Lease is held by {holder:?}")
         }
     }
 }

@@ -213,9 +213,10 @@ impl Metrics {
         let labels = NamespaceLabels {
             namespace: namespace.to_owned(),
         };
-        match is_over {
-            true => self.over_budget.get_or_create(&labels).set(1) == 0,
-            false => self.over_budget.remove(&labels),
+        if is_over {
+            self.over_budget.get_or_create(&labels).set(1) == 0
+        } else {
+            self.over_budget.remove(&labels)
         }
     }
 

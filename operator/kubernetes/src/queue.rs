@@ -91,10 +91,11 @@ impl Queue {
 
     /// Notes how long a reconciliation has taken, before [`Queue::done`].
     pub fn charge(&self, namespace: &str, took: Duration) {
-        match took >= SLOW {
-            true => self.inner().slow.insert(namespace.to_owned()),
-            false => self.inner().slow.remove(namespace),
-        };
+        if took >= SLOW {
+            self.inner().slow.insert(namespace.to_owned());
+        } else {
+            self.inner().slow.remove(namespace);
+        }
     }
 
     fn inner(&self) -> MutexGuard<'_, QueueState> {

@@ -23,9 +23,10 @@ pub(crate) fn bounded(body: impl Body<Data = Bytes, Error = BoxError>) -> impl B
     StreamBody::new(body.into_data_stream().map(move |data| {
         let data = data?;
         line = if data.contains(&b'\n') { 0 } else { line + data.len() };
-        match line <= LINE_BYTES_MAX {
-            true => Ok(Frame::data(replace_invalid(&mut carry, data))),
-            false => Err(TooLong.into()),
+        if line <= LINE_BYTES_MAX {
+            Ok(Frame::data(replace_invalid(&mut carry, data)))
+        } else {
+            Err(TooLong.into())
         }
     }))
 }

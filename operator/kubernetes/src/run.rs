@@ -86,12 +86,13 @@ async fn work(
     outstanding: Arc<OnceCell<Arc<std::sync::atomic::AtomicUsize>>>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let leadership = match arguments.leader_election {
-        false => Leadership::NoElection,
-        true => tokio::select! {
+    let leadership = if arguments.leader_election {
+        tokio::select! {
             () = stop.cancelled() => return Ok(()),
             won = Leadership::acquire(&client, &arguments.pod_namespace, &arguments.pod_name) => won?,
-        },
+        }
+    } else {
+        Leadership::NoElection
     };
     metrics.set_leader(true);
     let cache = Arc::new(ObjectCache::with_budget(MemoryBudget(

@@ -213,9 +213,10 @@ impl Fixture {
             Some(pem) => request::verify(pem).unwrap().key(),
             None => self.keys[&order.subject].public(),
         };
-        let issuer_certificate = match order.subject == order.issuer {
-            true => None,
-            false => self.observed.identities[&order.issuer].certificate.clone(),
+        let issuer_certificate = if order.subject == order.issuer {
+            None
+        } else {
+            self.observed.identities[&order.issuer].certificate.clone()
         };
         let issuer = IssuerMaterial {
             key: &self.keys[&order.issuer],

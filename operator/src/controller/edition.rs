@@ -48,9 +48,10 @@ pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
 /// Refuses a certificate over a key of the other edition.
 pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptography) -> Outcome<()> {
     let is_sm = |cryptography| cryptography == Some(Cryptography::Sm);
-    match is_sm(facts.cryptography) == is_sm(Some(edition)) {
-        true => Ok(()),
-        false => Err(refused(
+    if is_sm(facts.cryptography) == is_sm(Some(edition)) {
+        Ok(())
+    } else {
+        Err(refused(
             Reason::CertificateInvalid,
             &format!(
                 "{what}: found a certificate over {}; accepted: one over",
@@ -59,15 +60,16 @@ pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptogr
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,
             "have one issued over such a key",
-        )),
+        ))
     }
 }
 
 /// Refuses a request over a key of the other edition.
 pub fn check_request(what: &str, request: &Request, edition: Cryptography) -> Outcome<()> {
-    match request.cryptography == edition {
-        true => Ok(()),
-        false => Err(refused(
+    if request.cryptography == edition {
+        Ok(())
+    } else {
+        Err(refused(
             Reason::InvalidSpec,
             &format!(
                 "{what}: found a request over {}; accepted: one over",
@@ -76,29 +78,31 @@ pub fn check_request(what: &str, request: &Request, edition: Cryptography) -> Ou
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,
             "the agency makes it anew with such a key",
-        )),
+        ))
     }
 }
 
 /// Refuses a key of the other edition, or of another purpose.
 pub fn check_key(what: &str, found: KeyKind, whose: IdentityKind, edition: Cryptography) -> Outcome<()> {
     let accepted = whose.key(edition);
-    match found == accepted {
-        true => Ok(()),
-        false => Err(refused(
+    if found == accepted {
+        Ok(())
+    } else {
+        Err(refused(
             Reason::KeyUnreadable,
             &format!("{what}: found {found}; accepted:"),
             accepted,
             edition,
             "put the key of this edition in its place",
-        )),
+        ))
     }
 }
 
 fn refused(reason: Reason, found: &str, accepted: KeyKind, edition: Cryptography, advice: &str) -> Hold {
-    let why = match accepted.cryptography() == edition {
-        true => format!("the consortium's cryptography is {edition}"),
-        false => format!("clients' TLS is standard, also where the consortium's cryptography is {edition}"),
+    let why = if accepted.cryptography() == edition {
+        format!("the consortium's cryptography is {edition}")
+    } else {
+        format!("clients' TLS is standard, also where the consortium's cryptography is {edition}")
     };
     Hold::stalled(reason, format!("{found} {accepted}, because {why}; {advice}"))
 }

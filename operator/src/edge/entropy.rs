@@ -12,8 +12,5 @@ pub fn with_entropy<T>(make: impl FnOnce(&mut dyn FnMut(&mut [u8])) -> T) -> Res
     let random = SystemRandom::new();
     let mut refused = false;
     let made = make(&mut |bytes: &mut [u8]| refused |= random.fill(bytes).is_err());
-    match refused {
-        true => Err(NoEntropy),
-        false => Ok(made),
-    }
+    if refused { Err(NoEntropy) } else { Ok(made) }
 }

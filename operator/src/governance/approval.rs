@@ -66,9 +66,10 @@ fn effect(state: &Governance, request: &ChangeRequest) -> String {
                     state.fault_model().faults_tolerated(count)
                 )
             };
-            match now == then {
-                true => format!("{} as before", of(now)),
-                false => format!("{} instead of {}", of(then), of(now)),
+            if now == then {
+                format!("{} as before", of(now))
+            } else {
+                format!("{} instead of {}", of(then), of(now))
             }
         }
         ChangeRequest::Weight(account, weight) => {

@@ -38,9 +38,10 @@ impl Entry {
             number: self.number,
             force: self.force,
         };
-        match state.has_lapsed(&ballot) {
-            true => state.next_number(&self.request.subject()),
-            false => self.number,
+        if state.has_lapsed(&ballot) {
+            state.next_number(&self.request.subject())
+        } else {
+            self.number
         }
     }
 

@@ -112,9 +112,10 @@ impl Comparison<'_> {
             }
         }
         for pending in state.pending(self.chain.now) {
-            let stage = match pending.is_deferred {
-                true => Stage::GaveWay,
-                false => Stage::Approved,
+            let stage = if pending.is_deferred {
+                Stage::GaveWay
+            } else {
+                Stage::Approved
             };
             let lacks = pending.blocked_by.map(|lacks| lacks.to_string());
             let request = ChangeRequest::Role(pending.node, pending.to);

@@ -68,9 +68,10 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
             );
         }
     }
-    match reader.errors.is_empty() {
-        true => Ok(reader.manifests),
-        false => Err(reader.errors),
+    if reader.errors.is_empty() {
+        Ok(reader.manifests)
+    } else {
+        Err(reader.errors)
     }
 }
 
@@ -229,9 +230,10 @@ fn kind_of(value: &Value) -> Result<String, FieldError> {
             ));
         }
     };
-    match value.get("apiVersion").and_then(Value::as_str) == Some(accepted) {
-        true => Ok(kind.to_owned()),
-        false => Err(fault("apiVersion", value.get("apiVersion"), accepted)),
+    if value.get("apiVersion").and_then(Value::as_str) == Some(accepted) {
+        Ok(kind.to_owned())
+    } else {
+        Err(fault("apiVersion", value.get("apiVersion"), accepted))
     }
 }
 

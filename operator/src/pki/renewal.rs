@@ -15,10 +15,7 @@ pub fn moment(facts: &CertificateFacts, seed: u64) -> Timestamp {
         .as_second()
         .saturating_sub(facts.not_before.as_second())
         .max(0);
-    let wait = match facts.is_ca {
-        true => life / 2,
-        false => life / 3 * 2,
-    };
+    let wait = if facts.is_ca { life / 2 } else { life / 3 * 2 };
     let jitter = i64::try_from(seed % u64::try_from(life / JITTER_PART + 1).unwrap_or(1)).unwrap_or(0);
     let wait = SignedDuration::from_secs(wait.saturating_add(jitter));
     facts.not_before.checked_add(wait).unwrap_or(facts.not_after)

@@ -107,9 +107,10 @@ impl MemoryEdge {
                 .ok_or_else(|| failed("no subject key"))?
                 .public(),
         };
-        let issuer_certificate = match order.subject == order.issuer {
-            true => None,
-            false => self.identity(&order.issuer).certificate.clone(),
+        let issuer_certificate = if order.subject == order.issuer {
+            None
+        } else {
+            self.identity(&order.issuer).certificate.clone()
         };
         let key = self.keys.get(&order.issuer).ok_or_else(|| failed("no issuer key"))?;
         let issuer = IssuerMaterial {
@@ -207,9 +208,10 @@ impl Place for MemoryEdge {
                     metrics: first.metrics + step,
                 };
                 step += 1;
-                let endpoint = match self.in_cluster {
-                    true => in_cluster(name),
-                    false => Endpoint::on_machine("127.0.0.1", ports),
+                let endpoint = if self.in_cluster {
+                    in_cluster(name)
+                } else {
+                    Endpoint::on_machine("127.0.0.1", ports)
                 };
                 if manifests.namespace == *namespace {
                     placement.insert(name.clone(), endpoint);

@@ -36,9 +36,10 @@ impl Peer {
         let mut command = Command::new(self.program());
         let done = command.args(words).env("OPENSSL_CONF", "/dev/null").output().unwrap();
         let said = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        match done.status.success() {
-            true => Ok(said(&done.stdout)),
-            false => Err(said(&done.stderr)),
+        if done.status.success() {
+            Ok(said(&done.stdout))
+        } else {
+            Err(said(&done.stderr))
         }
     }
 

@@ -166,9 +166,10 @@ fn ownership_cell(external: bool) -> Cell {
 }
 
 const fn branch(is_last: bool) -> (&'static str, &'static str) {
-    match is_last {
-        true => ("└─ ", "   "),
-        false => ("├─ ", "│  "),
+    if is_last {
+        ("└─ ", "   ")
+    } else {
+        ("├─ ", "│  ")
     }
 }
 

@@ -93,16 +93,18 @@ async fn examine(client: &Client, snapshot: &NamespaceSnapshot, subjects: &[Subj
     let is_healthy =
         |subject: &Subject| subject::state_of(&snapshot.manifests, subject).is_some_and(|state| state.is_ready());
     let unhealthy: Vec<&Subject> = subjects.iter().filter(|subject| !is_healthy(subject)).collect();
-    let reports = match unhealthy.is_empty() {
-        true => NodeReports::new(),
-        false => reports::fetch_all(client, snapshot).await,
+    let reports = if unhealthy.is_empty() {
+        NodeReports::new()
+    } else {
+        reports::fetch_all(client, snapshot).await
     };
     let explained = subjects.iter().map(|subject| {
         let (reports, is_unhealthy) = (&reports, unhealthy.contains(&subject));
         async move {
-            let related = match is_unhealthy {
-                true => evidence::fetch(client, snapshot, subject).await,
-                false => RelatedObjects::default(),
+            let related = if is_unhealthy {
+                evidence::fetch(client, snapshot, subject).await
+            } else {
+                RelatedObjects::default()
             };
             explain(snapshot, reports, &related, subject)
         }

@@ -195,12 +195,13 @@ impl Checks<'_> {
         let known = &self.context.known.consortiums;
         if known.keys().all(|name| name.as_str() != named) {
             let names: Vec<_> = known.keys().map(|name| name.as_str()).collect();
-            let accepted = match names.is_empty() {
-                true => format!(
+            let accepted = if names.is_empty() {
+                format!(
                     "a Consortium of {}; apply its manifest first",
                     self.context.known.namespace
-                ),
-                false => names.join(", "),
+                )
+            } else {
+                names.join(", ")
             };
             found.refuse("spec.consortium", named, &accepted);
         }

@@ -208,19 +208,21 @@ impl<P: ConsoleBackend> Session<P> {
             .filter(|(agency, _)| index.own.contains(*agency))
             .collect();
         rows.sort_by_key(|(agency, _)| current.as_ref() != Some(*agency));
-        let lines = rows
-            .iter()
-            .map(|(agency, account)| match current.as_ref() == Some(*agency) {
-                true => format!("{account} {agency} (current account) <="),
-                false => format!("{account} {agency}"),
-            });
+        let lines = rows.iter().map(|(agency, account)| {
+            if current.as_ref() == Some(*agency) {
+                format!("{account} {agency} (current account) <=")
+            } else {
+                format!("{account} {agency}")
+            }
+        });
         let value = rows.iter().map(|(agency, account)| {
             let is_current = current.as_ref() == Some(*agency);
             json!({"account": account, "agency": agency.as_str(), "current": is_current})
         });
-        match rows.is_empty() {
-            true => Answer::Text("Empty set.".to_owned(), json!([])),
-            false => Answer::Text(lines.collect::<Vec<_>>().join("\n"), value.collect()),
+        if rows.is_empty() {
+            Answer::Text("Empty set.".to_owned(), json!([]))
+        } else {
+            Answer::Text(lines.collect::<Vec<_>>().join("\n"), value.collect())
         }
     }
 

@@ -17,9 +17,10 @@ const QUOTED_CHARS_MAX: usize = 200;
 
 impl<P: ConsoleBackend> Session<P> {
     pub(super) async fn query(&self, request: RpcQuery, arguments: &[Argument]) -> Result<Answer, Refusal> {
-        let mut params = match request.takes_group {
-            true => vec![json!(self.group)],
-            false => vec![],
+        let mut params = if request.takes_group {
+            vec![json!(self.group)]
+        } else {
+            vec![]
         };
         // FISCO's block methods take a third parameter always.
         let takes_flag = matches!(request.method, "getBlockByHash" | "getBlockByNumber");

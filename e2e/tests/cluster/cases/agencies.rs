@@ -190,9 +190,10 @@ pub(crate) async fn operators_whose_namespaces_overlap_do_not_fight(case: Case) 
         .wait_for_event("OtherOperator")
         .await?;
     let mark = shared.get(MARK).await?.context("the mark")?;
-    let (holder, other, successor) = match mark["data"]["namespace"] == mine.namespace() {
-        true => (first, second, shared.namespace()),
-        false => (second, first, mine.namespace()),
+    let (holder, other, successor) = if mark["data"]["namespace"] == mine.namespace() {
+        (first, second, shared.namespace())
+    } else {
+        (second, first, mine.namespace())
     };
     if let Some(audit) = &audit {
         for write in audit.writes_of(other.user())? {

@@ -189,9 +189,12 @@ pub(crate) async fn a_watch_that_drops_or_goes_deaf_is_taken_up_again(case: Case
 }
 
 pub(crate) async fn operators_with_stale_caches_never_make_a_second_key(case: Case) -> anyhow::Result<()> {
-    let late = |call: &Call| match call.is_watch() {
-        true => ProxyAction::Late(LATE),
-        false => ProxyAction::Pass,
+    let late = |call: &Call| {
+        if call.is_watch() {
+            ProxyAction::Late(LATE)
+        } else {
+            ProxyAction::Pass
+        }
     };
     let mut first = Behind::start(&case).await?;
     first.proxy.schedule(late);

@@ -379,21 +379,25 @@ impl Interrupted {
         let (armed, writes) = (AtomicBool::new(true), Arc::clone(&self.writes));
         let turn = self.count() % 3;
         let (is_before, is_old) = (turn == 0, turn == 2);
-        self.proxy.schedule(move |call: &Call| match call.is_write() {
-            true if !armed.swap(false, Ordering::Relaxed) => ProxyAction::Hang,
-            true => {
+        self.proxy.schedule(move |call: &Call| {
+            if call.is_write() {
+                if !armed.swap(false, Ordering::Relaxed) {
+                    return ProxyAction::Hang;
+                }
                 note(&writes, call);
                 if is_before {
                     ProxyAction::Hold
                 } else {
                     ProxyAction::HoldAfter
                 }
+            } else if is_old && call.is_watch() {
+                ProxyAction::Late(LATE)
+            } else if is_old && call.path.contains("limit=") {
+                // A question for a list has a limit, and one for an object has none.
+                ProxyAction::Old
+            } else {
+                ProxyAction::Pass
             }
-            false if !is_old => ProxyAction::Pass,
-            false if call.is_watch() => ProxyAction::Late(LATE),
-            // A question for a list has a limit, and one for an object has none.
-            false if call.path.contains("limit=") => ProxyAction::Old,
-            false => ProxyAction::Pass,
         });
     }
 }

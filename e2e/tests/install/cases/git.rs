@@ -167,9 +167,12 @@ fn without(manifests: &str, name: &str) -> String {
 fn edited(manifests: &str, name: &str, change: impl Fn(&str) -> String) -> String {
     let documents: Vec<String> = manifests
         .split("---\n")
-        .map(|document| match is_of(document, name) {
-            true => change(document),
-            false => document.to_owned(),
+        .map(|document| {
+            if is_of(document, name) {
+                change(document)
+            } else {
+                document.to_owned()
+            }
         })
         .collect();
     documents.join("---\n")

@@ -146,10 +146,7 @@ impl Jacobian {
     fn add_scaled(&self, (x1, y1): (Fe, Fe), (x2, y2): (Fe, Fe), z: Fe) -> Self {
         let (h, r) = (x2.sub(&x1), y2.sub(&y1));
         if h.is_zero() {
-            return match r.is_zero() {
-                true => self.double(),
-                false => Self::INFINITY,
-            };
+            return if r.is_zero() { self.double() } else { Self::INFINITY };
         }
         let h2 = h.square();
         let h3 = h2.mul(&h);

@@ -108,13 +108,15 @@ impl ValidInputs {
 
     fn random_node_signature(&self, dice: &mut ChaCha8Rng) -> Result<(), String> {
         let node = self.node(dice);
-        let key = match dice.random() {
-            true => node.public_key,
-            false => beside(self.some_number(dice), self.some_number(dice)),
+        let key = if dice.random() {
+            node.public_key
+        } else {
+            beside(self.some_number(dice), self.some_number(dice))
         };
-        let signature = match dice.random() {
-            true => bytes(dice, 130),
-            false => beside(self.some_number(dice), self.some_number(dice)).to_vec(),
+        let signature = if dice.random() {
+            bytes(dice, 130)
+        } else {
+            beside(self.some_number(dice), self.some_number(dice)).to_vec()
         };
         match self.suite().verify_node(&key, &B256::new(dice.random()), &signature) {
             Ok(()) => Err("a random node signature holds".to_owned()),
@@ -131,9 +133,10 @@ impl ValidInputs {
         let held = self
             .suite()
             .verify_node(key, &B256::from_slice(&all[64..96]), &all[96..]);
-        match held.is_ok() == (all == before) {
-            true => Ok(()),
-            false => Err(format!("a node signature, spoiled or not: {held:?}")),
+        if held.is_ok() == (all == before) {
+            Ok(())
+        } else {
+            Err(format!("a node signature, spoiled or not: {held:?}"))
         }
     }
 
@@ -176,17 +179,19 @@ impl ValidInputs {
         let held = self
             .suite()
             .verify_account(&account.address, &B256::from_slice(&all[..32]), &signature);
-        match held.is_ok() == (all == before) {
-            true => Ok(()),
-            false => Err(format!("an account signature, spoiled or not: {held:?}")),
+        if held.is_ok() == (all == before) {
+            Ok(())
+        } else {
+            Err(format!("an account signature, spoiled or not: {held:?}"))
         }
     }
 
     fn random_key_file(&self, dice: &mut ChaCha8Rng) -> Result<(), String> {
         let label = ["PRIVATE KEY", "EC PRIVATE KEY", "SM2 PRIVATE KEY", "CERTIFICATE"][dice.random_range(0..4)];
-        let text = match dice.random() {
-            true => pem::encode_string(label, LineEnding::LF, &bytes(dice, 200)).unwrap(),
-            false => String::from_utf8_lossy(&bytes(dice, 200)).into_owned(),
+        let text = if dice.random() {
+            pem::encode_string(label, LineEnding::LF, &bytes(dice, 200)).unwrap()
+        } else {
+            String::from_utf8_lossy(&bytes(dice, 200)).into_owned()
         };
         match (self.suite().node_key(&text), self.suite().account_key(&text)) {
             (Err(_), Err(_)) => Ok(()),

@@ -62,9 +62,10 @@ pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<
             ..
         } => {
             let limits = &context.block.limits;
-            return Err(match high == limits.transaction_gas_max() && high < limits.gas {
-                true => CallError::TransactionCap(high),
-                false => CallError::Allowance { allowance: high },
+            return Err(if high == limits.transaction_gas_max() && high < limits.gas {
+                CallError::TransactionCap(high)
+            } else {
+                CallError::Allowance { allowance: high }
             });
         }
         ExecutionResult::Halt { reason, gas, .. } => {

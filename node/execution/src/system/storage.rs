@@ -31,9 +31,10 @@ impl From<StateError> for ContractError {
 }
 
 pub(super) fn charge(gas: &mut Gas, cost: u64) -> Result<(), ContractError> {
-    match gas.record_regular_cost(cost) {
-        true => Ok(()),
-        false => Err(ContractError::Halt(InstructionResult::PrecompileOOG)),
+    if gas.record_regular_cost(cost) {
+        Ok(())
+    } else {
+        Err(ContractError::Halt(InstructionResult::PrecompileOOG))
     }
 }
 

@@ -150,9 +150,10 @@ impl StateCache {
 impl Shard {
     fn trim(&mut self, entries: usize) {
         while self.accounts.len() + self.slots.len() > entries {
-            let dropped = match self.accounts.len() > self.slots.len() {
-                true => self.accounts.pop_lru().is_some(),
-                false => self.slots.pop_lru().is_some(),
+            let dropped = if self.accounts.len() > self.slots.len() {
+                self.accounts.pop_lru().is_some()
+            } else {
+                self.slots.pop_lru().is_some()
             };
             if !dropped {
                 return;

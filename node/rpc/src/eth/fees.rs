@@ -76,10 +76,11 @@ fn check(percentiles: &[f64]) -> Result<(), RpcError> {
         )));
     }
     let ascending = percentiles.is_sorted() && percentiles.iter().all(|p| (0.0..=100.0).contains(p));
-    match ascending {
-        true => Ok(()),
-        false => Err(RpcError::invalid(
+    if ascending {
+        Ok(())
+    } else {
+        Err(RpcError::invalid(
             "reward percentiles are ascending numbers from 0 to 100",
-        )),
+        ))
     }
 }

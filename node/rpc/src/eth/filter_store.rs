@@ -144,9 +144,10 @@ impl FilterStore {
         let is_own = |filter: &Filter| filter.connection == owner.connection;
         let is_full = filters.values().filter(|it| is_own(it)).count() >= self.limit_per_connection;
         let is_locked_out = filters.len() >= self.limit && held(owner.client_id) == 0;
-        idle.retain(|(_, it)| match is_full {
-            true => is_own(it),
-            false => {
+        idle.retain(|(_, it)| {
+            if is_full {
+                is_own(it)
+            } else {
                 is_locked_out
                     || (held(&it.client_id) > self.limit / SAFE_SHARES
                         && (it.client_id == *owner.client_id || held(&it.client_id) > held(owner.client_id) + weight))

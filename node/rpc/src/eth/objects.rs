@@ -97,13 +97,14 @@ impl<'a> BlockObject<'a> {
     /// A block with its transactions, or with their hashes.
     pub(crate) fn new(view: &'a BlockView, full: bool) -> Self {
         let block = &*view.block;
-        let transactions = match full {
-            false => Transactions::Hashes(block.transactions.iter().map(|t| t.hash()).collect()),
-            true => Transactions::Objects(
+        let transactions = if full {
+            Transactions::Objects(
                 (0..)
                     .map_while(|index| TransactionObject::of_block(view, index))
                     .collect(),
-            ),
+            )
+        } else {
+            Transactions::Hashes(block.transactions.iter().map(|t| t.hash()).collect())
         };
         let header = &block.header;
         Self {

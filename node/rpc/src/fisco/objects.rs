@@ -58,13 +58,14 @@ impl<'a> BlockObject<'a> {
         let proposer = section
             .proposer()
             .and_then(|node| sealers.iter().position(|sealer| *sealer == node));
-        let transactions = match full {
-            false => Transactions::Hashes(view.block.transactions.iter().map(|t| t.hash()).collect()),
-            true => Transactions::Objects(
+        let transactions = if full {
+            Transactions::Objects(
                 (0..)
                     .map_while(|i| TransactionObject::of_block(view, i, info))
                     .collect(),
-            ),
+            )
+        } else {
+            Transactions::Hashes(view.block.transactions.iter().map(|t| t.hash()).collect())
         };
         let signatures = certificate
             .map(|certificate| &certificate.signatures[..])

@@ -27,9 +27,10 @@ pub(super) fn group(call: &Call<'_>) -> Result<Arc<dyn GroupBackend>, RpcError> 
 /// The height that a parameter names.
 pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     let Decimal(height) = call.arguments.required(index, "blockNumber")?;
-    match height <= group.head().height {
-        true => Ok(height),
-        false => Err(error::no_block_number(height)),
+    if height <= group.head().height {
+        Ok(height)
+    } else {
+        Err(error::no_block_number(height))
     }
 }
 

@@ -56,9 +56,10 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let group = group(call)?;
     let hash: B256 = call.arguments.required(1, "transactionHash")?;
     let Some(mined) = group.receipt(&hash).map_err(error::backend)? else {
-        return match group.has_expired(&hash) {
-            true => Err(RpcError::expired()),
-            false => call.answer(&()),
+        return if group.has_expired(&hash) {
+            Err(RpcError::expired())
+        } else {
+            call.answer(&())
         };
     };
     let height = mined.mined.location.height;

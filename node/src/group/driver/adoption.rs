@@ -109,12 +109,11 @@ impl Driver {
             .cloned()
         {
             // The file changed while the job was queued. The vote log takes precedence, also for the executor.
-            return match before.digest == adopted.digest {
-                true => Ok(()),
-                false => {
-                    self.job(Job::Recover(before));
-                    self.check_recovery()
-                }
+            return if before.digest == adopted.digest {
+                Ok(())
+            } else {
+                self.job(Job::Recover(before));
+                self.check_recovery()
             };
         }
         let record = Record::Recovered(Box::new(adopted.recovery.as_ref().clone()));

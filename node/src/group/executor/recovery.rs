@@ -36,13 +36,14 @@ impl Executor {
             self.required_recovery().map(|adopted| adopted.digest),
         );
         let describe = |digest: Option<B256>| digest.map_or_else(|| "none".to_owned(), |digest| digest.to_string());
-        match found == wanted {
-            true => Ok(()),
-            false => Err(AssembleError::Invalid(format!(
+        if found == wanted {
+            Ok(())
+        } else {
+            Err(AssembleError::Invalid(format!(
                 "the recovery it carries is {}, this node follows {}",
                 describe(found),
                 describe(wanted)
-            ))),
+            )))
         }
     }
 

@@ -35,14 +35,17 @@ pub(super) const SEATS_MAX: usize = 256;
 
 /// Holds a genesis to its ranges and rules. `source` is the name of the text it came from.
 pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {
-    let range = |field, found: u64, range: RangeInclusive<u64>| match range.contains(&found) {
-        true => Ok(()),
-        false => Err(rule(
-            source,
-            field,
-            found,
-            format!("{} to {}", range.start(), range.end()),
-        )),
+    let range = |field, found: u64, range: RangeInclusive<u64>| {
+        if range.contains(&found) {
+            Ok(())
+        } else {
+            Err(rule(
+                source,
+                field,
+                found,
+                format!("{} to {}", range.start(), range.end()),
+            ))
+        }
     };
     let small = |range: &RangeInclusive<u32>| u64::from(*range.start())..=u64::from(*range.end());
     range(

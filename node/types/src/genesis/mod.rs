@@ -112,10 +112,7 @@ impl Cryptography {
 
     /// The edition of which `sm_crypto` says so.
     pub const fn of_sm_crypto(sm_crypto: bool) -> Self {
-        match sm_crypto {
-            true => Self::Sm,
-            false => Self::Standard,
-        }
+        if sm_crypto { Self::Sm } else { Self::Standard }
     }
 }
 

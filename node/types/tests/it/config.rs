@@ -66,9 +66,10 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
                 config.rpc.tls = tls.map(|(certificate, key, client_ca)| RpcTls {
                     certificate,
                     key,
-                    client_auth: match client_ca.is_some() && rest.1 {
-                        true => ClientAuth::Optional,
-                        false => ClientAuth::Required,
+                    client_auth: if client_ca.is_some() && rest.1 {
+                        ClientAuth::Optional
+                    } else {
+                        ClientAuth::Required
                     },
                     client_ca,
                 });

@@ -241,9 +241,10 @@ proptest! {
     #[test]
     fn a_transaction_reads_back(request in requests(), key in any::<[u8; 32]>(), odd in any::<bool>(), sm in any::<bool>()) {
         let (r, s) = (U256::from_be_bytes(key), U256::from_be_bytes(key) >> 9);
-        let signature = match sm {
-            true => FiscoSignature::with_key(r, s, &SM_KEY),
-            false => FiscoSignature::recoverable(r, s, odd),
+        let signature = if sm {
+            FiscoSignature::with_key(r, s, &SM_KEY)
+        } else {
+            FiscoSignature::recoverable(r, s, odd)
         };
         let signed = request.signed(signature);
         let raw = signed.encode();
@@ -269,9 +270,10 @@ proptest! {
     #[test]
     fn bytes_cut_out_or_put_in_are_refused_or_another_transaction(at in 0..SIGNED.len(), byte in any::<u8>(), cut in any::<bool>()) {
         let mut raw = SIGNED.to_vec();
-        match cut {
-            true => drop(raw.remove(at)),
-            false => raw.insert(at, byte),
+        if cut {
+            raw.remove(at);
+        } else {
+            raw.insert(at, byte);
         }
         is_canonical(&raw);
     }

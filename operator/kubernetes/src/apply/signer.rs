@@ -73,16 +73,15 @@ impl<'a> Signer<'a> {
         };
         let key = self.key(&what, &order.issuer).await?;
         let subject = self.subject(order).map_err(failed)?;
-        let above = match order.subject == order.issuer {
-            true => None,
-            false => {
-                let found = self
-                    .observed
-                    .identities
-                    .get(&order.issuer)
-                    .and_then(|found| found.certificate.clone());
-                Some(found.ok_or_else(|| failed(format!("there is no certificate of {}", order.issuer)))?)
-            }
+        let above = if order.subject == order.issuer {
+            None
+        } else {
+            let found = self
+                .observed
+                .identities
+                .get(&order.issuer)
+                .and_then(|found| found.certificate.clone());
+            Some(found.ok_or_else(|| failed(format!("there is no certificate of {}", order.issuer)))?)
         };
         let issuer = IssuerMaterial {
             key: &key,

@@ -120,9 +120,10 @@ impl StepExecutor<'_> {
                 json!({ names::KEY_FILE: STANDARD.encode(pem.as_bytes()) }),
             ),
         ]);
-        let retention = match order.identity.kind().is_replaceable() {
-            true => Retention::Unowned,
-            false => Retention::Protected,
+        let retention = if order.identity.kind().is_replaceable() {
+            Retention::Unowned
+        } else {
+            Retention::Protected
         };
         let key = builder.child(ChildKind::Secret, name, retention, content);
         self.writer
@@ -195,13 +196,14 @@ impl StepExecutor<'_> {
         let what = format!("record the genesis of {group}");
         let target = Target::of(Kind::Child(ChildKind::ConfigMap));
         let found = self.writer.get(self.namespace, &target, &name).await?;
-        match found.is_some_and(|found| found["data"][names::GENESIS_FILE] == document) {
+        if found.is_some_and(|found| found["data"][names::GENESIS_FILE] == document) {
             // A previous operator wrote the same record, and the watch has not delivered it yet.
-            true => Ok(()),
-            false => Err(WriteError::Refused {
+            Ok(())
+        } else {
+            Err(WriteError::Refused {
                 what,
                 why: format!("ConfigMap {name} is there and holds something else; it is never overwritten"),
-            }),
+            })
         }
     }
 }

@@ -334,9 +334,10 @@ impl Writer {
         }
         let what = format!("read {} {name}", K::kind(kind));
         let request = Request::new(K::url_path(kind, Some(namespace)));
-        let request = match K::metadata_api() {
-            true => request.get_metadata(name, &GetParams::default()),
-            false => request.get(name, &GetParams::default()),
+        let request = if K::metadata_api() {
+            request.get_metadata(name, &GetParams::default())
+        } else {
+            request.get(name, &GetParams::default())
         };
         let request = request.map_err(|error| WriteError::of(&what, &kube::Error::BuildRequest(error)))?;
         match self

@@ -74,9 +74,10 @@ mod tests {
                     .unwrap()
             };
             let (start, end) = (number("continue="), number("continue=") + number("limit="));
-            let text = match start <= 530 && end > 531 {
-                true => "x".repeat(LINE_BYTES_MAX + 1),
-                false => format!(r#"{{"metadata": {{"continue": "{end}"}}, "items": []}}"#),
+            let text = if start <= 530 && end > 531 {
+                "x".repeat(LINE_BYTES_MAX + 1)
+            } else {
+                format!(r#"{{"metadata": {{"continue": "{end}"}}, "items": []}}"#)
             };
             let body = http_body_util::BodyExt::map_err(text, BoxError::from);
             std::future::ready(Ok::<_, BoxError>(hyper::Response::new(bounded(body))))

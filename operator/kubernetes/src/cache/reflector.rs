@@ -93,9 +93,10 @@ impl<K: WatchedResource> Reflector<K> {
         let is_warning = matches!(self.kind, Kind::Warning(_));
         let warnings_deadline = tokio::time::Instant::now() + WARNINGS_TIMEOUT;
         let is_isolated = first.is_none();
-        let client = match is_warning || is_isolated {
-            true => self.throttle.wrap(self.client.clone(), self.scope.clone(), is_warning),
-            false => self.client.clone(),
+        let client = if is_warning || is_isolated {
+            self.throttle.wrap(self.client.clone(), self.scope.clone(), is_warning)
+        } else {
+            self.client.clone()
         };
         let client = detect_stalls(split_long_pages(client), &self.config);
         let api = match &self.scope {
@@ -139,9 +140,10 @@ impl<K: WatchedResource> Reflector<K> {
                 object.namespace().unwrap_or_default(),
                 object.bytes().max(object.cost() / COST_PER_BYTE),
             );
-            match is_change {
-                true => state.traffic.count_change(sender, bytes, Instant::now()),
-                false => state.traffic.count_listed(sender, bytes),
+            if is_change {
+                state.traffic.count_change(sender, bytes, Instant::now())
+            } else {
+                state.traffic.count_listed(sender, bytes)
             }
             let Some(namespace) = self.costly_namespace(&state, object) else {
                 continue;
@@ -304,9 +306,10 @@ impl<K: WatchedResource> Reflector<K> {
     fn set_forbidden(&self, is_forbidden: bool) {
         let Some(namespace) = &self.scope else { return };
         let key = (namespace.clone(), self.kind);
-        let is_changed = match is_forbidden {
-            true => self.cache.forbidden().insert(key),
-            false => self.cache.forbidden().remove(&key),
+        let is_changed = if is_forbidden {
+            self.cache.forbidden().insert(key)
+        } else {
+            self.cache.forbidden().remove(&key)
         };
         if is_changed {
             self.queue.push(namespace);
@@ -347,9 +350,10 @@ mod tests {
             let server = tower::service_fn(move |request: hyper::Request<_>| {
                 let metadata = json!({"namespace": "tenant", "name": "a", "resourceVersion": "2"});
                 let object = json!({"metadata": metadata, "type": "x".repeat(400_000)});
-                let text = match super::super::stall::is_watch(request.uri()) {
-                    true => format!("{{\"type\": \"{change}\", \"object\": {object}}}\n").repeat(30),
-                    false => json!({"metadata": {"resourceVersion": "1"}, "items": []}).to_string(),
+                let text = if super::super::stall::is_watch(request.uri()) {
+                    format!("{{\"type\": \"{change}\", \"object\": {object}}}\n").repeat(30)
+                } else {
+                    json!({"metadata": {"resourceVersion": "1"}, "items": []}).to_string()
                 };
                 std::future::ready(uris.send(request.uri().clone()).map(|()| hyper::Response::new(text)))
             });

@@ -256,9 +256,10 @@ impl ObjectCache {
     pub fn set_machine(&self, machine: &str, facts: ObservedMachine) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
-        let before = match facts == ObservedMachine::default() {
-            true => machines.remove(machine),
-            false => machines.insert(machine.to_owned(), facts.clone()),
+        let before = if facts == ObservedMachine::default() {
+            machines.remove(machine)
+        } else {
+            machines.insert(machine.to_owned(), facts.clone())
         };
         before.unwrap_or_default() != facts
     }

@@ -46,9 +46,10 @@ fn dotted(pointer: &str) -> String {
 /// A headless Service stays headless, and one with an address keeps it.
 fn service(desired: &Value, live: &Value) -> Vec<(String, &'static str)> {
     let is_headless = |service: &Value| service.pointer("/spec/clusterIP").and_then(Value::as_str) == Some("None");
-    match is_headless(desired) == is_headless(live) {
-        true => vec![],
-        false => vec![("spec.clusterIP".to_owned(), RECREATE)],
+    if is_headless(desired) == is_headless(live) {
+        vec![]
+    } else {
+        vec![("spec.clusterIP".to_owned(), RECREATE)]
     }
 }
 
@@ -77,9 +78,7 @@ fn immutable_data(desired: &Value, live: &Value) -> Vec<(String, &'static str)> 
         (_, false) => vec![],
         // A third party made the object immutable, so later changes could not be applied.
         (false, true) => vec![("immutable".to_owned(), RECREATE)],
-        (true, true) => match desired.get("data") == live.get("data") {
-            true => vec![],
-            false => vec![("data".to_owned(), RECORD)],
-        },
+        (true, true) if desired.get("data") == live.get("data") => vec![],
+        (true, true) => vec![("data".to_owned(), RECORD)],
     }
 }

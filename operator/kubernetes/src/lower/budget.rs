@@ -30,9 +30,10 @@ pub(crate) fn closing_patch(uid: &str) -> Value {
 
 /// The budget of the node's one pod.
 pub(super) fn budget(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, node: &NodeName) -> Child {
-    let (evictable, unhealthy) = match lowering.open_budgets.contains(node) {
-        true => (1, "AlwaysAllow"),
-        false => CLOSED,
+    let (evictable, unhealthy) = if lowering.open_budgets.contains(node) {
+        (1, "AlwaysAllow")
+    } else {
+        CLOSED
     };
     let budget = PodDisruptionBudgetSpec {
         max_unavailable: Some(IntOrString::Int(evictable)),

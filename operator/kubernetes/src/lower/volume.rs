@@ -62,9 +62,10 @@ fn size(storage: Option<&NodeStorage>, live: Option<&Volume>) -> String {
         return live.request.clone();
     };
     let is_more = |size: &str| quantity::compare(size, has) == Some(Ordering::Greater);
-    match is_more(requested) {
-        true => requested.to_owned(),
-        false => live.request.clone(),
+    if is_more(requested) {
+        requested.to_owned()
+    } else {
+        live.request.clone()
     }
 }
 

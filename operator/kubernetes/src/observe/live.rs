@@ -39,10 +39,11 @@ pub fn proven_images(
         Item::Pod(pod) => {
             let node = names::node_of_pod(&entry.name)?;
             let process = PodProcess::read(pod.process.as_deref()?).ok()?;
-            let is_proven = match kept.contains_key(&node) {
-                true => now.duration_since(pod.ready_since?) >= PROVEN_AFTER,
+            let is_proven = if kept.contains_key(&node) {
+                now.duration_since(pod.ready_since?) >= PROVEN_AFTER
+            } else {
                 // The first one only has to be there.
-                false => pod.is_running,
+                pod.is_running
             };
             is_proven.then_some((node, process.container?.image?))
         }

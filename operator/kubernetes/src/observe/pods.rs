@@ -355,9 +355,10 @@ impl PodObserver<'_> {
         // The scheduler's words stay on the pod until it tries again.
         let why = why.filter(|why| !((is_young || is_bound) && why.contains(UNBOUND)));
         let message = warning.or(why)?.to_owned();
-        let kind = match is_bound && message.contains("node affinity") {
-            true => PodProblemKind::VolumeOutOfReach,
-            false => PodProblemKind::VolumeCannotBind,
+        let kind = if is_bound && message.contains("node affinity") {
+            PodProblemKind::VolumeOutOfReach
+        } else {
+            PodProblemKind::VolumeCannotBind
         };
         Some(PodProblem { kind, message })
     }

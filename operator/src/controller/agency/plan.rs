@@ -361,15 +361,16 @@ fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, an
 }
 
 pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {
-    match certificate.facts.is_valid_at(ctx.now) {
-        true => Ok(certificate.clone()),
-        false => Err(Hold::stalled(
+    if certificate.facts.is_valid_at(ctx.now) {
+        Ok(certificate.clone())
+    } else {
+        Err(Hold::stalled(
             Reason::CertificateExpired,
             format!(
                 "{field}: is valid from {} to {}; a new one is needed",
                 certificate.facts.not_before, certificate.facts.not_after
             ),
-        )),
+        ))
     }
 }
 

@@ -210,11 +210,12 @@ fn provided(
     let certificate = Certificate::read(pem)
         .map_err(|error| Hold::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
     edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
-    match certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
-        true => Ok(certificate),
-        false => Err(Hold::stalled(
+    if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
+        Ok(certificate)
+    } else {
+        Err(Hold::stalled(
             Reason::CertificateInvalid,
             format!("Secret {secret_name}: tls.crt is not a certificate authority's over the key in tls.key"),
-        )),
+        ))
     }
 }

@@ -207,9 +207,10 @@ impl<'a> Members<'a> {
     fn all_trust_only(&self, wanted: &[Certificate]) -> bool {
         let hash = hash_of(wanted);
         let has_hash = |report: &Option<CertificateReport>| report.is_some_and(|report| report.trust == hash);
-        match self.own.is_empty() {
-            true => self.agencies.values().any(|member| has_hash(&member.stated)),
-            false => self.own.values().all(has_hash),
+        if self.own.is_empty() {
+            self.agencies.values().any(|member| has_hash(&member.stated))
+        } else {
+            self.own.values().all(has_hash)
         }
     }
 
@@ -330,16 +331,17 @@ impl<'a> Members<'a> {
             certificate.is_some_and(|certificate| !is_under(certificate, wanted))
         });
         let names: Vec<String> = untrusted.map(|(agency, _)| agency.to_string()).collect();
-        match names.is_empty() {
-            true => Ok(()),
-            false => Err(Hold::pending(
+        if names.is_empty() {
+            Ok(())
+        } else {
+            Err(Hold::pending(
                 Reason::RolloverWaits,
                 format!(
                     "spec.trust.certificates: the certificate of {} is under none of them, and its nodes are connected; nothing is \
                      changed until the chain certificate it is under is listed again, it has a new one, or spec.trust.waivers names it",
                     names.join(", ")
                 ),
-            )),
+            ))
         }
     }
 

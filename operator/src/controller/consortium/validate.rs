@@ -141,13 +141,14 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
     let certificate =
         Certificate::read(pem).map_err(|error| Hold::field(&field, error, "a chain certificate in PEM"))?;
     edition::check_certificate(&field, &certificate.facts, edition)?;
-    match certificate.facts.is_ca {
-        true => Ok(certificate),
-        false => Err(Hold::field(
+    if certificate.facts.is_ca {
+        Ok(certificate)
+    } else {
+        Err(Hold::field(
             &field,
             format!("a certificate of {:?}", certificate.facts.common_name),
             "a certificate authority's",
-        )),
+        ))
     }
 }
 
@@ -192,13 +193,14 @@ fn registrar_mode(registrar: &Registrar) -> Outcome<RegistrarMode> {
                 VALIDITY.1,
             )?;
             let keys = key_numbers(managed);
-            match keys.is_empty() || !keys.is_sorted_by(|one, next| one < next) {
-                true => Err(Hold::field(
+            if keys.is_empty() || !keys.is_sorted_by(|one, next| one < next) {
+                Err(Hold::field(
                     "spec.registrar.managed.keys",
                     format!("{:?}", managed.keys),
                     "numbers from 1 to 999, ascending, each once",
-                )),
-                false => Ok(RegistrarMode::Managed { validity, keys }),
+                ))
+            } else {
+                Ok(RegistrarMode::Managed { validity, keys })
             }
         }
         (None, Some(secret_name)) => Ok(RegistrarMode::Provided {
@@ -249,9 +251,10 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
     let given = alloy_primitives::hex::decode(given).map_err(|_| wrong("no hex digits"))?;
     let message = revocations_message(list, &revocations);
     let mut keys = trusted.iter().filter_map(|certificate| certificate.facts.key());
-    match keys.any(|key| signature::verify(&key, &message, &given)) {
-        true => Ok(revocations),
-        false => Err(wrong("a signature of another key or over another list")),
+    if keys.any(|key| signature::verify(&key, &message, &given)) {
+        Ok(revocations)
+    } else {
+        Err(wrong("a signature of another key or over another list"))
     }
 }
 

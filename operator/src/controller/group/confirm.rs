@@ -40,11 +40,10 @@ pub(super) fn conflicting_hash(
         || "compare spec.genesis with theirs, field by field".to_owned(),
         |fields| format!("differing fields: {fields}"),
     );
-    let cause = match is_other_chain {
-        true => {
-            "The chain id is the Consortium's spec.chainId, which is immutable: delete the wrong Consortium too, and apply it corrected. "
-        }
-        false => "",
+    let cause = if is_other_chain {
+        "The chain id is the Consortium's spec.chainId, which is immutable: delete the wrong Consortium too, and apply it corrected. "
+    } else {
+        ""
     };
     let name = &group.name;
     let text = format!(
@@ -52,9 +51,10 @@ pub(super) fn conflicting_hash(
         other.hash
     );
     let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
-    match runs(ctx, group) {
-        true => Ok(Some(obstacle)),
-        false => Err(Hold::Stalled(obstacle)),
+    if runs(ctx, group) {
+        Ok(Some(obstacle))
+    } else {
+        Err(Hold::Stalled(obstacle))
     }
 }
 
@@ -77,9 +77,10 @@ pub(super) fn unconfirmed(
     if !others.is_empty() && (unsigned.is_empty() || runs(ctx, group)) {
         return None;
     }
-    let unsigned = match unsigned.is_empty() {
-        true => "the other agencies".to_owned(),
-        false => unsigned.join(", "),
+    let unsigned = if unsigned.is_empty() {
+        "the other agencies".to_owned()
+    } else {
+        unsigned.join(", ")
     };
     let text = format!(
         "the genesis of Group {} has hash {}; Node {external} is another agency's: take the bundle with the signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",

@@ -225,9 +225,10 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
     let consortium = consortium.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", &group.consortium))?;
     for name in &group.members {
         if !ctx.manifests.nodes.contains_key(name) {
-            let field = match group.sealers.contains(name) {
-                true => "spec.genesis.sealers",
-                false => "spec.agreed.members",
+            let field = if group.sealers.contains(name) {
+                "spec.genesis.sealers"
+            } else {
+                "spec.agreed.members"
             };
             return Err(Hold::missing(field, "Node", name));
         }

@@ -131,9 +131,10 @@ fn check_consortium(
             .then_some((node, other))
     });
     let Some((node, other)) = foreign else { return Ok(()) };
-    let field = match sealers.contains(node) {
-        true => "spec.genesis.sealers",
-        false => "spec.agreed.members",
+    let field = if sealers.contains(node) {
+        "spec.genesis.sealers"
+    } else {
+        "spec.agreed.members"
     };
     let accepted = format!("Nodes of Consortium {consortium}, which spec.consortium names");
     Err(Hold::field(
@@ -148,13 +149,14 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
     let found = parse_recovery("spec.recovery", text);
     let found = found.map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))?;
-    match found.group == group {
-        true => Ok(Some(found)),
-        false => Err(Hold::field(
+    if found.group == group {
+        Ok(Some(found))
+    } else {
+        Err(Hold::field(
             "spec.recovery",
             format!("the recovery of group {}", found.group),
             &format!("one of group {group}"),
-        )),
+        ))
     }
 }
 

@@ -91,9 +91,10 @@ fn record_genesis(supervisor: &Supervisor, namespace: &Namespace, record: &Genes
     if durable::create_once(&path, record.document.as_bytes(), Mode::Public)? {
         return Ok(());
     }
-    match durable::read(&path)?.is_some_and(|found| found == record.document.as_bytes()) {
-        true => Ok(()),
-        false => Err(LocalError::GenesisRecorded { path }),
+    if durable::read(&path)?.is_some_and(|found| found == record.document.as_bytes()) {
+        Ok(())
+    } else {
+        Err(LocalError::GenesisRecorded { path })
     }
 }
 

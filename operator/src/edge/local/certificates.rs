@@ -45,13 +45,12 @@ pub(super) fn issue(layout: &Layout, namespace: &Namespace, order: &CertificateO
         SubjectError::Local(error) => error,
         SubjectError::Request(why) => failed(&what, why),
     })?;
-    let issuer_certificate = match order.subject == order.issuer {
-        true => None,
-        false => {
-            let path = layout.certificate(namespace, &order.issuer);
-            let certificate = durable::read_text(&path)?;
-            Some(certificate.ok_or_else(|| failed(&what, format!("{} is missing", path.display())))?)
-        }
+    let issuer_certificate = if order.subject == order.issuer {
+        None
+    } else {
+        let path = layout.certificate(namespace, &order.issuer);
+        let certificate = durable::read_text(&path)?;
+        Some(certificate.ok_or_else(|| failed(&what, format!("{} is missing", path.display())))?)
     };
     let issuer = IssuerMaterial {
         key: &issuer_key,

@@ -34,11 +34,12 @@ impl ClockSnapshot {
     /// How far the calendar has jumped since `earlier`; negative is back. Across a boot only a jump back shows.
     pub(super) fn jump_since(&self, earlier: &Self) -> Option<SignedDuration> {
         let shown = self.now.duration_since(earlier.now);
-        let jump = match self.boot == earlier.boot {
-            true => shown.saturating_sub(SignedDuration::from_secs(
+        let jump = if self.boot == earlier.boot {
+            shown.saturating_sub(SignedDuration::from_secs(
                 self.uptime_seconds.saturating_sub(earlier.uptime_seconds),
-            )),
-            false => shown.min(SignedDuration::ZERO),
+            ))
+        } else {
+            shown.min(SignedDuration::ZERO)
         };
         (jump.abs() >= JUMP_MIN).then_some(jump)
     }

@@ -112,12 +112,13 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, LocalError> {
     file.take(READ_MAX + 1)
         .read_to_end(&mut bytes)
         .map_err(|e| LocalError::file("read", path, e))?;
-    match bytes.len() as u64 > READ_MAX {
-        true => Err(LocalError::Malformed {
+    if bytes.len() as u64 > READ_MAX {
+        Err(LocalError::Malformed {
             path: path.to_owned(),
             why: format!("it is longer than {READ_MAX} bytes"),
-        }),
-        false => Ok(Some(bytes)),
+        })
+    } else {
+        Ok(Some(bytes))
     }
 }
 

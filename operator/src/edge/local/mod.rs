@@ -249,9 +249,10 @@ impl WriteStatus for LocalEdge {
     fn write_statuses(&mut self, namespace: &Namespace, statuses: &[ObjectStatus]) -> Result<(), LocalError> {
         let path = self.layout().statuses(namespace);
         let written: Vec<ObjectStatus> = durable::read_json(&path)?.unwrap_or_default();
-        match written == statuses {
-            true => Ok(()),
-            false => durable::write_json(&path, &statuses, Mode::Public),
+        if written == statuses {
+            Ok(())
+        } else {
+            durable::write_json(&path, &statuses, Mode::Public)
         }
     }
 }

@@ -179,9 +179,10 @@ impl OwnKeys {
         };
         let private = fs::metadata(path).is_ok_and(|found| found.permissions().mode() & 0o077 == 0);
         if let Some((identity, _)) = self.0.iter().find(|(_, key)| *key == bytes) {
-            return match private {
-                true => ObservedFile::PrivateKey(identity.clone()),
-                false => ObservedFile::Other,
+            return if private {
+                ObservedFile::PrivateKey(identity.clone())
+            } else {
+                ObservedFile::Other
             };
         }
         match std::str::from_utf8(&bytes) {

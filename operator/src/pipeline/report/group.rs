@@ -85,10 +85,12 @@ impl StatusContext<'_> {
             );
         }
         let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
-        let (truth, reason) = match up > snapshot.quorum() {
-            true if overloaded_machine.is_some() => (ConditionStatus::False, Reason::SealersShareMachine),
-            true => (ConditionStatus::False, Reason::FaultsTolerated),
-            false => (ConditionStatus::True, Reason::NoFaultTolerated),
+        let (truth, reason) = if up <= snapshot.quorum() {
+            (ConditionStatus::True, Reason::NoFaultTolerated)
+        } else if overloaded_machine.is_some() {
+            (ConditionStatus::False, Reason::SealersShareMachine)
+        } else {
+            (ConditionStatus::False, Reason::FaultsTolerated)
         };
         let mut text = format!(
             "faults tolerated: {tolerated} of {count} sealers; {} are down and {} must be live",
@@ -305,9 +307,10 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
     if let Some(unconfirmed) = &facts.unconfirmed {
         return Progress::Reconciling(unconfirmed.clone());
     }
-    match facts.is_new {
-        true => Progress::Reconciling(Obstacle::new(Reason::Progressing, "the genesis is being recorded")),
-        false => Progress::Ready,
+    if facts.is_new {
+        Progress::Reconciling(Obstacle::new(Reason::Progressing, "the genesis is being recorded"))
+    } else {
+        Progress::Ready
     }
 }
 
@@ -344,9 +347,10 @@ fn group_in_sync(group: &GroupFacts, snapshot: &GroupSnapshot, vote_plan: Option
         let text = "no own node that is in sync has reported the chain's state yet".to_owned();
         return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text);
     }
-    let text = match group.entries.is_empty() {
-        true => "every own sealer is in sync",
-        false => "every own sealer is in sync, and the chain matches the manifest",
+    let text = if group.entries.is_empty() {
+        "every own sealer is in sync"
+    } else {
+        "every own sealer is in sync, and the chain matches the manifest"
     };
     let text = iter::once(text).chain(group.gone.iter().map(String::as_str));
     in_sync(

@@ -200,13 +200,15 @@ impl StatusContext<'_> {
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
         let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
         let revoked = &self.cut_offs.get(name)?.waiting;
-        let (reason, waiting) = match chain.waiting.is_empty() {
-            true => (Reason::RevocationWaits, revoked.clone()),
-            false => (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat()),
+        let (reason, waiting) = if chain.waiting.is_empty() {
+            (Reason::RevocationWaits, revoked.clone())
+        } else {
+            (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat())
         };
-        let (truth, reason, text) = match waiting.is_empty() {
-            true => (ConditionStatus::True, Reason::InSync, trusted(chain)),
-            false => (ConditionStatus::False, reason, waiting.join("; ")),
+        let (truth, reason, text) = if waiting.is_empty() {
+            (ConditionStatus::True, Reason::InSync, trusted(chain))
+        } else {
+            (ConditionStatus::False, reason, waiting.join("; "))
         };
         Some(ConditionUpdate::new(ConditionType::InSync, truth, reason, text))
     }
@@ -234,9 +236,10 @@ impl StatusContext<'_> {
                 facts.certificate = Some(agency.certificate.pem.clone());
                 facts.client_authority = authority.map(|certificate| certificate.pem.clone());
                 facts.certificate_not_after = end;
-                let signed = match agency.is_own {
-                    true => self.signed.agencies.get(name).cloned(),
-                    false => agency.attestation.clone().map(|it| (it, None)),
+                let signed = if agency.is_own {
+                    self.signed.agencies.get(name).cloned()
+                } else {
+                    agency.attestation.clone().map(|it| (it, None))
                 };
                 // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
                 if let Some((attestation, trust)) = signed {

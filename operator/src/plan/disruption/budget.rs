@@ -76,10 +76,12 @@ impl<'a> Budget<'a> {
                 !group.in_sync.contains(*other) || self.snapshot.unanswered.contains(*other) || self.awaits_readiness(other)
             });
             let other = late.find(|other| self.blocks(other, is_stalled, request.reason))?;
-            let lacks = match group.in_sync.contains(other) {
-                true if self.snapshot.unanswered.contains(other) => "answering the operator",
-                true => "ready",
-                false => "in sync",
+            let lacks = if !group.in_sync.contains(other) {
+                "in sync"
+            } else if self.snapshot.unanswered.contains(other) {
+                "answering the operator"
+            } else {
+                "ready"
             };
             let why = format!(
                 "{other} is not {lacks} in group {name} yet; {node} follows when it is (kubectl althing why {other} says what it lacks)"

@@ -221,9 +221,10 @@ impl World {
             .filter(|(_, member)| member.is_candidate());
         let candidate = |(i, member): (usize, &Member)| Candidate {
             node: name(i),
-            reason: match member.up && member.image != member.wanted {
-                true => DisruptionReason::ContainerChanged,
-                false => DisruptionReason::MachineDrained,
+            reason: if member.up && member.image != member.wanted {
+                DisruptionReason::ContainerChanged
+            } else {
+                DisruptionReason::MachineDrained
             },
         };
         members.map(candidate).collect()

@@ -161,9 +161,10 @@ fn set_frozen(
 /// One more contract is frozen, or one less.
 fn update_frozen_count(storage: &mut Storage<'_, '_>, is_frozen: bool) -> Result<(), ContractError> {
     let (frozen, one) = (storage.read(LIFE_CYCLE, FROZEN_COUNT)?, U256::from(1));
-    let now = match is_frozen {
-        true => frozen.saturating_add(one),
-        false => frozen.saturating_sub(one),
+    let now = if is_frozen {
+        frozen.saturating_add(one)
+    } else {
+        frozen.saturating_sub(one)
     };
     storage.write(LIFE_CYCLE, FROZEN_COUNT, now)
 }

@@ -150,9 +150,10 @@ fn by_name(governance: &Governance, storage: &mut Storage<'_, '_>, name: &str) -
             .collect();
         return Ok(json(name, &rows));
     }
-    match [DEPLOY_TABLE, CNS_TABLE].contains(&name) {
-        true => Ok(json(name, &Table::system(name).rows(storage)?)),
-        false => Ok(json("", &[])),
+    if [DEPLOY_TABLE, CNS_TABLE].contains(&name) {
+        Ok(json(name, &Table::system(name).rows(storage)?))
+    } else {
+        Ok(json("", &[]))
     }
 }
 

@@ -358,16 +358,15 @@ proptest! {
         let (rules, context) = (rules(), context(5));
         let mut builder = BlockBuilder::new(&rules, &state, &before, &context, &NEVER);
         for (from, id, limit, is_ethereum) in offers {
-            let offered = match is_ethereum {
-                true => Tx::call(sender(from), id, place(1), words(&[id, limit])).make(),
-                false => {
-                    let request = FiscoRequest {
-                        block_limit: limit + 3,
-                        input: words(&[id, limit]).into(),
-                        ..request(id, (id > 0).then(|| place(1)))
-                    };
-                    with_sender(request, sender(from))
-                }
+            let offered = if is_ethereum {
+                Tx::call(sender(from), id, place(1), words(&[id, limit])).make()
+            } else {
+                let request = FiscoRequest {
+                    block_limit: limit + 3,
+                    input: words(&[id, limit]).into(),
+                    ..request(id, (id > 0).then(|| place(1)))
+                };
+                with_sender(request, sender(from))
             };
             builder.try_push(&offered).unwrap();
         }

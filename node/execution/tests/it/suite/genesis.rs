@@ -78,9 +78,10 @@ fn system_contracts_have_stub_code_that_never_succeeds() {
             "Solidity's size check passes"
         );
         let (status, _) = run_one(&state, &Tx::call(sender(1), 0, address, words(&[1])));
-        let expected = match is_there {
-            true => status::PRECOMPILED_ERROR,
-            false => status::BAD_INSTRUCTION,
+        let expected = if is_there {
+            status::PRECOMPILED_ERROR
+        } else {
+            status::BAD_INSTRUCTION
         };
         assert_eq!(status, expected);
     }

@@ -78,12 +78,13 @@ fn load(counts: &[usize], by_creation: bool) -> Result<althing_execution::Execut
     };
     let loaders: Vec<Vec<u8>> = counts.iter().map(loader).collect();
     contracts.extend((1..).map(place).zip(loaders.iter().map(Vec::as_slice)));
-    let transactions = (0..)
-        .zip(&contracts[codes.len()..])
-        .map(|(nonce, (address, code))| match by_creation {
-            true => Tx::create(sender(1), nonce, code.to_vec()),
-            false => Tx::call(sender(1), nonce, *address, vec![]),
-        });
+    let transactions = (0..).zip(&contracts[codes.len()..]).map(|(nonce, (address, code))| {
+        if by_creation {
+            Tx::create(sender(1), nonce, code.to_vec())
+        } else {
+            Tx::call(sender(1), nonce, *address, vec![])
+        }
+    });
     let transactions: Vec<_> = transactions.map(|it| it.gas(1_000_000).make()).collect();
     execute(&state_with(&contracts), &transactions)
 }

@@ -77,9 +77,10 @@ fn run(seed: u64, seen: &mut Seen) {
     }
     let is_early = world.random.per_mille(300);
     for node in lost {
-        let at = match is_early {
-            true => world.random.below(last + 1),
-            false => last + 1 + world.random.below(20_000),
+        let at = if is_early {
+            world.random.below(last + 1)
+        } else {
+            last + 1 + world.random.below(20_000)
         };
         world.after(at, Event::Return { node: *node });
     }

@@ -297,13 +297,14 @@ impl World {
             Output::Build { slot, parent } => return vec![self.build(node, slot, parent)],
             Output::Execute { candidate, .. } => {
                 let block = Block::decode(&candidate.bytes).unwrap();
-                let outcome = match carries(&block) == self.recovers(node).is_some() {
-                    true => Outcome::Valid {
+                let outcome = if carries(&block) == self.recovers(node).is_some() {
+                    Outcome::Valid {
                         next_sealers: self.next_sealers(node, &block),
-                    },
-                    false => Outcome::Invalid {
+                    }
+                } else {
+                    Outcome::Invalid {
                         reason: "of the other side of the recovery".to_owned(),
-                    },
+                    }
                 };
                 let hash = candidate.hash;
                 return vec![Input::Executed { hash, outcome }];

@@ -53,17 +53,14 @@ pub(in crate::edge::local) fn start(
 fn command(binary: &PathBuf) -> Command {
     use std::os::unix::process::CommandExt;
 
-    let mut command = match Path::new(SETSID).exists() {
-        true => {
-            let mut command = Command::new(SETSID);
-            command.arg(binary);
-            command
-        }
-        false => {
-            let mut command = Command::new(binary);
-            command.process_group(0);
-            command
-        }
+    let mut command = if Path::new(SETSID).exists() {
+        let mut command = Command::new(SETSID);
+        command.arg(binary);
+        command
+    } else {
+        let mut command = Command::new(binary);
+        command.process_group(0);
+        command
     };
     // Each node of a machine has ports of its own.
     command.env_remove(althing_types::config::PORTS_VARIABLE);

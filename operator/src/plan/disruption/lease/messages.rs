@@ -49,10 +49,7 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
     let other = name_of(context, &lease.node);
     let holder = context.names.agency(&lease.holder);
     let until = instant(lease.until_ms);
-    let what = match lease.granted {
-        true => "has",
-        false => "waits for",
-    };
+    let what = if lease.granted { "has" } else { "waits for" };
     format!(
         "group {group} allows one disruption at a time, and {other} {what} its lease ({holder}, until {until} at most, {:?}); \
          {node} follows when it is given back or ends",
@@ -73,13 +70,15 @@ pub(super) fn not_granted(
     let others = sealers.as_slice().iter().filter(|id| **id != lease.node || lease.pause);
     let missing = others.filter(|id| !live.contains(*id));
     let missing: Vec<_> = missing.map(|id| name_of(context, id)).collect();
-    let remedy = match shared.proofs_are_due(lease) && !missing.is_empty() {
-        true => format!("bring back {}, which sent no proof within a minute", missing.join(", ")),
-        false => "their nodes do so by themselves every ten seconds".to_owned(),
+    let remedy = if shared.proofs_are_due(lease) && !missing.is_empty() {
+        format!("bring back {}, which sent no proof within a minute", missing.join(", "))
+    } else {
+        "their nodes do so by themselves every ten seconds".to_owned()
     };
-    let others = match lease.pause {
-        true => "of its sealers",
-        false => "other sealers of it",
+    let others = if lease.pause {
+        "of its sealers"
+    } else {
+        "other sealers of it"
     };
     format!(
         "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved their liveness; {remedy}",

@@ -288,10 +288,12 @@ impl<'a> LeaseContext<'a> {
         };
         let is_own = lease.node == node && self.holder(lease).is_some();
         let reason = lease.reason.as_str();
-        match is_own {
-            true if reason == RETURNING => LeaseState::Returning(lease),
-            true if DisruptionReason::ALL.iter().any(|known| known.id() == reason) => LeaseState::Own(lease),
-            _ => LeaseState::Other(lease),
+        if is_own && reason == RETURNING {
+            LeaseState::Returning(lease)
+        } else if is_own && DisruptionReason::ALL.iter().any(|known| known.id() == reason) {
+            LeaseState::Own(lease)
+        } else {
+            LeaseState::Other(lease)
         }
     }
 

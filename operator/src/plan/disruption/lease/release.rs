@@ -90,15 +90,16 @@ fn release(context: &LeaseContext<'_>, group: &GroupName, chain: GroupChain<'_>,
         ..
     } = *found.lease;
     let asked_in = asked.height;
-    let call = match found.is_marked {
-        true => Call::ReturnLease { node, asked_in },
-        false => Call::RequestLease(LeaseRequest {
+    let call = if found.is_marked {
+        Call::ReturnLease { node, asked_in }
+    } else {
+        Call::RequestLease(LeaseRequest {
             node,
             reason: RETURNING.to_owned(),
             until_ms,
             pause,
             asked_in,
-        }),
+        })
     };
     context.act(group, chain, found.holder, found.node, call)
 }
