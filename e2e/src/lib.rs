@@ -25,6 +25,7 @@ mod process;
 mod rng;
 mod rpc;
 mod session;
+mod times;
 pub mod token;
 mod wait;
 
@@ -40,4 +41,5 @@ pub use process::run;
 pub use rng::SeededRng;
 pub use rpc::{Receipt, Rpc, RpcError};
 pub use session::Session;
-pub use wait::{until, until_some};
+pub use times::Stopwatch;
+pub use wait::{PATIENCE, patience, poll, report_time, until, until_some};

@@ -20,9 +20,10 @@ fn copy_folder(from: &Path, to: &Path) -> anyhow::Result<()> {
     for entry in std::fs::read_dir(from).with_context(|| format!("list {}", from.display()))? {
         let entry = entry?;
         let there = to.join(entry.file_name());
-        match entry.file_type()?.is_dir() {
-            true => copy_folder(&entry.path(), &there)?,
-            false => std::fs::copy(entry.path(), &there).map(drop)?,
+        if entry.file_type()?.is_dir() {
+            copy_folder(&entry.path(), &there)?;
+        } else {
+            std::fs::copy(entry.path(), &there)?;
         }
     }
     Ok(())
@@ -208,7 +209,7 @@ impl Member {
         let url = format!("http://127.0.0.1:{}{path}", self.metrics_port);
         let client = reqwest::Client::builder()
             .no_proxy()
-            .timeout(Duration::from_secs(5))
+            .timeout(crate::PATIENCE)
             .build()
             .ok()?;
         let answer = client.get(url).send().await.ok()?.error_for_status().ok()?;

@@ -7,7 +7,8 @@ use anyhow::{Context, bail};
 use tokio::process::Command;
 
 /// Runs it; its output when it ended well, else an error with the end of what it said.
-pub async fn run(command: &mut Command, patience: Duration) -> anyhow::Result<String> {
+pub async fn run(command: &mut Command, bound: Duration) -> anyhow::Result<String> {
+    let patience = crate::patience(bound);
     let name = format!("{:?}", command.as_std());
     command.stdin(Stdio::null()).kill_on_drop(true);
     let ended = tokio::time::timeout(patience, command.output()).await;

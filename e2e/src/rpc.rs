@@ -10,8 +10,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-/// Longest wait for one answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The bound on one answer.
+const ANSWER: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub enum RpcError {
@@ -80,12 +80,14 @@ impl Rpc {
         Ok(Self { http, ..self })
     }
 
-    /// The same client, which keeps a tunnel open for as long as it is used.
-    pub(crate) fn keeping(self, tunnel: JoinSet<()>) -> Self {
-        Self {
+    /// The same client, which keeps a tunnel to a pod open for as long as it is used.
+    pub(crate) fn through(self, tunnel: JoinSet<()>) -> anyhow::Result<Self> {
+        Ok(Self {
+            // A pod that is deleted during a request never answers it, and the caller must get to ask its successor.
+            http: builder().timeout(ANSWER).build()?,
             _tunnel: Arc::new(tunnel),
             ..self
-        }
+        })
     }
 
     /// The endpoint.
@@ -157,11 +159,19 @@ impl Rpc {
     }
 
     /// The receipt, waited for. The error says where the transaction is instead.
-    pub async fn mined(&self, hash: B256, patience: Duration) -> anyhow::Result<Receipt> {
-        let what = format!("the receipt of {hash} at {}", self.url);
-        match crate::until_some(&what, patience, || async { self.receipt(hash).await.ok().flatten() }).await {
-            Ok(receipt) => Ok(receipt),
-            Err(late) => Err(anyhow::anyhow!("{late}; {}", self.describe_wait(hash).await)),
+    pub async fn mined(&self, hash: B256, bound: Duration) -> anyhow::Result<Receipt> {
+        self.receipt_within(hash, crate::patience(bound)).await
+    }
+
+    /// As `mined`, for one attempt of several: it ends after exactly this long.
+    pub async fn receipt_within(&self, hash: B256, duration: Duration) -> anyhow::Result<Receipt> {
+        match crate::poll(duration, || async { self.receipt(hash).await.ok().flatten() }).await {
+            Some(receipt) => Ok(receipt),
+            None => anyhow::bail!(
+                "the receipt of {hash} at {}: not within {duration:?}; {}",
+                self.url,
+                self.describe_wait(hash).await
+            ),
         }
     }
 
@@ -188,7 +198,7 @@ impl Rpc {
 fn builder() -> reqwest::ClientBuilder {
     reqwest::Client::builder()
         .user_agent("althing-e2e")
-        .timeout(PATIENCE)
+        .timeout(crate::patience(ANSWER))
         .no_proxy()
 }
 

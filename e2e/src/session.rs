@@ -1,7 +1,5 @@
 //! One connection to a node's RPC port that is held on to: what a client with a session sees. It is never made again.
 
-use std::time::Duration;
-
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
@@ -11,8 +9,7 @@ use hyper_util::rt::TokioIo;
 use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 
-/// Longest wait for one answer.
-const PATIENCE: Duration = Duration::from_secs(10);
+use crate::PATIENCE;
 
 /// The connection.
 #[derive(Debug)]

@@ -219,16 +219,12 @@ impl Case {
         .await
     }
 
-    /// Looks until the answer is a good one; after `patience` the last bad one is the error.
-    pub async fn eventually<T, F>(
-        &self,
-        what: &str,
-        patience: Duration,
-        mut look: impl FnMut() -> F,
-    ) -> anyhow::Result<T>
+    /// Looks until the answer is a good one; after the [`patience`](crate::patience) for `bound` the last bad one is the error.
+    pub async fn eventually<T, F>(&self, what: &str, bound: Duration, mut look: impl FnMut() -> F) -> anyhow::Result<T>
     where
         F: Future<Output = anyhow::Result<T>>,
     {
+        let patience = crate::patience(bound);
         let deadline = tokio::time::Instant::now() + patience;
         let mut bad = anyhow::anyhow!("no answer");
         loop {

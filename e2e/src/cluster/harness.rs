@@ -19,6 +19,7 @@ use super::case::Case;
 use super::layout::KUBECONFIG_VARIABLE;
 use super::objects::sentence;
 use super::target::Target;
+use crate::Stopwatch;
 
 /// No case takes that long; one that does is stuck.
 const PATIENCE: Duration = Duration::from_secs(900);
@@ -137,6 +138,7 @@ async fn run(case: NamedCase, shared: &Shared) -> anyhow::Result<()> {
     } else {
         (None, Some(shared.turn.read().await))
     };
+    let _stopwatch = Stopwatch::start(case.name.to_owned());
     let asked = Instant::now();
     let context = Case::begin(case.name, target(shared).await?).await?;
     let begun = Instant::now();

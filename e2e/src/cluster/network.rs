@@ -16,6 +16,9 @@ use super::command::{run, succeeds};
 /// Where the kernel's network namespaces have names.
 const FOLDER: &str = "/run/netns";
 
+/// Contains the pods' range of every machine.
+const ALL_PODS: &str = "10.244.0.0/16";
+
 /// How many clusters a machine can hold: the ranges of Services are that many parts of 10.96.0.0/16.
 pub(super) const CLUSTERS: u8 = 16;
 
@@ -115,12 +118,13 @@ impl Network {
         ]
     }
 
-    /// The rules of nftables that masquerade all traffic that leaves the pods' subnet.
+    /// The rules of nftables that masquerade the traffic of pods, unless it goes to a pod of any machine: a NetworkPolicy
+    /// recognises a pod by its source address.
     fn masquerading(self) -> String {
         let pods = self.pods();
         format!(
             "add table ip pods; add chain ip pods leaving {{ type nat hook postrouting priority srcnat; }}; \
-             add rule ip pods leaving ip saddr {pods} ip daddr != {pods} masquerade"
+             add rule ip pods leaving ip saddr {pods} ip daddr != {ALL_PODS} masquerade"
         )
     }
 

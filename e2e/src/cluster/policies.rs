@@ -1,6 +1,6 @@
 //! NetworkPolicies: the program that enforces them on the machine of the control plane.
 //!
-//! Further machines have none: traffic between machines is masqueraded, so they could not tell pods apart.
+//! Further machines have none: their pods admit everything.
 
 use super::layout::{ETC, Layout};
 use super::network::Network;

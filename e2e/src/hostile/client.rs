@@ -141,7 +141,7 @@ async fn sends_bursts(rpc: Rpc) -> anyhow::Result<()> {
         for nonce in (0..count).rev() {
             let _ = rpc.send_raw(&sign(nonce).0).await;
         }
-        let _ = rpc.mined(sign(count - 1).1, Duration::from_secs(20)).await;
+        let _ = rpc.receipt_within(sign(count - 1).1, Duration::from_secs(20)).await;
     }
     Ok(())
 }

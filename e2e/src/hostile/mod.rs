@@ -20,10 +20,9 @@ use anyhow::Context;
 use serde_json::Value;
 use tokio::task::JoinHandle;
 
-use crate::{Consortium, Member};
+use crate::{Consortium, Member, PATIENCE};
 
 /// How long an attacker waits to be connected.
-const PATIENCE: Duration = Duration::from_secs(60);
 /// Bytes that one attacker sends a second at most.
 const BYTES_PER_SECOND: usize = 10 << 20;
 

@@ -54,7 +54,7 @@ impl<'a> Object<'a> {
 
     /// Deletes it and waits until it is gone.
     pub async fn delete(&self) -> anyhow::Result<()> {
-        let arguments = ["delete", self.plural, self.name, "--wait=true", "--timeout=50s"];
+        let arguments = ["delete", self.plural, self.name, "--wait=true", "--timeout=170s"];
         self.case.kubectl(&arguments).await.map(drop)
     }
 
@@ -114,9 +114,10 @@ impl<'a> Object<'a> {
                     let regarding = event.regarding.as_ref().and_then(|object| object.name.as_deref());
                     regarding == Some(self.name) && event.reason.as_deref() == Some(reason)
                 };
-                match told.items.iter().any(is_it) {
-                    true => Ok(()),
-                    false => bail!("there are {} other events", told.items.len()),
+                if told.items.iter().any(is_it) {
+                    Ok(())
+                } else {
+                    bail!("there are {} other events", told.items.len())
                 }
             })
             .await

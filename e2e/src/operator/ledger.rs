@@ -63,6 +63,10 @@ impl Ledger {
         self.group
     }
 
+    pub(super) fn namespace(&self) -> &str {
+        &self.namespace
+    }
+
     /// The nodes.
     pub fn members(&self) -> &[String] {
         &self.members
@@ -81,7 +85,7 @@ impl Ledger {
         let address: IpAddr = address.parse()?;
         let host = format!("{node}.{}.svc", self.namespace);
         let (local, open) = tunnel(trust?, host, SocketAddr::new(address, PORT)).await?;
-        Ok(Rpc::new(format!("http://{local}/group/{}", self.group))?.keeping(open))
+        Rpc::new(format!("http://{local}/group/{}", self.group))?.through(open)
     }
 
     /// The Secret of a node's listener, in the edition in which that has a certificate of its own.
@@ -143,9 +147,10 @@ impl Ledger {
     pub(super) async fn commit_logged(
         &self,
         account: &Account,
-        patience: Duration,
+        bound: Duration,
         attempts: &mut Vec<String>,
     ) -> anyhow::Result<B256> {
+        let patience = crate::patience(bound);
         let deadline = Instant::now() + patience;
         let mut last = anyhow::anyhow!("the group has no member");
         loop {
@@ -216,15 +221,14 @@ impl Ledger {
 
 /// Sends one transaction and waits for its receipt.
 async fn commit_on(rpc: &Rpc, account: &Account) -> anyhow::Result<B256> {
-    let (raw, hash) = match account.has_nonces() {
-        true => {
-            let params = json!([account.address(), "latest"]);
-            account.nothing(rpc.quantity("eth_getTransactionCount", params).await?)
-        }
+    let (raw, hash) = if account.has_nonces() {
+        let params = json!([account.address(), "latest"]);
+        account.nothing(rpc.quantity("eth_getTransactionCount", params).await?)
+    } else {
         // Any number that the account has not used lately.
-        false => account
+        account
             .at(rpc.height().await?)
-            .nothing(RandomState::new().hash_one(rpc.url())),
+            .nothing(RandomState::new().hash_one(rpc.url()))
     };
     match rpc.send_raw(&raw).await {
         Ok(_) => {}
@@ -232,7 +236,7 @@ async fn commit_on(rpc: &Rpc, account: &Account) -> anyhow::Result<B256> {
         Err(crate::RpcError::Refused { message, .. }) if message.contains("known") => {}
         Err(error) => return Err(error.into()),
     }
-    let receipt = rpc.mined(hash, RECEIPT_PATIENCE).await?;
+    let receipt = rpc.receipt_within(hash, RECEIPT_PATIENCE).await?;
     ensure!(receipt.status == "0x1", "{hash} failed");
     Ok(hash)
 }

@@ -12,10 +12,8 @@ use tokio::process::{Child, Command};
 
 use super::rights;
 use crate::cluster::Case;
-use crate::{binary, until};
+use crate::{PATIENCE, binary, patience, until};
 
-/// How long it may take to start, and to end when told to.
-const PATIENCE: Duration = Duration::from_secs(30);
 /// How soon it notices that the API server's store was put back.
 const NOTICED: Duration = Duration::from_secs(60);
 
@@ -142,7 +140,7 @@ impl Operator {
 
     /// Waits until it has ended by itself, and starts it again as its Deployment would.
     pub async fn restart_after_exit(&mut self) -> anyhow::Result<()> {
-        let ended = tokio::time::timeout(NOTICED, self.child.wait()).await;
+        let ended = tokio::time::timeout(patience(NOTICED), self.child.wait()).await;
         ended.with_context(|| format!("the operator goes on:\n{}", self.log_tail()))??;
         self.restart()?;
         self.ready().await
@@ -165,17 +163,14 @@ impl Operator {
 
     /// A page of its admin port.
     pub async fn page(&self, path: &str) -> anyhow::Result<String> {
-        let client = reqwest::Client::builder()
-            .no_proxy()
-            .timeout(Duration::from_secs(5))
-            .build()?;
+        let client = reqwest::Client::builder().no_proxy().timeout(PATIENCE).build()?;
         let answer = client.get(format!("http://{}{path}", self.listen)).send().await?;
         Ok(answer.error_for_status()?.text().await?)
     }
 
     /// Waits until its metrics show this line's start.
-    pub async fn shows(&self, line: &str, patience: Duration) -> anyhow::Result<()> {
-        until(&format!("{line} in the operator's metrics"), patience, || async {
+    pub async fn shows(&self, line: &str, bound: Duration) -> anyhow::Result<()> {
+        until(&format!("{line} in the operator's metrics"), bound, || async {
             let page = self.page("/metrics").await.unwrap_or_default();
             page.lines().any(|found| found.starts_with(line))
         })

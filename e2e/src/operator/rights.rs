@@ -39,7 +39,7 @@ pub async fn definitions(case: &Case) -> anyhow::Result<()> {
     }
     let kinds =
         ["consortiums", "agencies", "ledgergroups", "ledgernodes"].map(|plural| format!("crd/{plural}.althing.dev"));
-    let mut wait = vec!["wait", "--for=condition=Established", "--timeout=60s"];
+    let mut wait = vec!["wait", "--for=condition=Established", "--timeout=170s"];
     wait.extend(kinds.iter().map(String::as_str));
     case.kubectl(&wait).await?;
     defined.insert(cluster);

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use alloy_primitives::B256;
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::Ledger;
+use crate::{PATIENCE, report_time};
 
-/// How long one transaction is tried before the group is said to stand still, whatever a case allows.
-const LONGEST: Duration = Duration::from_secs(120);
 /// The time between a receipt and the next transaction; it counts as part of a pause. Each transaction costs every member a block.
 const INTERVAL: Duration = Duration::from_secs(1);
 
@@ -39,7 +38,7 @@ impl Watchdog {
     pub async fn start(ledger: &Ledger) -> anyhow::Result<Self> {
         let account = ledger.account(&format!("watchdog of {:?}", ledger.members())).await?;
         ledger
-            .commit(&account, Duration::from_secs(60))
+            .commit(&account, PATIENCE)
             .await
             .context("before anything happens")?;
         let (stop, mut told) = watch::channel(false);
@@ -51,7 +50,7 @@ impl Watchdog {
             while told.has_changed().is_ok() {
                 let is_last = *told.borrow();
                 let mut attempts = vec![];
-                let hash = watched.commit_logged(&account, LONGEST, &mut attempts).await?;
+                let hash = watched.commit_logged(&account, PATIENCE, &mut attempts).await?;
                 seen.acknowledged.push(hash);
                 if last.elapsed() > seen.longest_pause {
                     (seen.longest_pause, seen.attempts) = (last.elapsed(), attempts);
@@ -71,26 +70,18 @@ impl Watchdog {
         })
     }
 
-    /// Ends the watch: blocks went on with no pause longer than `pause`, and every member has everything acknowledged.
-    pub async fn finish(self, pause: Duration) -> anyhow::Result<WatchdogReport> {
+    /// Ends the watch: blocks went on, and every member has everything acknowledged. Prints the longest pause beside its `bound`.
+    pub async fn finish(self, bound: Duration) -> anyhow::Result<WatchdogReport> {
         self.stop.send_replace(true);
         let watched = self.task.await.context("the watchdog")??;
-        // The margin shows a machine that is too busy before a case fails for it.
-        eprintln!(
-            "    group {} paused for {:.1?} of {pause:?} allowed",
+        let what = format!(
+            "longest pause of group {} in {}",
             self.ledger.group(),
-            watched.longest_pause
+            self.ledger.namespace()
         );
-        ensure!(
-            watched.longest_pause <= pause,
-            "group {} stood still for {:?}, {pause:?} are allowed; attempts: {}",
-            self.ledger.group(),
-            watched.longest_pause,
-            watched.attempts.join("; ")
-        );
-        self.ledger
-            .holds(&watched.acknowledged, Duration::from_secs(60))
-            .await?;
+        report_time(&what, watched.longest_pause, bound)
+            .with_context(|| format!("attempts: {}", watched.attempts.join("; ")))?;
+        self.ledger.holds(&watched.acknowledged, PATIENCE).await?;
         Ok(watched)
     }
 }

@@ -4,7 +4,7 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use althing_e2e::{Consortium, repository, until};
+use althing_e2e::{Consortium, PATIENCE, repository, until};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 
@@ -12,8 +12,6 @@ use crate::room;
 
 /// The sample.
 const FOUR_AGENCIES: &str = "deploy/samples/four-agencies";
-/// How long one run of the program may take.
-const COMMAND: Duration = Duration::from_secs(60);
 /// Proofs of life come every ten seconds while a change waits for them.
 const CARRIED_OUT: Duration = Duration::from_secs(60);
 
@@ -56,7 +54,7 @@ impl Scene {
         let mut pipe = process.stdin.take().unwrap();
         pipe.write_all(input.as_bytes()).await.unwrap();
         drop(pipe);
-        let ended = tokio::time::timeout(COMMAND, process.wait_with_output()).await;
+        let ended = tokio::time::timeout(PATIENCE, process.wait_with_output()).await;
         let output = ended.expect("the console ends in time").unwrap();
         Outcome {
             code: output.status.code(),

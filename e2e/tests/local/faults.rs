@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, until};
+use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, poll};
 
 use crate::room;
 
@@ -35,12 +35,9 @@ async fn group_survives_one_fault_and_resumes_unforked_after_two() {
     let stopped_at = rpc.height().await.unwrap();
     let (raw, hash) = account.nothing(5);
     rpc.send_raw(&raw).await.unwrap();
-    let patience = Duration::from_secs(8);
-    let moved = until("a block without a quorum", patience, || async {
-        rpc.height().await.unwrap() > stopped_at
-    })
-    .await;
-    assert!(moved.is_err(), "two of four sealers made a block");
+    let moved = || async { Some(rpc.height().await.unwrap()).filter(|height| *height > stopped_at) };
+    let moved = poll(Duration::from_secs(8), moved).await;
+    assert_eq!(moved, None, "two of four sealers made a block");
     consortium.agreed(&nodes[..2], 1, stopped_at, BLOCK).await.unwrap();
 
     let back = Instant::now();

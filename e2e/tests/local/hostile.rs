@@ -2,17 +2,16 @@
 
 use std::ops::RangeBounds;
 use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use althing_e2e::hostile::{Attack, Attacker, LyingSealer, MEMORY_MAX};
-use althing_e2e::{Account, Consortium, Manifests, Member, until};
+use althing_e2e::{Account, Consortium, Manifests, Member, PATIENCE, until};
 use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
 use crate::room;
 
-const PATIENCE: Duration = Duration::from_secs(30);
 /// Honest transactions during each attack, one after the other: every sealer leads twice.
 const BLOCKS: u64 = 8;
 

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Consortium, repository};
+use althing_e2e::{Consortium, report_time, repository};
 
 use crate::room;
 
@@ -31,11 +31,7 @@ async fn sample_starts_restarts_quickly_and_is_removed_cleanly() {
 
     let again = Instant::now();
     let table = consortium.up().await.unwrap();
-    assert!(
-        again.elapsed() < Duration::from_secs(10),
-        "the second up took {:?}",
-        again.elapsed()
-    );
+    report_time("the second up", again.elapsed(), Duration::from_secs(10)).unwrap();
     for member in &members {
         assert!(
             table.contains(&member.name),

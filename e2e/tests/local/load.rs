@@ -6,12 +6,9 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use alloy_primitives::B256;
-use althing_e2e::{Account, Receipt, Rpc};
+use althing_e2e::{Account, PATIENCE, Receipt, Rpc, poll};
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
-
-/// How long one transaction is tried before the next account takes over.
-const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The transactions for which a receipt was returned.
 pub(crate) type Acknowledged = BTreeMap<B256, Receipt>;
@@ -82,7 +79,7 @@ async fn include(account: &Account, nonce: u64, nodes: &[Rpc], first: usize, sto
         // Ignore errors (node down, already known, already mined): only the receipt counts.
         let _ = to.send_raw(&raw).await;
         let look = || async { from.receipt(hash).await.ok().flatten() };
-        if let Ok(receipt) = althing_e2e::until_some("a receipt", Duration::from_secs(1), look).await {
+        if let Some(receipt) = poll(Duration::from_secs(1), look).await {
             return Some(receipt);
         }
         if stop.load(Ordering::Relaxed) {

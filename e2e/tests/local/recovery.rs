@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, run, until};
+use althing_e2e::{Account, Consortium, Manifests, Member, PATIENCE, Rpc, run, until};
 use serde_json::json;
 use tokio::process::Child;
 
@@ -14,7 +14,6 @@ const GROUP: u32 = 1;
 /// How long one command may take.
 const COMMAND: Duration = Duration::from_secs(60);
 /// How long nodes may take to see a file, to agree and to make blocks.
-const PATIENCE: Duration = Duration::from_secs(90);
 
 /// Two agencies with two nodes each; group 1 is sealed by all four, and both have a seat. `recovery` is a field of the group.
 fn manifest(recovery: &str) -> String {

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use althing_e2e::Stopwatch;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 static ROOM: LazyLock<Semaphore> = LazyLock::new(|| {
@@ -10,6 +11,9 @@ static ROOM: LazyLock<Semaphore> = LazyLock::new(|| {
 });
 
 /// Waits for a place; it is given back when dropped.
-pub(crate) async fn enter() -> SemaphorePermit<'static> {
-    ROOM.acquire().await.expect("the semaphore is never closed")
+pub(crate) async fn enter() -> (SemaphorePermit<'static>, Stopwatch) {
+    let place = ROOM.acquire().await.expect("the semaphore is never closed");
+    // Rust's harness names each thread after its test.
+    let case = std::thread::current().name().unwrap_or_default().to_owned();
+    (place, Stopwatch::start(case))
 }

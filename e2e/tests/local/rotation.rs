@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Consortium, Intervals, Manifests, Member, Pace, Session, until, until_some};
+use althing_e2e::{Consortium, Intervals, Manifests, Member, Pace, Session, report_time, until, until_some};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
@@ -157,7 +157,7 @@ fn seconds_ahead(days: u32) -> u64 {
 fn compare(what: &str, usual: &Intervals, during: &Intervals) {
     println!("usual: {usual}");
     println!("{what}: {during}");
-    assert!(during.longest() <= PAUSE, "{what}: {during}");
+    report_time(&format!("longest pause {what}"), during.longest(), PAUSE).unwrap();
 }
 
 #[tokio::test]

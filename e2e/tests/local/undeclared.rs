@@ -1,14 +1,10 @@
 //! Groups that are not as the manifests declare them, and what `althing` says about them.
 
-use std::time::Duration;
-
-use althing_e2e::{Consortium, Manifests, run, until};
+use althing_e2e::{Consortium, Manifests, PATIENCE, run, until};
 use serde_json::{Value, json};
 
 use crate::faults::wipe;
 use crate::room;
-
-const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The output of a command, whatever its exit code.
 async fn said(consortium: &Consortium, command: &str) -> String {
@@ -185,7 +181,7 @@ async fn group_runs_until_it_is_removed_when_its_manifest_is_gone() -> anyhow::R
             .map_err(anyhow::Error::from)
     };
     Manifests::uniform(1, 1).write(consortium.manifests())?;
-    consortium.up_with(&["--timeout", "10"]).await?;
+    consortium.up().await?;
     let doctor = said(&consortium, "doctor").await;
     assert!(doctor.contains("removeGroup NODE 2"), "{doctor}");
     consortium.down().await?;

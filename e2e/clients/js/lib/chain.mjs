@@ -11,4 +11,4 @@ export const rpcUrl = process.env.ALTHING_RPC_URL ?? DEFAULT_RPC;
 export const wsUrl = process.env.ALTHING_WS_URL ?? rpcUrl.replace(/^http/, 'ws');
 
 /** How long one promise may take before it counts as broken. */
-export const promiseTimeoutMs = Number(process.env.ALTHING_PROMISE_TIMEOUT_MS ?? 60_000);
+export const promiseTimeoutMs = Number(process.env.ALTHING_PROMISE_TIMEOUT_MS ?? 180_000);

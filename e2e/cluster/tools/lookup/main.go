@@ -4,6 +4,7 @@
 //	lookup name NAME      prints the addresses of NAME once it has some
 //	lookup read FILE      prints what FILE holds
 //	lookup serve PORT     accepts connections until it is told to end
+//	lookup dial ADDRESS   connects to HOST:PORT, and tries again until that works
 //	lookup stay           stays until it is told to end
 //	lookup mutate NAME    prints a certificate for NAME, and serves an admission webhook on port 8443
 //	lookup post URL CA JSON   prints the answer of a server under the authority CA (PEM in base64), or why there is none
@@ -32,7 +33,7 @@ import (
 	"time"
 )
 
-// patience is how long a name may take to appear.
+// patience is how long a name or a listener may take to appear.
 const patience = time.Minute
 
 func main() {
@@ -60,6 +61,8 @@ func do(args []string) error {
 		go answer(listener)
 		stay()
 		return nil
+	case len(args) == 2 && args[0] == "dial":
+		return dial(args[1])
 	case len(args) == 1 && args[0] == "stay":
 		stay()
 		return nil
@@ -172,4 +175,17 @@ func addNodeSelector(answer http.ResponseWriter, request *http.Request) {
 		"kind":       "AdmissionReview",
 		"response":   map[string]any{"uid": review.Request.UID, "allowed": true, "patchType": "JSONPatch", "patch": patch},
 	})
+}
+
+func dial(address string) error {
+	for deadline := time.Now().Add(patience); ; time.Sleep(200 * time.Millisecond) {
+		connection, err := net.DialTimeout("tcp", address, time.Second)
+		if err == nil {
+			fmt.Println("connected")
+			return connection.Close()
+		}
+		if time.Now().After(deadline) {
+			return err
+		}
+	}
 }

@@ -1,6 +1,7 @@
 //! Keys are made once, and a node that lost its data is no danger (spec/safety.md 1, 5).
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Duration;
 
 use althing_e2e::cluster::{Case, documents};
@@ -158,13 +159,16 @@ async fn made_once(
 ) -> anyhow::Result<BTreeMap<String, String>> {
     case.apply(&light(&four_agencies(case.namespace())?)?).await?;
     let mut first: BTreeMap<String, String> = BTreeMap::new();
-    let deadline = tokio::time::Instant::now() + CONVERGENCE;
-    while let Err(unready) = whole(case, Duration::from_secs(1)).await {
+    let mut ready = pin!(whole(case, CONVERGENCE));
+    loop {
+        if let Ok(ended) = tokio::time::timeout(Duration::from_secs(1), &mut ready).await {
+            ended?;
+            break;
+        }
         for (name, uid) in key_uids(case).await? {
             let known = first.entry(name.clone()).or_insert_with(|| uid.clone());
             ensure!(*known == uid, "{name} was made again");
         }
-        ensure!(tokio::time::Instant::now() < deadline, "{unready:#}");
     }
     let uids = key_uids(case).await?;
     ensure!(uids.len() == KEYS, "{} keys: {uids:?}", uids.len());

@@ -177,3 +177,34 @@ pub(crate) async fn pods_go_on_while_the_api_server_is_killed_and_comes_back(cas
     case.apply(&pod("after", "[name, localhost]", "", "")).await?;
     outcome(&case, "after").await.map(drop)
 }
+
+/// The operator's pod reaches nodes this way.
+pub(crate) async fn policy_admits_a_labelled_pod_of_another_machine(case: Case) -> anyhow::Result<()> {
+    if case.target().cluster().is_none() {
+        // Machines are added only to a cluster of our own.
+        return Ok(());
+    }
+    case.on_machines(1, async |case| {
+        let cluster = case.target().cluster().context("a cluster")?;
+        let machines = cluster.machines()?;
+        let on = |machine: &str, pod: String| format!("{pod}  nodeName: {machine}\n");
+        case.apply(
+            "apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: listener}
+spec:
+  podSelector: {matchLabels: {app: listener}}
+  ingress: [{from: [{podSelector: {matchLabels: {app: caller}}}]}]
+",
+        )
+        .await?;
+        case.apply(&on(cluster.name(), pod("listener", "[serve, \"8080\"]", "", "")))
+            .await?;
+        case.condition("v1/Pod", "listener", "Ready", POD).await?;
+        let dial = format!("[dial, \"{}:8080\"]", address(&case, "listener").await?);
+        let other = machines.first().context("a second machine")?.name();
+        case.apply(&on(other, pod("caller", &dial, "", ""))).await?;
+        outcome(&case, "caller").await.map(drop)
+    })
+    .await
+}

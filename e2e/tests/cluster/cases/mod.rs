@@ -88,7 +88,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(certificates::certificates_are_renewed_in_time_while_blocks_go_on),
         case!(agencies::every_agency_s_operator_works_in_its_own_namespace_alone),
         case!(agencies::operators_whose_namespaces_overlap_do_not_fight),
-        // The others. Those with further clusters or many operators stand apart: side by side they starve the ledgers whose pauses they bound.
+        // The others. Those with further clusters or many operators stand apart: side by side they starve each other.
         case!(outages::lost_or_drained_machines_and_a_restored_store_stop_no_group),
         case!(registry::registrar_without_nodes_rolls_over_and_revokes_agency),
         case!(misoperations::quorum_holds_and_node_heals_when_one_node_is_disturbed),
@@ -153,6 +153,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(machine::a_changed_secret_reaches_a_running_pod),
         case!(machine::a_pod_is_dialled_from_the_machine),
         case!(refusals::schema_refusal_names_the_accepted_values),
+        // It needs the cluster of several machines, which another case uses too.
+        alone!(machine::policy_admits_a_labelled_pod_of_another_machine),
         alone!(machine::pods_go_on_while_the_api_server_is_killed_and_comes_back),
     ];
     // As long as it is told to last, and on four machines of its own: `make year`.

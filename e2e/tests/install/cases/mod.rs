@@ -29,7 +29,7 @@ macro_rules! case {
     };
 }
 
-/// The program of others whose cases run instead of the ordinary ones: `scripts/peers.sh` sets it.
+/// The program of others whose cases run instead of the ordinary ones: `scripts/e2e.sh` sets it.
 const PEER: &str = "ALTHING_E2E_PEER";
 
 /// The cases, in the order in which they run: the rounds by kubectl first, whose objects the others are held to.

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use althing_e2e::report_time;
 use anyhow::{Context, ensure};
 
 use crate::site::Site;
@@ -25,15 +26,12 @@ pub(crate) async fn sample_is_ready_and_seals_within_three_minutes(site: &Site) 
     site.install_by_kubectl().await?;
     site.apply_sample().await?;
     site.is_ready().await?;
-    let ready = started.elapsed();
     site.is_past_block_1().await?;
-    let done = started.elapsed();
-    eprintln!(
-        "    by kubectl: all Ready after {:.1} s, past block 1 on every member after {:.1} s",
-        ready.as_secs_f64(),
-        done.as_secs_f64()
-    );
-    ensure!(done <= PROMISED, "it took {done:?}, {PROMISED:?} are promised");
+    report_time(
+        "from kubectl apply to block 2 on every member",
+        started.elapsed(),
+        PROMISED,
+    )?;
     site.is_in_sync().await?;
     snapshot::of(site).await?.agrees_with_kubectl()
 }

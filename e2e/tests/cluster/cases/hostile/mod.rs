@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Audit, Inventory, Operator, Options, Watchdog};
+use althing_e2e::report_time;
 use anyhow::{Context, ensure};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::ListParams;
@@ -197,8 +198,7 @@ impl Scene {
                 let started = Instant::now();
                 self.bank.patch("ledgernode/node-0", &asked).await?;
                 self.carried_out(&denied).await?;
-                let took = started.elapsed();
-                ensure!(took < NOT_STARVED, "under the flood a change took {took:?}");
+                report_time("a change under the flood", started.elapsed(), NOT_STARVED)?;
             }
             Ok::<(), anyhow::Error>(())
         };

@@ -189,7 +189,7 @@ impl Tester {
         loop {
             let after = self.world.is_well().await?;
             let broken = laws::revert_restores_state(before, under, &after);
-            if broken.is_empty() || begun.elapsed() > SIGNED {
+            if broken.is_empty() || begun.elapsed() > althing_e2e::patience(SIGNED) {
                 self.at_rest = broken.is_empty().then_some(after);
                 return Ok(broken);
             }
