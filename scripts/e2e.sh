@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # The end-to-end cases, each kind with what it needs.
 #
-#   scripts/e2e.sh               on processes, ways to install, on a cluster
-#   scripts/e2e.sh NAME          those with NAME in theirs
-#   scripts/e2e.sh local [NAME]  those of one kind: local, install, cluster; and, for peers.sh, helm3 and flux
+#   scripts/e2e.sh                on processes, ways to install, on a cluster
+#   scripts/e2e.sh NAME           those with NAME in theirs
+#   scripts/e2e.sh KIND [NAME]    those of one kind: local, install, cluster; or with a third-party program: helm3, flux
+#   scripts/e2e.sh fast KIND      those of that kind in e2e/fast-tier.txt
+#   scripts/e2e.sh pauses [NAME]  as the first two, and a case fails if it exceeds one of its bounds on time (e2e/src/wait.rs)
 #
 # Clusters need root, or a kubeconfig in ALTHING_E2E_KUBECONFIG; without either their cases say that they are skipped.
 set -euo pipefail
@@ -11,6 +13,11 @@ source "$(dirname "$0")/common.sh"
 cd "$root"
 
 kinds=(local install cluster)
+fast=
+case ${1:-} in
+  fast) fast=yes && shift ;;
+  pauses) export ALTHING_E2E_BOUNDS=1 && shift ;;
+esac
 case ${1:-} in
   local | install | cluster | helm3 | flux)
     kinds=("$1")
@@ -39,11 +46,29 @@ has_cases() {
   [[ $listed == *': test'* ]]
 }
 
+# Prints the names of a kind's cases in the fast tier. A name that matches no case would drop out of the tier in silence.
+fast_cases() {
+  local listed name
+  listed=$(cases "$1" --quiet -- --list) || exit
+  for name in $(sed -n "s/^$1 //p" e2e/fast-tier.txt); do
+    if ! grep -qxF "$name: test" <<<"$listed"; then
+      say "e2e/fast-tier.txt names $name, and no $1 case has that name: correct or remove the line" >&2
+      exit 1
+    fi
+    echo "$name"
+  done
+}
+
 found=
 scripts/setup.sh build
 for kind in "${kinds[@]}"; do
   target=$kind
   case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
+  if [ -n "$fast" ]; then
+    names=$(fast_cases "$kind")
+    # shellcheck disable=SC2086 # a word each
+    set -- --exact $names
+  fi
   if [ $# -gt 0 ] && ! has_cases "$target" "$@"; then continue; fi
   found=yes
   if [ "$kind" = local ]; then
@@ -53,6 +78,10 @@ for kind in "${kinds[@]}"; do
     scripts/setup.sh cluster kube-checks
     step 'images' scripts/images.sh
   fi
+  case $kind in
+    helm3) scripts/setup.sh helm3 ;;
+    flux) scripts/setup.sh gitops ;;
+  esac
   case $kind in
     # As many as e2e/tests/local/room.rs admits.
     local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;

@@ -1,5 +1,8 @@
 #!/usr/bin/env bash
-# All checks and tests, the fastest first.
+# The two tiers of checks and tests, the fastest first.
+#
+#   scripts/test.sh test       for every change: of the end-to-end cases, those in e2e/fast-tier.txt
+#   scripts/test.sh test-full  all of them, the documentation, and programs of others that take long to build
 #
 # Every selection of packages has the features that `make up` compiled with: features.py checks it.
 set -euo pipefail
@@ -9,7 +12,7 @@ cd "$root"
 # These packages' tests compute for minutes, so they run beside the end-to-end cases, which often wait.
 computing='althing-operator althing-sim'
 
-# integration_tests computing|others runs the integration tests of those packages, but for the end-to-end cases and what peers.sh runs.
+# integration_tests computing|others runs the integration tests of those packages, but for the end-to-end cases and those of `third_parties`.
 integration_tests() {
   local options
   options=$(cargo metadata --no-deps --format-version 1 | python3 -c '
@@ -38,7 +41,31 @@ scripts_of_python() {
   scripts/features.py
 }
 
-require_full_run test
+third_parties() {
+  scripts/setup.sh sm-peers helm3
+  cargo test --workspace --test sm_interop --test pki_peers
+  scripts/charts.sh helm3
+  scripts/e2e.sh helm3
+  scripts/e2e.sh flux
+}
+
+slowest_cases() {
+  [ ! -s "$ALTHING_E2E_TIMES" ] || printf '\n=== the 20 slowest cases\n'
+  sort -rn "$ALTHING_E2E_TIMES" | awk 'NR <= 20 { printf "%6d s  %s\n", $1, $2 }'
+  rm "$ALTHING_E2E_TIMES"
+}
+
+tier=${1:-}
+case $tier in
+  test) cases='scripts/e2e.sh fast' ;;
+  test-full) cases=scripts/e2e.sh ;;
+  *) echo "test.sh: expected test or test-full, found '$tier'" >&2 && exit 2 ;;
+esac
+require_full_run "$tier"
+ALTHING_E2E_TIMES=$(mktemp)
+export ALTHING_E2E_TIMES
+trap 'slowest_cases; ended' EXIT
+
 step 'build prerequisites' scripts/setup.sh packages build
 begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
 step 'install the dependency checkers' scripts/setup.sh checks
@@ -52,21 +79,22 @@ step 'licences and sources of dependencies' scripts/supply_chain.sh deny
 step 'known vulnerabilities of dependencies' scripts/supply_chain.sh audit
 step 'build' scripts/build.py --workspace
 step 'lints' cargo clippy --workspace --all-targets -- -D warnings
-step 'documentation' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+if [ "$tier" = test-full ]; then
+  step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+  step 'the book' make --no-print-directory book
+fi
 # All at once, so that no later step waits for Cargo's lock.
 step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
 finish
-begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 bash -c 'scripts/charts.sh && scripts/e2e.sh install'
+begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 bash -c "scripts/charts.sh && $cases install"
 step 'doctests of scripts, shared Cargo features' scripts_of_python
 step 'unit tests' cargo test --workspace --lib --bins
 step 'examples in the documentation' cargo test --workspace --doc
 begin 'integration tests of operator and simulator, and its seeds' 19 bash -c computing_tests
 step 'integration tests' integration_tests others
-step 'end-to-end: clients and faults, on processes' scripts/e2e.sh local
+step 'end-to-end: clients and faults, on processes' $cases local
 finish
-step 'end-to-end: on a cluster' scripts/e2e.sh cluster
+step 'end-to-end: on a cluster' $cases cluster
 finish
-due=$(scripts/peers.sh due)
-for peer in $due; do
-  step "third-party programs ($peer): the tested files have changed" scripts/peers.sh "$peer"
-done
+[ "$tier" = test ] || step 'third-party programs: OpenSSL 4, Tongsuo, gmsm, Helm 3, Flux' third_parties
+say "make $tier passed in $SECONDS s"

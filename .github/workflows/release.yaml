@@ -25,19 +25,10 @@ jobs:
           grep -qx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
   test:
     needs: tag
-    uses: ./.github/workflows/test.yaml
-  test-peers:
-    needs: tag
-    runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - run: sudo --preserve-env=CI,HOME,PATH make test-peers
+    uses: ./.github/workflows/test-full.yaml
   # Nothing but the build runs on the machines whose results are attested.
   build:
-    needs: [test, test-peers]
+    needs: test
     strategy:
       matrix:
         include:

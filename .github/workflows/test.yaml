@@ -1,11 +1,9 @@
 # Runs `make test` for every change. Nothing is cached, and Kubernetes and Helm are built from their newest pins.
-# Helm 3 from source runs too, until scripts/peers.txt has a note for it: `ALTHING_FROM_SOURCE=1 scripts/peers.sh helm3` writes one.
 name: test
 on:
   pull_request:
   push:
     branches: [main]
-  workflow_call:
 permissions:
   contents: read
 jobs:
