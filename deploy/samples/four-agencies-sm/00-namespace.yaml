@@ -1,16 +1,16 @@
-# Where the consortium lives. Objects name this namespace, so that everything here can be applied from nothing; to have it in
-# another, name this folder in a kustomization of your own with `namespace:` (docs/operations/install.md).
+# The namespace of the sample. To use another one, list this folder in your own kustomization and set `namespace:` there
+# (docs/operations/install.md).
 apiVersion: v1
 kind: Namespace
 metadata:
   name: trade
   annotations:
-    # Removing this file from Git keeps the namespace, and the keys in it.
+    # Flux and Argo CD keep the namespace and its keys if this file is removed from Git.
     kustomize.toolkit.fluxcd.io/prune: disabled
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
-    # With the namespace every key and ledger in it would go: the API server asks before (docs/operations/install.md).
+    # This label makes the API server refuse to delete the namespace, which holds all keys and ledgers (docs/operations/install.md).
     althing.dev/keep: "true"
-    # Everything Althing runs passes the strictest level.
+    # Althing's pods meet the strictest Pod Security level.
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted

@@ -1,5 +1,5 @@
-# Six ledger processes. Everything has a default: on one machine the ports are 30300, 20200, 8545 and 9545 plus the node's place,
-# in a cluster the same four for every node.
+# A Node is a server process of one agency. Its default ports are 30300 (peers), 20200 (Channel), 8545 (JSON-RPC) and 9545 (metrics).
+# On one machine, `althing up` adds 1 to them for each further node.
 apiVersion: althing.dev/v1alpha1
 kind: Node
 metadata:
@@ -40,7 +40,7 @@ metadata:
 spec:
   agency: agency-c
 ---
-# A free node: on the network, in no group.
+# node-5 is a free node: it connects to the others, but is in no group.
 apiVersion: althing.dev/v1alpha1
 kind: Node
 metadata:

@@ -1,7 +1,6 @@
-# The four member organisations. Each has an agency key (signs its nodes' certificates), a governance account (votes on the
-# chain), a certificate for its applications and one for its administrators; the operator makes them, once.
-# In this hosted form one namespace holds all four. In the sovereign form every agency has a namespace of its own, and the others
-# appear in it with `spec.external`.
+# An Agency is a member organisation. The operator creates its agency key, which signs its nodes' certificates, its governance
+# account, which votes on the chain, and certificates for its applications and administrators.
+# Here one namespace holds all four agencies. docs/operations/start.md gives each agency its own namespace or cluster.
 apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata:
@@ -9,7 +8,7 @@ metadata:
   namespace: trade
 spec:
   consortium: trade
-  approval: Manifest # votes for what the manifests declare
+  approval: Manifest # the operator casts this agency's vote for changes in a Group's spec.agreed
 ---
 apiVersion: althing.dev/v1alpha1
 kind: Agency
@@ -29,7 +28,7 @@ spec:
   consortium: trade
   approval: Manifest
 ---
-# Has a node and no group yet.
+# Agency D runs one node, which is in no group yet.
 apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata:

@@ -1,4 +1,4 @@
-# Two ledgers. Groups share the network and nothing else; node-3 is in both.
+# A Group is one ledger, with its own blocks, state and members. node-3 is a member of both groups.
 apiVersion: althing.dev/v1alpha1
 kind: Group
 metadata:
@@ -7,19 +7,19 @@ metadata:
 spec:
   consortium: trade
   groupId: 1
-  # Written into block 0 and immutable as a whole.
+  # The genesis is stored in block 0 and cannot change.
   genesis:
     timestamp: "2026-01-01T00:00:00Z"
-    # Four sealers tolerate one that fails or lies.
+    # Sealers sign the blocks. With four, the group keeps working if one is down or malicious.
     sealers: [node-0, node-1, node-2, node-3]
     consensus:
       type: PBFT
       maxTransactions: 1000
       timeout: 3s
-      # An idle group makes no blocks. For Hardhat Ignition and all that waits for several confirmations, add:
+      # An idle group makes no blocks. For tools that wait for several confirmations, such as Hardhat Ignition, add:
       # heartbeat: 2s
     state: Storage
-    # Who votes on changes to members, committee and system configuration: more than half of the weight.
+    # The committee votes on changes to members, seats and system configuration. A change needs more than 50 % of the weight.
     committee:
       seats:
         - agency: agency-a
@@ -27,7 +27,7 @@ spec:
         - agency: agency-b
           weight: 1
       threshold: 50
-    # Contracts that wallets and deployment tools expect on every chain.
+    # Block 0 includes these contracts, which wallets and deployment tools expect on every chain.
     predeploys: [multicall3, create2]
 ---
 apiVersion: althing.dev/v1alpha1
@@ -40,7 +40,7 @@ spec:
   groupId: 2
   genesis:
     timestamp: "2026-01-01T00:00:00Z"
-    # Two sealers tolerate no fault: blocks wait while one of them is away.
+    # With two sealers, the group makes no blocks while either is down.
     sealers: [node-3, node-4]
     consensus:
       type: PBFT
