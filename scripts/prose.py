@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 TEST_NAME_MAX = 60
+TEST_OPENING = re.compile(r"(what|whatever|who|whose|whoever|nobody)_")
 COMMENT = re.compile(r"(?:^[ \t]*//.*\n)+", re.M)
 OPENING = re.compile(r"\b(What|Whatever|Who|Whom|Whose|Whoever|Nobody)\b(?!`)")
 # A doc comment of one line, and the item or field below it.
@@ -22,7 +23,6 @@ TEST = re.compile(
 )
 # Markdown that is not prose: code blocks and code spans, which may quote a program.
 CODE = re.compile(r"^ *```(?s:.*?)^ *```|`(?:[^`\n]|\n(?!\n))+`", re.M)
-HEADING = re.compile(r"^#+ +(?:\d+\. +)?(How|When|Where|Which|Why)\b", re.M)
 
 
 def repeats(comment, name):
@@ -41,6 +41,8 @@ def violations(text):
     [12, 42]
     >>> len(list(violations("#[test]\nfn " + "a" * 61))), len(list(violations("#[test]\nfn " + "a" * 60)))
     (1, 0)
+    >>> [len(list(violations(f"#[test]\nfn {name}"))) for name in ("who_votes_is_listed", "whole_list_is_read")]
+    [1, 0]
     """
     for comment in COMMENT.finditer(text):
         for word in OPENING.finditer(comment[0]):
@@ -52,21 +54,21 @@ def violations(text):
         name = test[test.lastindex]
         if len(name) > TEST_NAME_MAX:
             yield test.start(test.lastindex), f"{name} has more than {TEST_NAME_MAX} characters"
+        if opening := TEST_OPENING.match(name):
+            yield test.start(test.lastindex), f'{name} begins with "{opening[1]}": name the subject first'
 
 
 def page_violations(text):
     r"""Yields the offset and the message of each, for Markdown.
 
-    >>> [offset for offset, _ in page_violations("# What it is\nA list. Nobody votes.\n## 2. How it ends\n")]
-    [2, 21, 35]
+    >>> [offset for offset, _ in page_violations("# What it is\nA list. Nobody votes.\n## Why Althing\n")]
+    [2, 21]
     >>> list(page_violations("# Votes\nWhen asked who votes, it prints `Who\nelse`.\n```\n# Why\nWhat\n```\n"))
     []
     """
     prose = CODE.sub(lambda code: "_" * len(code[0]), text)
     for word in OPENING.finditer(prose):
         yield word.start(), f'a sentence or heading begins with "{word[1]}": name the thing first'
-    for heading in HEADING.finditer(prose):
-        yield heading.start(), f'a heading begins with "{heading[1]}": name its subject or task'
 
 
 def file_violations(path, text):
