@@ -1,22 +1,51 @@
 #!/usr/bin/env bash
-# A part of the benchmarks, with what it needs, on the programs of a release.
+# Installs and builds what one part of the benchmarks needs, and runs it.
 #
 #   scripts/bench.sh PART [OPTION…]   bench/README.md lists the parts, `althing-bench --help` the options
+#
+# The measured programs get the release profile, with the ready-made RocksDB. Those that only drive them are development builds,
+# which share their dependencies with `make up` (ADR 0031).
 set -euo pipefail
 source "$(dirname "$0")/common.sh"
-source "$(dirname "$0")/release.sh"
 cd "$root"
 
-part=$1
-scripts/setup.sh build clients
-case $part in all | crypto) scripts/setup.sh sm-peers ;; esac
-case $part in all | peers) scripts/setup.sh peers ;; esac
-case $part in scale) scripts/setup.sh cluster scale ;; esac
-step 'release build' build_programs "${released[@]}" althing-bench=althing-bench
-"$release_programs/althing-bench" "$@"
+part=${1:-}
+# Package and program.
+node=althing-node=althing-node cli=althing-cli=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
-  all | crypto)
-    step 'handshake' build_release --package althing-sm-tls --example handshake_cost
-    "$release_programs/examples/handshake_cost"
-    ;;
+  pauses) exec scripts/e2e.sh pauses ;;
+  throughput | latency | idle | memory | restart | editions | attacks) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
+  peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
+  scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
+  # These run the measured code inside althing-bench.
+  gas) needs=() measured=("$bench") drivers=() ;;
+  crypto) needs=(sm-peers) measured=("$bench") drivers=() ;;
+  all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
+  *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;
+esac
+
+target=$(realpath -m "$programs/..")
+# Links to this part's programs, so that a build of the other profile is never run by mistake.
+export ALTHING_BIN=$target/bench/$part
+export ALTHING_NODE_BINARY=$ALTHING_BIN/althing-node
+
+# build PROFILE FOLDER PACKAGE=PROGRAM… builds the programs in one run of Cargo, and links them.
+build() {
+  local profile=$1 folder=$2 program options=()
+  shift 2
+  for program in "$@"; do
+    options+=(--package "${program%%=*}" --bin "${program#*=}")
+    ln -s "$target/$folder/${program#*=}" "$ALTHING_BIN"
+  done
+  cargo build --locked --profile "$profile" "${options[@]}"
+}
+
+scripts/setup.sh build "${needs[@]}"
+rm -rf "$ALTHING_BIN"
+mkdir -p "$ALTHING_BIN"
+[ ${#drivers[@]} -eq 0 ] || step "development build of ${drivers[*]#*=}" build dev debug "${drivers[@]}"
+step "optimised build of ${measured[*]#*=}" build release release "${measured[@]}"
+"$ALTHING_BIN/althing-bench" "$@"
+case $part in
+  all | crypto) step 'handshake' cargo run --locked --release --package althing-sm-tls --example handshake_cost ;;
 esac

@@ -1,4 +1,4 @@
-# Sourced by dist.sh and bench.sh: programs as a release has them, so that figures are of the programs that people install.
+# Sourced by dist.sh: builds the programs of a release.
 #
 # They are static: a machine that runs them needs no library, and its glibc may be older. RocksDB is compiled for that, which
 # takes 10 to 25 minutes the first time.

@@ -59,7 +59,7 @@ pub(crate) fn machine() -> anyhow::Result<()> {
         "machine     {cores} cores, {}; load average {busy} before",
         model.unwrap_or("unknown")
     ))?;
-    line("node        TLS 1.3 between nodes, synced writes, as a release has them (docs/adr/0031)")
+    line("node        TLS 1.3 between nodes, synced writes")
 }
 
 /// The middle value; of an even count the lower of the two.
