@@ -5,7 +5,7 @@
 //!      ▲                     ▲          a name; it never leaves its namespace
 //!      └──────── Group ──────┘
 //!
-//! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml
+//! these types ──crdgen──▶ manifests/*.yaml (CustomResourceDefinitions, then admission policies), examples/*.yaml, docs/reference/manifests.md
 //! ```
 //!
 //! Invariant: no client, no IO, no clock. Every constraint that a schema can express (bounds, patterns, CEL rules) is declared here, so
@@ -21,6 +21,7 @@ pub mod examples;
 mod field_rights;
 pub mod generated;
 mod readable_lists;
+mod reference;
 mod user_roles;
 pub mod v1alpha1;
 

@@ -1,4 +1,4 @@
-//! Writes `manifests/` and `examples/`, or, with `--check`, says whether they are stale.
+//! Writes `manifests/`, `examples/` and the reference page, or, with `--check`, says whether they are stale.
 
 use std::path::Path;
 use std::process::ExitCode;
