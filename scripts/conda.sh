@@ -1,4 +1,4 @@
-# Sourced by setup.sh: Kubernetes and Helm as conda-forge publishes them, so that Go does not compile them.
+# Sourced by setup.sh: Kubernetes, Helm and mdBook as conda-forge publishes them, so that they need not be compiled.
 #
 # They run as root, so each file is verified against conda.txt before it is installed. The releases there are older than those in
 # e2e/cluster/tools; ALTHING_FROM_SOURCE=1 builds the newer ones.

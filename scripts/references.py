@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Reports references in tracked files to missing pages, spec sections, ADRs, link targets and anchors."""
+"""Reports references in tracked files to missing pages, spec sections, ADRs, link targets and anchors, and pages that the book lacks."""
 
 import posixpath
 import re
@@ -9,6 +9,8 @@ from pathlib import Path
 from urllib.parse import unquote
 
 SELF = "scripts/references.py"  # Skipped: its examples are dead on purpose.
+CONTENTS = "docs/SUMMARY.md"
+RECORDS = "docs/adr/README.md"
 GAP = r"(?: |\n[ \t]*(?://[/!]?|#)? *)"  # A citation can continue on the next line of a comment.
 AND = rf"(?:,|{GAP}and){GAP}"
 NUMBER = r"\d+(?:\.\d+)?\b"
@@ -77,6 +79,20 @@ def dead_links(page, files):
             yield match.start(), f"dead anchor {match[1]}"
 
 
+def unlisted_pages(files):
+    """Yields the pages of docs/ that the book's contents lack. The decision records have their own list.
+
+    >>> files = {"docs/SUMMARY.md": "[A](a.md)", "docs/a.md": "", "docs/b/a.md": "", "docs/adr/0001-c.md": "", "README.md": ""}
+    >>> list(unlisted_pages(files))
+    [('docs/b/a.md', 'docs/SUMMARY.md'), ('docs/adr/0001-c.md', 'docs/adr/README.md')]
+    """
+    for name in files:
+        if name.startswith("docs/") and name.endswith(".md") and name != CONTENTS:
+            index = RECORDS if name.startswith("docs/adr/") and name != RECORDS else CONTENTS
+            if posixpath.relpath(name, posixpath.dirname(index)) not in LINK.findall(files.get(index, "")):
+                yield name, index
+
+
 def read(path):
     """Returns no text for a symbolic link to a folder."""
     return path.read_text("utf-8", "replace") if path.is_file() else ""
@@ -86,7 +102,7 @@ def main():
     root = Path(__file__).resolve().parent.parent
     names = subprocess.check_output(["git", "ls-files", "-z"], cwd=root, text=True).split("\0")
     files = {name: read(root / name) for name in names if name and (root / name).exists()}
-    errors = []
+    errors = [f"{name}:1: not listed in {index}" for name, index in unlisted_pages(files)]
     for name, text in files.items():
         if name == SELF or "\0" in text:
             continue
