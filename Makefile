@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/four-agencies
 
-.PHONY: help up down status doctor test test-peers conformance e2e cluster cluster-down bench sim year torture fuzz dist fmt clippy deny audit docs
+.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench recording chart sim year torture fuzz dist fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -33,11 +33,11 @@ status: ## Show the running nodes, their groups and heights
 doctor: ## Diagnose the running nodes and suggest remedies
 	@$(BIN)/althing doctor
 
-test: ## Run all checks and tests, as CI does
-	@scripts/test.sh
+test: ## Run the checks and tests of every change, as CI does; needs root
+	@scripts/test.sh test
 
-test-peers: ## Test against third-party programs (SM TLS peers, Helm 3, Flux); run it before a release
-	@scripts/peers.sh all
+test-full: ## Run those, all other end-to-end cases, the documentation and third-party peers; needs root
+	@scripts/test.sh test-full
 
 conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
 	@scripts/conformance.sh $(PART)
@@ -57,8 +57,16 @@ cluster: ## Start a Kubernetes cluster on this machine, with the project's image
 cluster-down: ## Stop that cluster and delete its data
 	@if [ -x $(BIN)/althing-cluster ]; then $(BIN)/althing-cluster down; else echo 'nothing was built here, so nothing runs'; fi
 
-bench: ## Run the benchmarks of bench/README.md; PART=throughput|latency|idle|memory|restart|editions|crypto|peers|gas|attacks|scale
+bench: ## Run the benchmarks of bench/README.md; PART=throughput|latency|idle|memory|restart|editions|crypto|peers|gas|attacks|scale|pauses
 	@scripts/bench.sh $(or $(PART),all) $(BENCH_ARGS)
+
+recording: ## Record the README's terminal picture from the sample; its ports must be free
+	@scripts/setup.sh build
+	@scripts/build.py -p althing-cli -p althing-node
+	@scripts/pictures.py recording $(BIN)
+
+chart: ## Run the benchmark `peers`, and draw the README's chart from its output
+	@scripts/bench.sh peers $(BENCH_ARGS) | scripts/pictures.py chart
 
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/dist.sh
@@ -90,6 +98,11 @@ clippy: ## Run the lints; warnings are errors
 docs: ## Build the documentation of every crate; broken links are errors
 	@scripts/setup.sh build
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
+
+book: ## Build docs/ as a book with search, in target/book
+	@scripts/setup.sh book
+	@$(or $(ALTHING_CACHE),$(HOME)/.cache/althing)/cluster/bin/mdbook build docs
+	@echo 'Open target/book/index.html in a browser.'
 
 deny: ## Check licences, banned crates and sources of dependencies
 	@scripts/setup.sh checks

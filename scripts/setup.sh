@@ -9,7 +9,7 @@
 #   scripts/setup.sh packages  the Debian packages of all of these, for a run that goes on beside others
 #   scripts/setup.sh           all of these (make test); several parts may be named
 #
-# Only make test-peers, make conformance, make bench and make dist need:
+# Only make test-full, make conformance, make bench and make dist need:
 #
 #   scripts/setup.sh sm-peers  OpenSSL 4, Tongsuo and Go's gmsm, what the SM edition's TLS and certificates are held against
 #   scripts/setup.sh helm4     the Helm that packages charts
@@ -17,6 +17,8 @@
 #   scripts/setup.sh helm3     the Helm before the current one
 #   scripts/setup.sh gitops    the controller of the GitOps cases
 #   scripts/setup.sh scale     what plays thousands of pods
+#   scripts/setup.sh book      mdBook, for make book
+#   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
 #   scripts/setup.sh peers     the peer of the benchmarks
 #   scripts/setup.sh conformance  web3.py, and the clock that OpenZeppelin's tests move
 set -euo pipefail
@@ -156,6 +158,18 @@ geth() {
   fi
 }
 
+mdbook() {
+  local version
+  ! conda_tool mdbook || return 0
+  version=$(conda_rows mdbook | cut -d = -f 2)
+  if [ "$("$cluster_bin/mdbook" --version 2>/dev/null)" = "mdbook v$version" ]; then
+    say 'already there'
+    return
+  fi
+  say 'from source, which takes some minutes; on amd64 it comes ready made with micromamba on PATH'
+  env -u CARGO_TARGET_DIR cargo install --locked --quiet --force --no-track --root "${cluster_bin%/bin}" "mdbook@$version"
+}
+
 build() {
   step 'Debian packages' debian_packages "${packages_of_build[@]}"
   step 'tool chains' toolchains cargo rustc python3
@@ -173,6 +187,11 @@ clients() {
   step 'Python packages (web3.py)' python_packages
   step "Go modules (go-ethereum's ethclient)" go_client
   exec 9<&-
+}
+
+npm_only() {
+  step 'tool chains of the npm packages' toolchains node npm
+  step 'npm packages (contracts, anvil)' npm_packages
 }
 
 conformance() {
@@ -238,6 +257,7 @@ for part in "$@"; do
       ;;
     build) build ;;
     clients) clients ;;
+    npm) npm_only ;;
     checks) checks ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
@@ -247,11 +267,12 @@ for part in "$@"; do
     images) step 'Debian packages of images' debian_packages buildah binutils curl ;;
     gitops) gitops ;;
     scale) scale ;;
+    book) step 'mdBook' mdbook ;;
     peers) peers ;;
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'images, gitops, scale, peers, conformance or none' >&2 && exit 2
+        'images, gitops, scale, npm, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

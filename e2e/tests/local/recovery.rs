@@ -13,7 +13,6 @@ use crate::room;
 const GROUP: u32 = 1;
 /// How long one command may take.
 const COMMAND: Duration = Duration::from_secs(60);
-/// How long nodes may take to see a file, to agree and to make blocks.
 
 /// Two agencies with two nodes each; group 1 is sealed by all four, and both have a seat. `recovery` is a field of the group.
 fn manifest(recovery: &str) -> String {
