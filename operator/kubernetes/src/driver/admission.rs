@@ -52,6 +52,17 @@ impl DryRuns {
         passed.is_some_and(|run| successor(snapshot, node).as_ref().map(digest) == Some(run.pod))
     }
 
+    /// Only the pod that the node's StatefulSet would make now was tried, and it has passed.
+    #[cfg(test)]
+    pub(super) fn passed(snapshot: &NamespaceSnapshot, node: &NodeName) -> Self {
+        let run = DryRun {
+            pod: digest(&successor(snapshot, node).unwrap()),
+            at: snapshot.now,
+            refusal: None,
+        };
+        Self([(node.clone(), run)].into())
+    }
+
     /// The refusal is valid as long as a dry run. Until then the node does not block the restarts of others.
     pub(super) fn record_refused_deletion(&mut self, node: &NodeName, error: &WriteError) {
         if let Some(run) = self.0.get_mut(node) {

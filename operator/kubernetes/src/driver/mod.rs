@@ -13,9 +13,13 @@ mod polling;
 mod quota;
 mod reconcile;
 mod refusal;
+mod replacement;
+mod round;
 mod snapshot;
 mod state;
 mod statuses;
+#[cfg(test)]
+mod testing;
 mod votes;
 mod writes;
 mod written;

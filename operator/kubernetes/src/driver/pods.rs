@@ -1,142 +1,43 @@
-//! Pods are replaced by the operator, one at a time, when the plan allows it at this very moment.
+//! Pods are replaced by the operator, one at a time, when the plan allows it at this very moment. `replacement` decides which.
 
 use std::time::Duration;
 
-use althing_operator::name::NodeName;
-use althing_operator::plan::{DisruptionReason, Process, ProcessState, Step};
 use althing_operator::status::ObjectRef;
-use jiff::SignedDuration;
-use serde_json::Value;
 use tracing::{info, warn};
 
 use super::polling;
+use super::replacement::{self, OutdatedPod, Replacements};
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
-use crate::apply::{Target, WriteError};
-use crate::cache::{Entry, Item, Kind, ObservedPod, ObservedStatefulSet};
-use crate::child::ChildKind;
-use crate::lower::PodProcess;
+use crate::apply::Target;
+use crate::cache::Kind;
 use crate::metrics::Failure;
-use crate::names::{self, annotation};
-
-/// How long a pod may take to start before it counts as one that does not.
-const STARTUP_GRACE: SignedDuration = SignedDuration::from_secs(60);
 
 /// When the next node has its turn after a refused deletion.
 const RETRY: Duration = Duration::from_secs(2);
 
-/// A pod to delete, so that its StatefulSet makes it again.
-struct OutdatedPod<'a> {
-    process: &'a Process,
-    entry: &'a Entry,
-    is_proven_stopped: bool,
-}
-
 /// Deletes the pods that the plan replaces. Everything of their nodes is written by now.
 pub(super) async fn replace(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    let outdated: Vec<_> = snapshot
-        .plan
-        .steps
-        .iter()
-        .filter_map(|step| outdated(snapshot, step))
-        .collect();
-    for pod in outdated.iter().filter(|pod| pod.is_proven_stopped) {
+    let Replacements { stopped, running } = replacement::replacements(snapshot);
+    for pod in &stopped {
         delete(reconciliation, snapshot, pod).await;
     }
-    if let Some(pod) = outdated.iter().find(|pod| !pod.is_proven_stopped)
-        && is_still_allowed(reconciliation, pod).await
+    if let Some(pod) = running
+        && fresh_snapshot(reconciliation)
+            .await
+            .is_some_and(|fresh| replacement::is_still_allowed(pod.process, &fresh, &reconciliation.dry_runs))
     {
-        delete(reconciliation, snapshot, pod).await;
+        delete(reconciliation, snapshot, &pod).await;
     }
-}
-
-/// The pod of a step, if deleting it results in the desired process.
-fn outdated<'a>(snapshot: &'a NamespaceSnapshot, step: &'a Step) -> Option<OutdatedPod<'a>> {
-    let (process, is_restart) = match step {
-        Step::StartProcess(process) => (process, false),
-        Step::RestartProcess(process) => (process, true),
-        _ => return None,
-    };
-    let entry = snapshot.objects.get(&(Kind::Pod, names::pod(&process.node)))?;
-    let Item::Pod(pod) = &entry.item else { return None };
-    let set = successor(snapshot, process)?;
-    if pod.is_terminating {
-        return None;
-    }
-    (is_restart || is_stuck_on_old_template(snapshot, pod, process, set)).then_some(OutdatedPod {
-        process,
-        entry,
-        // Only the kubelet's status counts: a pod with an unreadable annotation may still be running.
-        is_proven_stopped: !pod.is_running,
-    })
-}
-
-/// Whether a pod that runs nothing was made from another template and does not come back by itself, while its successor would.
-fn is_stuck_on_old_template(
-    snapshot: &NamespaceSnapshot,
-    pod: &ObservedPod,
-    process: &Process,
-    set: &ObservedStatefulSet,
-) -> bool {
-    let found = pod.process.as_deref().and_then(|text| PodProcess::read(text).ok());
-    let is_other = found.as_ref() != Some(&PodProcess::of(process));
-    // Somebody's edit of the template, which is undone by now. A pod that has just been made may be on its way.
-    let is_old = pod
-        .created
-        .is_some_and(|created| snapshot.now.duration_since(created) > STARTUP_GRACE);
-    let is_edited = is_old && set.revision.is_some() && pod.revision != set.revision;
-    let is_obstructed = snapshot.state.observed.obstructed.contains_key(&process.node);
-    // One that crashes may have a good moment again, and is no place to try what does not run elsewhere.
-    let is_known_to_fail = pod.last_termination.is_some() && fails_elsewhere(snapshot, process);
-    (is_other || is_edited) && !is_obstructed && !is_known_to_fail && !pod.is_restarted_in_place()
-}
-
-/// Whether others have the container that is wanted, and none of them is ready.
-fn fails_elsewhere(snapshot: &NamespaceSnapshot, process: &Process) -> bool {
-    let all = snapshot.state.observed.processes.values();
-    let others = all.filter(|found| found.process.node != process.node && found.process.container == process.container);
-    let states: Vec<_> = others.map(|found| found.state).collect();
-    !states.is_empty() && !states.contains(&ProcessState::Ready)
-}
-
-/// The StatefulSet that makes a deleted pod again; none as long as that would not be the process that is wanted, or the controller has not seen
-/// it: a template that was refused, or is not written yet, would only make the old pod again.
-fn successor<'a>(snapshot: &'a NamespaceSnapshot, process: &Process) -> Option<&'a ObservedStatefulSet> {
-    let key = (Kind::Child(ChildKind::StatefulSet), names::node(&process.node));
-    let Item::Child(_, text, Some(facts)) = &snapshot.objects.get(&key)?.item else {
-        return None;
-    };
-    let set: Value = serde_json::from_str(text).ok()?;
-    let created = set
-        .pointer("/spec/template/metadata/annotations")?
-        .get(annotation::PROCESS)?;
-    let is_wanted = created.as_str() == Some(PodProcess::of(process).to_annotation().as_str());
-    (facts.is_observed && is_wanted).then_some(facts)
-}
-
-/// Whether the node's StatefulSet makes the pod that is wanted.
-pub(super) fn has_wanted_template(snapshot: &NamespaceSnapshot, node: &NodeName) -> bool {
-    let mut wanted = snapshot.plan.desired.processes.iter();
-    wanted.any(|process| process.node == *node && successor(snapshot, process).is_some())
 }
 
 /// Polls and plans again: reports that are seconds old cannot justify a restart.
-async fn is_still_allowed(reconciliation: &Reconciliation<'_>, pod: &OutdatedPod<'_>) -> bool {
-    polling::poll_now(reconciliation.context, reconciliation.namespace.as_str()).await;
-    reconciliation
-        .context
-        .reports
-        .mark_unresponsive(reconciliation.namespace.as_str());
-    let fresh = match reconciliation.take_snapshot().await {
-        Ok(Some(fresh)) => fresh,
-        Ok(None) => return false,
-        Err(error) => {
-            warn!(namespace = %reconciliation.namespace, "{error}");
-            return false;
-        }
-    };
-    let is_this_restart = |step: &Step| matches!(step, Step::RestartProcess(process) if process == pod.process);
-    fresh.plan.steps.iter().any(is_this_restart) && reconciliation.dry_runs.has_passed(&fresh, &pod.process.node)
+async fn fresh_snapshot(reconciliation: &Reconciliation<'_>) -> Option<NamespaceSnapshot> {
+    let namespace = reconciliation.namespace.as_str();
+    polling::poll_now(reconciliation.context, namespace).await;
+    reconciliation.context.reports.mark_unresponsive(namespace);
+    let fresh = reconciliation.take_snapshot().await;
+    fresh.inspect_err(|error| warn!(%namespace, "{error}")).ok()?
 }
 
 async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) {
@@ -147,7 +48,7 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
         return;
     }
     let entry = pod.entry;
-    let why = reason(snapshot, pod);
+    let why = replacement::reason(snapshot, pod);
     let target = Target::of(Kind::Pod);
     let deleted =
         reconciliation
@@ -173,7 +74,7 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
         }
         Err(error) => {
             reconciliation.context.metrics.count_failure(Failure::Pod(&error));
-            if matches!(error, WriteError::Refused { .. } | WriteError::Forbidden { .. }) {
+            if replacement::is_refusal(&error) {
                 warn!(%namespace, %node, "{error}");
                 reconciliation.dry_runs.record_refused_deletion(node, &error);
                 reconciliation.context.queue.push_after(namespace, RETRY);
@@ -184,22 +85,122 @@ async fn delete(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSna
     }
 }
 
-fn reason(snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) -> String {
-    let disruption = snapshot
-        .plan
-        .disruptions
-        .iter()
-        .find(|disruption| disruption.node == pod.process.node);
-    match (pod.is_proven_stopped, disruption.map(|disruption| disruption.reason)) {
-        (true, _) => "its pod is not running and is recreated from the manifest".to_owned(),
-        (false, Some(DisruptionReason::ContainerChanged)) => {
-            "the image or the resources of its container changed".to_owned()
+#[cfg(test)]
+mod tests {
+    use std::sync::{Arc, mpsc};
+
+    use http_body_util::BodyExt;
+    use hyper::{Method, Request, Response};
+    use kube::Client;
+    use kube::client::Body;
+    use serde_json::{Value, json};
+
+    use super::super::admission::DryRuns;
+    use super::super::context::Context;
+    use super::*;
+    use crate::apply::Writer;
+    use crate::events::Events;
+    use crate::leader::Leadership;
+    use crate::metrics::Metrics;
+    use crate::testing::{Fixture, node};
+
+    const THIS_REPLICA: &str = "operator-0";
+
+    /// An API server whose Lease has this holder and which answers all else with this status; and the deletions that it receives.
+    fn api_server(holder: &'static str, status: Value) -> (Client, mpsc::Receiver<Value>) {
+        let (sender, deletions) = mpsc::channel();
+        let server = tower::service_fn(move |request: Request<Body>| {
+            let (sender, status) = (sender.clone(), status.clone());
+            async move {
+                let response = Response::builder();
+                if request.uri().path().contains("/leases/") {
+                    return response.body(json!({"spec": {"holderIdentity": holder}}).to_string());
+                }
+                if request.method() == Method::DELETE {
+                    let body = request.into_body().collect().await.unwrap().to_bytes();
+                    sender.send(serde_json::from_slice(&body).unwrap()).unwrap();
+                }
+                let code = status["code"].to_string();
+                response.status(code.as_str()).body(status.to_string())
+            }
+        });
+        (Client::new(server, ""), deletions)
+    }
+
+    fn status(code: u16, reason: &str, message: &str) -> Value {
+        json!({"kind": "Status", "code": code, "reason": reason, "message": message})
+    }
+
+    /// Carries out a restart of node-0. The cache is empty, so no fresh plan has it. Returns the deletions, and whether node-0 counts as refused.
+    async fn restart(is_running: bool, holder: &'static str, status: Value) -> (Vec<Value>, bool) {
+        let mut snapshot = NamespaceSnapshot::restarting(&["node-0"]);
+        snapshot.edit_pod("node-0", |pod| pod.is_running = is_running);
+        let (client, deletions) = api_server(holder, status);
+        let context = Context {
+            cache: Arc::default(),
+            queue: Arc::default(),
+            writer: Writer::new(client.clone(), Arc::default()),
+            secrets: Default::default(),
+            reports: Default::default(),
+            clients: Default::default(),
+            events: Events::new(client.clone(), THIS_REPLICA),
+            metrics: Metrics::register(&mut Default::default()),
+            settings: Fixture::four_agencies().settings,
+            leadership: Leadership::Elected {
+                client,
+                namespace: "althing-system".to_owned(),
+                identity: THIS_REPLICA.to_owned(),
+                held: tokio::sync::watch::channel(true).1,
+                renewal: tokio::spawn(async {}).abort_handle(),
+            },
+            retry_states: Default::default(),
+            foreign: Default::default(),
+        };
+        let mut reconciliation = Reconciliation {
+            context: &context,
+            namespace: &snapshot.plan.namespace,
+            backoff: Default::default(),
+            failures: Default::default(),
+            incomplete: Default::default(),
+            dry_runs: DryRuns::passed(&snapshot, &node("node-0")),
+            written: Default::default(),
+        };
+        replace(&mut reconciliation, &snapshot).await;
+        let is_refused = !reconciliation.dry_runs.refusals().is_empty();
+        (deletions.try_iter().collect(), is_refused)
+    }
+
+    #[tokio::test]
+    async fn deletion_names_the_uid_and_version_that_the_plan_saw() {
+        let (deletions, _) = restart(false, THIS_REPLICA, status(200, "", "")).await;
+        let preconditions: Vec<_> = deletions.iter().map(|options| &options["preconditions"]).collect();
+        assert_eq!(
+            preconditions,
+            [&json!({"uid": "uid-of-node-0-0", "resourceVersion": "7"})]
+        );
+    }
+
+    #[tokio::test]
+    async fn pod_is_kept_when_another_replica_holds_the_lease() {
+        assert_eq!(restart(false, "operator-1", status(200, "", "")).await, (vec![], false));
+    }
+
+    #[tokio::test]
+    async fn running_pod_is_kept_when_there_is_no_fresh_plan() {
+        assert_eq!(restart(true, THIS_REPLICA, status(200, "", "")).await, (vec![], false));
+    }
+
+    #[tokio::test]
+    async fn node_gives_up_its_turn_only_when_its_deletion_is_refused() {
+        let denial = r#"User "operator" cannot delete resource "pods" in API group """#;
+        for (status, is_refusal) in [
+            (status(403, "Forbidden", denial), true),
+            (status(422, "Invalid", "a policy protects it"), true),
+            (status(409, "Conflict", "the pod has changed"), false),
+            (status(500, "InternalError", "etcd is away"), false),
+        ] {
+            let (deletions, is_refused) = restart(false, THIS_REPLICA, status.clone()).await;
+            assert_eq!((deletions.len(), is_refused), (1, is_refusal), "{status}");
         }
-        (false, Some(DisruptionReason::RestartRequested)) => "a person asked for it".to_owned(),
-        (false, Some(DisruptionReason::GroupHalted)) => {
-            "a group has halted on it, and the cause may be gone".to_owned()
-        }
-        (false, Some(DisruptionReason::SettingsChanged)) => "the settings of a group changed".to_owned(),
-        (false, _) => "its configuration changed".to_owned(),
     }
 }

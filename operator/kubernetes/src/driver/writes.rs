@@ -1,34 +1,31 @@
-//! One round of writes: the plan's steps, then children, then the metadata of keys.
+//! One round of writes: the plan's steps, then children, then the metadata of keys. `round` decides about children.
 
 use std::collections::BTreeSet;
 
-use althing_operator::name::NodeName;
-use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
+use althing_operator::plan::Step;
 use althing_operator::status::{ObjectRef, Obstacle, Progress, Reason};
 use futures::{StreamExt, stream};
-use jiff::Timestamp;
 use tracing::{debug, info, warn};
 
 use super::backoff_key::BackoffKey;
 use super::context::Context;
 use super::failures::failure_status;
+use super::keys;
+use super::round::{Round, Turn, batches, open_budgets};
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
-use super::{keys, pods};
 use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
-use crate::child::{Child, ChildKind};
+use crate::child::Child;
 use crate::diff::{self, Apply, LiveChildren, Writes};
-use crate::lower::{LoweringContext, is_open, lower};
+use crate::lower::{LoweringContext, lower};
 use crate::metrics::Failure;
 
 impl Reconciliation<'_> {
     /// Writes what is missing; returns the wanted children when nothing was written, so that the snapshot still holds.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
         let live = &snapshot.state.live;
-        let mut open_budgets = open_budgets(&snapshot.plan);
-        // A template that is about to be written has not been tried yet.
-        open_budgets.retain(|node| self.incomplete.contains_key(node) || pods::has_wanted_template(snapshot, node));
+        let open_budgets = open_budgets(snapshot, &self.incomplete);
         let lowering = LoweringContext {
             manifests: &snapshot.cached.manifests,
             desired: &snapshot.plan.desired,
@@ -128,19 +125,17 @@ impl Reconciliation<'_> {
         for (kind, name, owner) in &writes.terminating {
             self.failures.record_terminating(owner, *kind, name);
         }
-        let (namespace, now) = (self.namespace.as_str(), snapshot.now);
-        let mut written = 0;
-        let mut incomplete: BTreeSet<ObjectRef> = BTreeSet::new();
-        // Writes may wait for the rate limit. So a budget is closed first, and opened only while the snapshot is fresh.
-        let is_budget = |apply: &Apply| apply.child.kind == ChildKind::PodDisruptionBudget;
-        let opens = |apply: &Apply| is_budget(apply) && is_open(&apply.child.body);
-        writes.apply.sort_by_key(|apply| !is_budget(apply) || opens(apply));
-        for batch in writes.apply.chunk_by(|one, other| one.child.kind == other.child.kind) {
-            let due: Vec<&Apply> = batch
-                .iter()
-                .filter(|apply| written == 0 || !opens(apply))
-                .filter(|apply| self.is_due(apply, &mut incomplete, now))
-                .collect();
+        let namespace = self.namespace.as_str();
+        let mut round = Round::new(&mut self.backoff, &mut self.written, snapshot.now);
+        for batch in batches(&mut writes.apply) {
+            let mut due = vec![];
+            for apply in batch {
+                match round.turn(apply) {
+                    Turn::Write => due.push(apply),
+                    Turn::Wait => {}
+                    Turn::ChangedBack(text) => warn!(%namespace, object = %apply.child.owner.object, "{text}"),
+                }
+            }
             let (context, live) = (self.context, &snapshot.state.live);
             let writes = due
                 .into_iter()
@@ -150,26 +145,19 @@ impl Reconciliation<'_> {
                 let (kind, object) = (apply.child.kind, &apply.child.owner.object);
                 match result {
                     Ok(()) => {
-                        written += 1;
                         context.metrics.count_write();
                         debug!(%namespace, "applied {kind} {}: {}", apply.child.name, describe_difference(apply));
-                        self.written.note(&apply.child);
+                        round.record_write(&apply.child);
                     }
                     Err(error) => {
                         warn!(%namespace, %object, "{error}");
                         context.metrics.count_failure(Failure::Child(kind, &error));
-                        let content = apply.child.body.to_string();
-                        self.backoff.record_failure(
-                            BackoffKey::of_child(&apply.child),
-                            &content,
-                            now,
-                            failure_status(object, &error),
-                        );
-                        incomplete.insert(object.clone());
+                        round.record_failure(&apply.child, &error);
                     }
                 }
             }
         }
+        let mut written = round.write_count();
         for delete in &writes.delete {
             let target = Target::of(Kind::Child(delete.kind));
             let deleted =
@@ -195,39 +183,6 @@ impl Reconciliation<'_> {
         self.backoff.retain(|key| !key.is_child() || pending.contains(key));
         written
     }
-
-    /// Whether a child is written now. A pod is not made from half of what it needs.
-    fn is_due(&mut self, apply: &Apply, incomplete: &mut BTreeSet<ObjectRef>, now: Timestamp) -> bool {
-        let child = &apply.child;
-        let object = &child.owner.object;
-        if child.kind == ChildKind::StatefulSet && incomplete.contains(object) {
-            return false;
-        }
-        if self.written.take(child) {
-            let fields = apply.differs.join(", ");
-            let text = format!(
-                "{} {}: {fields} are changed back by somebody else as soon as they are written",
-                child.kind, child.name
-            );
-            warn!(namespace = %self.namespace, %object, "{text}");
-            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
-            self.backoff.record_failure(
-                BackoffKey::of_child(child),
-                &child.body.to_string(),
-                now,
-                Some((object.clone(), progress)),
-            );
-            return false;
-        }
-        if !self
-            .backoff
-            .is_due(&BackoffKey::of_child(child), &child.body.to_string(), now)
-        {
-            incomplete.insert(object.clone());
-            return false;
-        }
-        true
-    }
 }
 
 async fn apply_one(context: &Context, namespace: &str, apply: &Apply, live: &LiveChildren) -> Result<(), WriteError> {
@@ -245,12 +200,4 @@ fn describe_difference(apply: &Apply) -> String {
         [] => "it was missing".to_owned(),
         fields => fields.join(", "),
     }
-}
-
-/// The nodes whose eviction is allowed now.
-fn open_budgets(plan: &NamespacePlan) -> BTreeSet<NodeName> {
-    let allowed = plan.disruptions.iter().filter(|disruption| {
-        disruption.reason == DisruptionReason::MachineDrained && disruption.verdict == Verdict::Allowed
-    });
-    allowed.map(|disruption| disruption.node.clone()).collect()
 }
