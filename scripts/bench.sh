@@ -13,7 +13,7 @@ part=${1:-}
 # Package and program.
 node=althing-node=althing-node cli=althing-cli=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
-  pauses) exec scripts/e2e.sh pauses ;;
+  pauses) exec scripts/e2e.sh "$@" ;;
   throughput | latency | idle | memory | restart | editions | attacks) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
   peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
