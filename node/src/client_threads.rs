@@ -51,7 +51,7 @@ mod tests {
         let mut blocked = None;
         let spawn = async {
             blocked = Some(tokio::spawn(
-                async move { released.recv_timeout(Duration::from_secs(20)) },
+                async move { released.recv_timeout(Duration::from_secs(60)) },
             ))
         };
         threads.enter(spawn).await;

@@ -247,7 +247,7 @@ mod tests {
         let waiting = tokio::spawn(async move { stream.write_all(b"12345678").await.map_err(|e| e.kind()) });
         tokio::task::yield_now().await;
         flow.abort();
-        let ended = tokio::time::timeout(std::time::Duration::from_secs(20), waiting).await;
+        let ended = tokio::time::timeout(std::time::Duration::from_secs(60), waiting).await;
         assert_eq!(ended.unwrap().unwrap(), Err(io::ErrorKind::ConnectionAborted));
     }
 

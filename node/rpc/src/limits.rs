@@ -45,6 +45,9 @@ pub struct Limits {
     pub receipt_waits: usize,
     /// How long ethers caches an answer, with a margin: its transactions are not answered sooner. Default 260 milliseconds.
     pub client_cache: Duration,
+    /// How soon a request must come to count as following from an earlier one: a transaction from a query of its nonce, a
+    /// subscription to heads from a wait for a receipt. Default 2 seconds.
+    pub follow_up: Duration,
     /// Time for one request, or one batch as a whole. Default 30 seconds.
     pub request_timeout: Duration,
     /// Time for a TLS handshake, and for a body or a long WebSocket message to arrive. Default 10 seconds.
@@ -91,6 +94,7 @@ impl Default for Limits {
             receipt_wait: Duration::from_secs(1),
             receipt_waits: 1024,
             client_cache: Duration::from_millis(260),
+            follow_up: Duration::from_secs(2),
             request_timeout: Duration::from_secs(30),
             arrival_timeout: Duration::from_secs(10),
             unread_timeout: Duration::from_secs(5),

@@ -81,7 +81,7 @@ pub(crate) fn prepare(
         access: connection.access.of(request.headers(), &connection.context.token),
         flow: Arc::clone(&connection.flow),
         accepting: tokio::sync::Mutex::default(),
-        missed_heads: MissedHeads::default(),
+        missed_heads: MissedHeads::new(connection.context.limits.follow_up),
     };
     request.extensions_mut().insert(Arc::new(session));
     Ok(request)

@@ -119,7 +119,7 @@ pub async fn serve(
     let context = Arc::new(ListenerContext {
         node,
         filters: FilterStore::new(&limits),
-        nonce_queries: NonceQueries::default(),
+        nonce_queries: NonceQueries::new(limits.follow_up),
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: PermitPool::new(limits.computations),
         reads: PermitPool::with_half_per_client(limits.reads),

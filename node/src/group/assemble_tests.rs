@@ -52,6 +52,13 @@ fn genesis() -> Genesis {
     testing::genesis(edition(), &sealer())
 }
 
+/// With the real time budget, a busy machine would leave transactions out of a block.
+fn patient_assembler(ledger: &Ledger) -> Assembler {
+    let mut assembler = Assembler::new(ledger, suite()).unwrap();
+    assembler.time_budget = |_| TimeBudget::from_execution_ms(60_000);
+    assembler
+}
+
 /// A group with one sealer.
 pub(super) struct Fixture {
     folder: tempfile::TempDir,
@@ -68,7 +75,7 @@ impl Fixture {
     fn of(genesis: &Genesis) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let ledger = open(&folder, genesis);
-        let assembler = Assembler::new(&ledger, suite()).unwrap();
+        let assembler = patient_assembler(&ledger);
         Self {
             folder,
             ledger,
@@ -162,7 +169,7 @@ impl Fixture {
 
     /// An assembler whose configuration differs from the state's.
     fn liar(&self, config: SystemConfig) -> Assembler {
-        let liar = Assembler::new(&self.ledger, suite()).unwrap();
+        let liar = patient_assembler(&self.ledger);
         liar.active_config().set(config);
         liar
     }
@@ -270,7 +277,7 @@ fn voted_config_is_read_from_the_ledger_after_a_restart() {
         ..
     } = fixture;
     drop((ledger, assembler));
-    let again = Assembler::new(&open(&folder, &genesis()), suite()).unwrap();
+    let again = patient_assembler(&open(&folder, &genesis()));
     assert_eq!(again.active_config().config(), before);
 }
 
@@ -407,7 +414,7 @@ fn recent_randomids_are_reloaded_after_restart() {
     } = fixture;
     drop((ledger, assembler));
     let ledger = open(&folder, &genesis());
-    let assembler = Assembler::new(&ledger, suite()).unwrap();
+    let assembler = patient_assembler(&ledger);
     let fixture = Fixture {
         folder,
         ledger,
@@ -508,7 +515,7 @@ fn a_transaction_that_takes_too_long_is_left_out() {
     let gas = 400_000_000;
     (genesis.consensus.timeout_ms, genesis.gas_limit) = (60_000, gas);
     let mut fixture = Fixture::of(&genesis);
-    let real = (fixture.assembler.time_budget)(750);
+    let real = (Assembler::new(&fixture.ledger, suite()).unwrap().time_budget)(750);
     assert_eq!((real.start.as_millis(), real.finish.as_millis()), (750, 1500));
     fixture.assembler.time_budget = |ms| TimeBudget {
         finish: std::time::Duration::from_millis(1),

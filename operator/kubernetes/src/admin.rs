@@ -46,6 +46,15 @@ pub struct AdminServer {
 impl AdminServer {
     /// Serves until `stop`.
     pub async fn serve(self, address: SocketAddr, stop: CancellationToken) -> anyhow::Result<SocketAddr> {
+        self.serve_with_timeout(address, CONNECTION_TIMEOUT, stop).await
+    }
+
+    async fn serve_with_timeout(
+        self,
+        address: SocketAddr,
+        timeout: Duration,
+        stop: CancellationToken,
+    ) -> anyhow::Result<SocketAddr> {
         let listener = TcpListener::bind(address).await;
         let listener = listener.with_context(|| format!("listen on {address} for /livez, /readyz and /metrics"))?;
         let local = listener.local_addr()?;
@@ -55,13 +64,13 @@ impl AdminServer {
             .route("/metrics", get(metrics))
             .layer(Extension(NextScrape::new(Mutex::new(Instant::now()))))
             .with_state(self);
-        tokio::spawn(stop.run_until_cancelled_owned(accept(listener, router)));
+        tokio::spawn(stop.run_until_cancelled_owned(accept(listener, router, timeout)));
         Ok(local)
     }
 }
 
 /// Serves one request per connection. `axum::serve` has no settings for limits.
-async fn accept(mut listener: TcpListener, router: Router) {
+async fn accept(mut listener: TcpListener, router: Router, timeout: Duration) {
     let mut slots = HashMap::<IpAddr, Arc<Semaphore>>::new();
     let mut http = http1::Builder::new();
     http.keep_alive(false).max_buf_size(HEADER_BYTES_MAX);
@@ -77,7 +86,7 @@ async fn accept(mut listener: TcpListener, router: Router) {
         let connection = http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router.clone()));
         tokio::spawn(async move {
             // Errors are the client's, and logging them would let it fill the log.
-            let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
+            let _ = tokio::time::timeout(timeout, connection).await;
             drop(slot);
         });
     }
@@ -119,14 +128,15 @@ mod tests {
     use tokio::net::{TcpSocket, TcpStream};
 
     use super::*;
+    use crate::testing::PATIENCE;
 
-    async fn start() -> SocketAddr {
+    async fn start(timeout: Duration) -> SocketAddr {
         let server = AdminServer {
             registry: Arc::default(),
             outstanding: Arc::default(),
         };
         server
-            .serve(([127, 0, 0, 1], 0).into(), CancellationToken::new())
+            .serve_with_timeout(([127, 0, 0, 1], 0).into(), timeout, CancellationToken::new())
             .await
             .unwrap()
     }
@@ -135,6 +145,11 @@ mod tests {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind(([127, 0, 0, client], 0).into()).unwrap();
         socket.connect(server).await.unwrap()
+    }
+
+    /// Takes all places of client 2.
+    async fn hold(server: SocketAddr) -> Vec<TcpStream> {
+        futures::future::join_all((0..CONNECTIONS_PER_ADDRESS).map(|_| connect(server, 2))).await
     }
 
     async fn is_served(server: SocketAddr, client: u8, padding: usize) -> bool {
@@ -147,21 +162,29 @@ mod tests {
 
     #[tokio::test]
     async fn request_is_refused_when_its_headers_are_long() {
-        let server = start().await;
+        let server = start(10 * PATIENCE).await;
         assert!(is_served(server, 1, 8_000).await);
         assert!(!is_served(server, 1, 100_000).await);
     }
 
     #[tokio::test]
     async fn only_the_holder_waits_when_connections_are_held_open() {
-        let server = start().await;
-        let held = futures::future::join_all((0..CONNECTIONS_PER_ADDRESS).map(|_| connect(server, 2))).await;
+        let server = start(10 * PATIENCE).await;
+        let _held = hold(server).await;
         assert!(!is_served(server, 2, 0).await);
         assert!(is_served(server, 1, 0).await);
-        for mut stream in held {
-            let closed = tokio::time::timeout(3 * CONNECTION_TIMEOUT, stream.read_u8()).await;
+    }
+
+    #[tokio::test]
+    async fn holder_is_served_again_when_its_connections_time_out() {
+        let server = start(Duration::from_millis(100)).await;
+        let mut held = hold(server).await;
+        for stream in &mut held {
+            let closed = tokio::time::timeout(PATIENCE, stream.read_u8()).await;
             assert!(matches!(closed, Ok(Err(_))));
         }
-        assert!(is_served(server, 2, 0).await);
+        // On a busy machine this request may time out too.
+        let served = async { while !is_served(server, 2, 0).await {} };
+        tokio::time::timeout(PATIENCE, served).await.unwrap();
     }
 }

@@ -147,6 +147,7 @@ impl Queue {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::PATIENCE;
 
     fn run(namespace: &str) -> NextWork {
         NextWork::Run(namespace.to_owned())
@@ -205,12 +206,9 @@ mod tests {
         assert_eq!(waiting.next(end), run("a"));
     }
 
-    /// How long a test of the real clock may take before it fails instead of hanging.
-    const TIMEOUT: Duration = Duration::from_secs(10);
-
     /// The answer to a task that begins to wait before `change`.
     async fn next_after(queue: Queue, change: impl FnOnce(&Queue)) -> String {
-        let next = async { tokio::time::timeout(TIMEOUT, queue.next()).await.unwrap() };
+        let next = async { tokio::time::timeout(PATIENCE, queue.next()).await.unwrap() };
         let change = async { change(&queue) };
         tokio::join!(biased; next, change).0
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::Duration;
 
 use althing_operator::manifest::{NamespaceManifests, SourceFile, read};
 use althing_operator::name::{Namespace, NodeName};
@@ -18,6 +19,9 @@ use crate::diff::{LiveChild, LiveChildren};
 use crate::lower::{LiveFacts, LoweringContext, lower};
 use crate::placement::placement;
 use crate::settings::Settings;
+
+/// How long a test waits for what must happen.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// More rounds than any plan needs.
 const ROUNDS_MAX: usize = 16;

@@ -14,8 +14,6 @@ use tokio::time::Instant;
 
 /// Accounts that are remembered at most; the oldest gives way.
 const ACCOUNTS: NonZeroUsize = NonZeroUsize::new(4096).unwrap();
-/// A transaction that comes this soon after a query of its nonce is taken to have got the nonce from it.
-const QUERY_TTL: Duration = Duration::from_secs(2);
 
 /// Whether a client may be ethers, which sends no `User-Agent` of its own: there is none under Node.js, and else that of the runtime.
 pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
@@ -30,24 +28,27 @@ pub(crate) fn may_cache(headers: &HeaderMap) -> bool {
 }
 
 /// The accounts whose nonce such a client queried, and when.
-pub(crate) struct NonceQueries(Mutex<LruCache<(GroupId, Address), Instant>>);
-
-impl Default for NonceQueries {
-    fn default() -> Self {
-        Self(Mutex::new(LruCache::new(ACCOUNTS)))
-    }
+pub(crate) struct NonceQueries {
+    queried: Mutex<LruCache<(GroupId, Address), Instant>>,
+    /// A transaction that comes this soon after a query of its nonce is taken to have got the nonce from it.
+    window: Duration,
 }
 
 impl NonceQueries {
+    pub(crate) fn new(window: Duration) -> Self {
+        let queried = Mutex::new(LruCache::new(ACCOUNTS));
+        Self { queried, window }
+    }
+
     /// Replaces an earlier query for the same account.
     pub(crate) fn record(&self, group: GroupId, account: Address, now: Instant) {
-        self.0.lock().put((group, account), now);
+        self.queried.lock().put((group, account), now);
     }
 
     /// Whether the nonce was queried recently. True once for each query: a client that counts on by itself is not held again.
     pub(super) fn take(&self, group: GroupId, account: Address, now: Instant) -> bool {
-        let queried_at = self.0.lock().pop(&(group, account));
-        queried_at.is_some_and(|at| now.duration_since(at) < QUERY_TTL)
+        let queried_at = self.queried.lock().pop(&(group, account));
+        queried_at.is_some_and(|at| now.duration_since(at) < self.window)
     }
 }
 
@@ -55,19 +56,21 @@ impl NonceQueries {
 mod tests {
     use super::*;
 
+    const WINDOW: Duration = Duration::from_secs(2);
+
     fn group() -> GroupId {
         GroupId::try_from(1).unwrap()
     }
 
     #[test]
     fn nonce_query_counts_once_for_its_account_and_not_for_long() {
-        let (now, queries) = (Instant::now(), NonceQueries::default());
+        let (now, queries) = (Instant::now(), NonceQueries::new(WINDOW));
         let (asked, other) = (Address::repeat_byte(1), Address::repeat_byte(2));
         queries.record(group(), asked, now);
         assert!(!queries.take(group(), other, now));
         assert!(queries.take(group(), asked, now));
         assert!(!queries.take(group(), asked, now));
         queries.record(group(), asked, now);
-        assert!(!queries.take(group(), asked, now + QUERY_TTL));
+        assert!(!queries.take(group(), asked, now + WINDOW));
     }
 }

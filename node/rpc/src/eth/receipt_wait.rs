@@ -143,29 +143,35 @@ async fn forward_commits(mut events: Receiver<GroupEvent>, sender: watch::Sender
     }
 }
 
-/// A subscription to heads that begins this long after a wait is taken to be begun because of it.
-const REPLAY_WINDOW: Duration = Duration::from_secs(2);
-
 /// The most earlier blocks that are replayed to such a subscription.
 const REPLAYED_MAX: u64 = 16;
 
 /// The blocks that came while a connection waited for a receipt. A client that had received "not yet" at once would
 /// have subscribed to new heads before them; they are replayed to it as if it had.
-#[derive(Debug, Default)]
-pub(crate) struct MissedHeads(Mutex<Option<(u64, Instant)>>);
+#[derive(Debug)]
+pub(crate) struct MissedHeads {
+    recorded: Mutex<Option<(u64, Instant)>>,
+    /// A subscription to heads that begins this soon after a wait is taken to be begun because of it.
+    window: Duration,
+}
 
 impl MissedHeads {
+    pub(crate) fn new(window: Duration) -> Self {
+        let recorded = Mutex::default();
+        Self { recorded, window }
+    }
+
     /// A wait ended now that began when `next` was the next block.
     pub(super) fn record(&self, next: u64, now: Instant) {
-        let mut recorded = self.0.lock();
-        let earlier = recorded.filter(|(_, at)| now.duration_since(*at) < REPLAY_WINDOW);
+        let mut recorded = self.recorded.lock();
+        let earlier = recorded.filter(|(_, at)| now.duration_since(*at) < self.window);
         *recorded = Some((earlier.map_or(next, |(earlier, _)| earlier.min(next)), now));
     }
 
     /// The height with which a subscription begins now that would otherwise begin with `next`.
     pub(crate) fn first(&self, next: u64, now: Instant) -> u64 {
-        match self.0.lock().take() {
-            Some((recorded, at)) if now.duration_since(at) < REPLAY_WINDOW => {
+        match self.recorded.lock().take() {
+            Some((recorded, at)) if now.duration_since(at) < self.window => {
                 recorded.clamp(next.saturating_sub(REPLAYED_MAX), next)
             }
             _ => next,
@@ -179,7 +185,8 @@ mod tests {
 
     #[test]
     fn missed_heads_are_replayed_once_within_limits() {
-        let (missed, now) = (MissedHeads::default(), Instant::now());
+        let window = Duration::from_secs(2);
+        let (missed, now) = (MissedHeads::new(window), Instant::now());
         assert_eq!(missed.first(7, now), 7);
         missed.record(5, now);
         missed.record(6, now);
@@ -188,6 +195,6 @@ mod tests {
         missed.record(5, now);
         assert_eq!(missed.first(100, now), 84);
         missed.record(5, now);
-        assert_eq!(missed.first(7, now + REPLAY_WINDOW), 7);
+        assert_eq!(missed.first(7, now + window), 7);
     }
 }

@@ -10,7 +10,7 @@ use alloy_primitives::Address;
 
 use super::account::Account;
 use super::folder::{Folder, identity, refuses};
-use super::running::Running;
+use super::running::{PATIENCE, Running};
 use super::voted::receipt;
 use crate::ports::Ports;
 
@@ -189,7 +189,7 @@ fn a_node_stops_on_sigterm_when_its_log_is_closed() {
     );
     let told = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
     assert!(told.unwrap().success());
-    let deadline = Instant::now() + Duration::from_secs(30);
+    let deadline = Instant::now() + PATIENCE;
     let ended = loop {
         match child.try_wait().unwrap() {
             Some(status) => break Some(status),

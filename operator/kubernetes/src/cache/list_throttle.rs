@@ -73,10 +73,11 @@ impl Drop for InFlight<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::PATIENCE;
 
     async fn send(client: &Client, uri: &str) {
         let request = hyper::Request::get(uri).body(Vec::new()).unwrap();
-        tokio::time::timeout(Duration::from_secs(30), client.request_text(request))
+        tokio::time::timeout(PATIENCE, client.request_text(request))
             .await
             .unwrap()
             .unwrap();

@@ -252,6 +252,7 @@ mod tests {
     use kube::{Client, Config};
 
     use super::*;
+    use crate::testing::PATIENCE;
 
     #[tokio::test]
     async fn list_begins_anew_when_its_watch_stays_silent() {
@@ -263,7 +264,7 @@ mod tests {
         );
         for _ in 0..2 {
             list_watch.stream = futures::stream::pending().boxed();
-            let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next()).await;
+            let event = tokio::time::timeout(PATIENCE, list_watch.next()).await;
             assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
         }
     }
@@ -291,9 +292,7 @@ mod tests {
         list_watch.next().await.unwrap();
         list_watch.exclude("tenant", None);
         assert!(matches!(list_watch.next().await, Ok(watcher::Event::Init)));
-        let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next())
-            .await
-            .unwrap();
+        let event = tokio::time::timeout(PATIENCE, list_watch.next()).await.unwrap();
         assert!(
             matches!(&event, Ok(watcher::Event::Apply(it)) if it.namespace().unwrap() == "trade"),
             "{event:?}"

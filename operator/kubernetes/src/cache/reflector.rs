@@ -342,6 +342,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::testing::PATIENCE;
 
     #[tokio::test]
     async fn namespace_is_isolated_when_its_small_objects_add_up() {
@@ -369,9 +370,7 @@ mod tests {
             };
             let task = tokio::spawn(reflector.run(None));
             let isolated = async { while !requested.recv().await.unwrap().path().contains("/tenant/") {} };
-            tokio::time::timeout(Duration::from_secs(30), isolated)
-                .await
-                .expect(change);
+            tokio::time::timeout(PATIENCE, isolated).await.expect(change);
             task.abort();
         }
     }

@@ -67,6 +67,7 @@ mod tests {
 
     use super::super::list_watch::ListWatch;
     use super::*;
+    use crate::testing::PATIENCE;
 
     #[tokio::test]
     async fn list_begins_anew_when_its_watch_ends_without_progress() {
@@ -82,7 +83,7 @@ mod tests {
         let api = kube::Api::<ConfigMap>::all(detect_stalls(Client::new(server, ""), &config));
         let mut list_watch = ListWatch::new(api, config);
         for expected in ["Ok(Init)", "Ok(InitDone)", "Stalled", "Ok(Init)"] {
-            let event = tokio::time::timeout(Duration::from_secs(30), list_watch.next()).await;
+            let event = tokio::time::timeout(PATIENCE, list_watch.next()).await;
             assert!(format!("{event:?}").contains(expected), "{event:?}");
         }
     }

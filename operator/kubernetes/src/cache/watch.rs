@@ -244,10 +244,9 @@ fn child<K: Serialize>(kind: ChildKind, object: &K, facts: Option<ObservedStatef
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::super::stall::is_watch;
     use super::*;
+    use crate::testing::PATIENCE;
 
     #[tokio::test]
     async fn start_waits_for_machines_but_not_for_slow_events() {
@@ -287,6 +286,6 @@ mod tests {
             machines_gate.notify_one();
             watches.listed().await;
         };
-        tokio::time::timeout(Duration::from_secs(30), scenario).await.unwrap();
+        tokio::time::timeout(PATIENCE, scenario).await.unwrap();
     }
 }

@@ -390,6 +390,7 @@ async fn collect_concurrently<K: Ord, V>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::PATIENCE;
 
     #[tokio::test]
     async fn a_namespace_is_asked_again_when_another_never_answers() {
@@ -405,7 +406,7 @@ mod tests {
         };
         let rounds = schedule(|_| vec!["well".to_owned(), "silent".to_owned()], poll);
         tokio::select! {
-            _ = tokio::time::timeout(TIMEOUT, rounds) => panic!("the silent namespace holds up the other"),
+            _ = tokio::time::timeout(PATIENCE, rounds) => panic!("the silent namespace holds up the other"),
             requests = receiver.take(4).collect::<Vec<_>>() => assert_eq!(requests, ["well", "silent", "well", "well"]),
         }
     }

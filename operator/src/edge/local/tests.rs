@@ -16,6 +16,9 @@ use crate::plan::{
     ProcessState, PublicKey,
 };
 
+/// How long a test waits for what must happen.
+const PATIENCE: Duration = Duration::from_secs(60);
+
 /// Listens on the metrics port of its `config.ini`; answers 200 there, or leaves at once when the file says so.
 const NODE: &str = r#"#!/usr/bin/env python3
 import configparser, http.server, sys
@@ -58,6 +61,7 @@ impl Fixture {
         LocalSettings {
             // Processes started by an earlier edge are children of the test, which never reaps them.
             reap_timeout: Duration::ZERO,
+            start_timeout: PATIENCE,
             ..LocalSettings::new(self.state(), self.folder.path().join(NODE_BINARY))
         }
     }
@@ -148,7 +152,7 @@ fn state_of(edge: &mut LocalEdge, namespace: &Namespace) -> Option<ProcessState>
 fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let started = Instant::now();
     while !holds() {
-        assert!(started.elapsed() < Duration::from_secs(20), "{what}");
+        assert!(started.elapsed() < PATIENCE, "{what}");
         std::thread::yield_now();
     }
 }
@@ -392,7 +396,7 @@ fn stop_all_waits_for_reaping_or_names_unreaped_processes() {
     let pid = rustix::process::Pid::from_raw(i32::try_from(id.pid).unwrap());
     let parent = std::thread::spawn(move || rustix::process::waitpid(pid, rustix::process::WaitOptions::empty()));
     let settings = LocalSettings {
-        reap_timeout: Duration::from_secs(20),
+        reap_timeout: PATIENCE,
         ..fixture.settings()
     };
     let stopped = LocalEdge::open(settings).unwrap().stop_all().unwrap();

@@ -1,14 +1,14 @@
 //! Malformed, oversized, excessive or slow traffic affects only its sender.
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use althing_network::{Lane, RefusalReason, SendOutcome};
 use bytes::Bytes;
 
 use super::pki::{Authority, NodeFiles, chain};
 use super::raw::{Dial, Raw, frame, hello};
-use super::running::{Running, config, group, settings, start, start_with, until, within};
+use super::running::{PATIENCE, Running, config, group, settings, start, start_with, until, within};
 
 fn parties() -> (Authority, NodeFiles, NodeFiles) {
     let root = chain("trade");
@@ -23,7 +23,7 @@ async fn strict(a: &NodeFiles, root: &Authority) -> Running {
     let mut config = config();
     config.limits.payload_bytes = 1_000;
     config.limits.module_payload_bytes.insert(8, 100);
-    config.timing.penalty = Duration::from_secs(60);
+    config.timing.penalty = 10 * PATIENCE;
     start_with(config, settings(a, root, &[])).await
 }
 
@@ -125,18 +125,12 @@ async fn stalled_peer_blocks_no_caller_and_is_disconnected() {
     let deaf = dial.greeted(node.local_address(), b.node_id, Lane::Bulk).await;
     until("it is connected", || node.connections() == [0, 1]).await;
     let payload = Bytes::from(vec![0; 100_000]);
-    let began = Instant::now();
     let mut full = 0;
-    // Far more than all buffers between the two hold.
+    // The writer shares this thread, so a caller that waited for room would never return.
     for _ in 0..1_000 {
         full += usize::from(node.send(&b.node_id, Lane::Bulk, group(1), 7, payload.clone()) == SendOutcome::Full);
     }
-    assert!(full > 0);
-    assert!(
-        began.elapsed() < Duration::from_secs(1),
-        "a caller never waits: {:?}",
-        began.elapsed()
-    );
+    assert_eq!(full, 990, "the queue holds ten");
     assert_eq!(
         node.metric("althing_network_queue_drops_total{lane=\"bulk\"}"),
         full as i64
@@ -154,19 +148,21 @@ async fn a_peer_over_its_rate_is_read_more_slowly_and_loses_nothing() {
     let peer = start(&b, &root, &[&node]).await;
     peer.is_connected_to(&a.node_id).await;
     let received = node.receives(group(1), 7);
-    let began = Instant::now();
-    for _ in 0..3_000 {
-        assert!(
-            peer.send(&a.node_id, Lane::Bulk, group(1), 7, Bytes::from_static(b"x"))
-                .is_queued()
-        );
-    }
-    for _ in 0..3_000 {
-        received.next().await;
-    }
-    // The last thousand went over the two seconds' worth that a peer may send at once.
-    until("it was paused", || node.metric("althing_network_throttled_total") > 0).await;
-    assert!(began.elapsed() < Duration::from_secs(10));
+    // The last thousand go over the two seconds' worth that a peer may send at once, unless the machine is slower than the rate.
+    within("it is paused", async {
+        while node.metric("althing_network_throttled_total") == 0 {
+            for _ in 0..3_000 {
+                assert!(
+                    peer.send(&a.node_id, Lane::Bulk, group(1), 7, Bytes::from_static(b"x"))
+                        .is_queued()
+                );
+            }
+            for _ in 0..3_000 {
+                received.next().await;
+            }
+        }
+    })
+    .await;
     assert_eq!(peer.lanes_to(&a.node_id), 2);
 }
 

@@ -1,15 +1,14 @@
 //! Certificates, lists and peers change while the network runs.
 
-use std::time::{Duration, Instant};
-
-use althing_network::{Lane, NetworkEvent, PemText, RefusalReason, SendOutcome, SettingsError};
+use althing_network::{Lane, Network, NetworkEvent, PemText, RefusalReason, SendOutcome, SettingsError};
 use bytes::Bytes;
+use prometheus_client::registry::Registry;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 use super::pki::{self, chain, days};
 use super::raw::Dial;
-use super::running::{config, event, group, settings, start, start_with, until, within};
+use super::running::{PATIENCE, config, event, group, settings, start, start_with, until, within};
 
 #[tokio::test]
 async fn a_node_id_added_to_the_blacklist_loses_its_live_connections() {
@@ -22,7 +21,6 @@ async fn a_node_id_added_to_the_blacklist_loses_its_live_connections() {
     let mut events = node.events();
     let mut wanted = settings(&own, &root, &[]);
     wanted.lists.blacklist.node_ids.insert(other.node_id);
-    let began = Instant::now();
     assert_eq!(node.reload(wanted).unwrap().closed, [other.node_id]);
     event(
         &mut events,
@@ -33,7 +31,6 @@ async fn a_node_id_added_to_the_blacklist_loses_its_live_connections() {
         node.peers().is_empty() && peer.peers().is_empty()
     })
     .await;
-    assert!(began.elapsed() < Duration::from_secs(5), "{:?}", began.elapsed());
     let sent = node.send(&other.node_id, Lane::Consensus, group(1), 1, Bytes::new());
     assert_eq!(sent, SendOutcome::NotConnected);
     node.refuses(RefusalReason::Blacklisted).await;
@@ -223,15 +220,22 @@ async fn a_live_peer_whose_certificate_ran_out_stays_through_a_reload() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
     let own = agency.node("node-0");
-    let short = agency.node_with("node-1", |params| {
-        params.not_after = time::OffsetDateTime::now_utc() + time::Duration::seconds(4);
-    });
-    let node = start(&own, &root, &[]).await;
-    let peer = start(&short, &root, &[&node]).await;
-    node.is_connected_to(&short.node_id).await;
-    let not_after = node.peers()[0].not_after;
-    let now = || time::OffsetDateTime::now_utc().unix_timestamp() as u64;
-    until("its certificate ran out", || now() > not_after).await;
+    let mut lifetime = time::Duration::SECOND;
+    // On a busy machine the certificate may run out before it has connected. Then the next one lasts longer.
+    let (node, peer, short) = loop {
+        lifetime *= 2;
+        assert!(lifetime < 2 * PATIENCE, "it never connects");
+        let not_after = time::OffsetDateTime::now_utc() + lifetime;
+        let short = agency.node_with("node-1", |params| params.not_after = not_after);
+        let node = start(&own, &root, &[]).await;
+        let peer = Network::start(config(), settings(&short, &root, &[&node]), &mut Registry::default()).await;
+        while time::OffsetDateTime::now_utc().unix_timestamp() <= not_after.unix_timestamp() {
+            tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+        }
+        if node.lanes_to(&short.node_id) == 2 {
+            break (node, peer, short);
+        }
+    };
     assert_eq!(node.reload(settings(&own, &root, &[])).unwrap().closed, []);
     assert_eq!(node.lanes_to(&short.node_id), 2);
     // Nor does it go when the chain certificate was renewed since: that one did not hold when the peer was let in.

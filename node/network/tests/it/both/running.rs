@@ -17,7 +17,7 @@ use super::edition;
 use super::pki::{Authority, NodeFiles};
 
 /// Within this time, or the test fails. Nothing here takes a tenth of it on an idle machine.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 
 /// A network and the registry of its metrics.
 pub(crate) struct Running {
@@ -137,6 +137,10 @@ pub(crate) fn config() -> Config {
     let mut config = Config::new(edition().tls(), "127.0.0.1:0".parse().unwrap(), "althing 0.1.0");
     config.timing.redial_min = Duration::from_millis(20);
     config.timing.redial_max = Duration::from_millis(200);
+    // A busy machine must not run into these, and they must not end a connection that a test expects to end for another reason.
+    config.timing.handshake = 10 * PATIENCE;
+    config.timing.probe = 10 * PATIENCE;
+    config.timing.idle = 10 * PATIENCE;
     config
 }
 

@@ -11,7 +11,7 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio_tungstenite::tungstenite::Message;
 
 use super::chain::{NEVER_ENDS, legacy};
-use super::server::{PATIENCE, TestServer, config, start, try_start};
+use super::server::{PATIENCE, TestServer, config, soon, start, try_start};
 use super::transport::{FixedTls, tls};
 use super::websocket::Socket;
 
@@ -30,6 +30,22 @@ async fn still_serves(server: &TestServer) {
     assert!(server.result("eth_chainId", json!([])).await.is_string());
 }
 
+/// The same for a server with short timeouts, which a sound request may miss on a busy machine.
+async fn serves_at_last(server: &TestServer) {
+    let request = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_chainId"});
+    let ask = async || {
+        server
+            .client
+            .post(server.url("/"))
+            .json(&request)
+            .send()
+            .await?
+            .json::<Value>()
+            .await
+    };
+    soon(async { while !ask().await.is_ok_and(|answer| answer["result"].is_string()) {} }).await;
+}
+
 fn impatient() -> Limits {
     Limits {
         arrival_timeout: Duration::from_millis(100),
@@ -41,17 +57,25 @@ fn impatient() -> Limits {
 
 #[tokio::test]
 async fn a_body_that_does_not_arrive_is_given_up() {
-    let server = start(impatient()).await;
+    let server = start(Limits {
+        arrival_timeout: Duration::from_millis(100),
+        ..Limits::default()
+    })
+    .await;
     let begun = b"POST / HTTP/1.1\r\nhost: a\r\nconnection: close\r\ncontent-length: 1000\r\n\r\n{";
     let answer = exchange(&server, begun).await;
     assert!(answer.starts_with("HTTP/1.1 408 "), "{answer}");
     assert!(answer.contains("the request took too long to arrive"), "{answer}");
-    still_serves(&server).await;
+    serves_at_last(&server).await;
 }
 
 #[tokio::test]
 async fn endless_bodies_do_not_block_other_clients() {
-    let server = start(Limits::default()).await;
+    let server = start(Limits {
+        arrival_timeout: PATIENCE * 10,
+        ..Limits::default()
+    })
+    .await;
     let begun = b"POST / HTTP/1.1\r\nhost: a\r\ncontent-length: 16000000\r\n\r\n{";
     let mut held = Vec::new();
     for _ in 0..20 {
@@ -72,7 +96,7 @@ async fn a_connection_without_a_request_or_with_half_a_head_is_closed() {
         exchange(&server, begun).await;
     }
     server.until("althing_rpc_connections", 0).await;
-    still_serves(&server).await;
+    serves_at_last(&server).await;
 }
 
 #[tokio::test]
@@ -119,14 +143,14 @@ async fn request_is_refused_when_not_http_or_head_is_too_long() {
             "{shown:?}: {answer}"
         );
     }
-    still_serves(&server).await;
+    serves_at_last(&server).await;
 }
 
 #[tokio::test]
 async fn body_without_length_is_refused_at_the_limit() {
     let server = start(Limits {
         body_bytes: 1000,
-        ..impatient()
+        ..Limits::default()
     })
     .await;
     let chunk = format!("{:x}\r\n{}\r\n", 600, "{".repeat(600));

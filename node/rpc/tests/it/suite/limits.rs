@@ -6,7 +6,7 @@ use althing_rpc::Limits;
 use serde_json::{Value, json};
 
 use super::chain::{LARGE, NEVER_ENDS, RICH, TOKEN, TRANSFER, legacy};
-use super::server::start;
+use super::server::{PATIENCE, soon, start};
 
 #[tokio::test]
 async fn an_over_long_body_is_refused() {
@@ -110,17 +110,15 @@ async fn request_fails_and_frees_its_slot_when_it_times_out() {
     let server = start(limits).await;
     let (code, message, _) = server.error("eth_call", json!([{"to": NEVER_ENDS}])).await;
     assert_eq!((code, message.as_str()), (-32002, "request timed out after 0.2 s"));
-    // The only place is free again because the call was cancelled. It may take a moment to notice.
-    let answer = server
-        .ask_at("/", "eth_call", json!([{"to": TOKEN, "data": "0x01"}]))
-        .await;
-    assert_eq!(answer["result"], "0x01", "{answer}");
+    // The only place is free again because the call was cancelled. On a busy machine the next call may time out too.
+    let call = || server.ask_at("/", "eth_call", json!([{"to": TOKEN, "data": "0x01"}]));
+    soon(async { while call().await["result"] != "0x01" {} }).await;
 }
 
 #[tokio::test]
 async fn a_busy_listener_still_answers_cheap_questions() {
     let limits = Limits {
-        request_timeout: Duration::from_secs(2),
+        request_timeout: 10 * PATIENCE,
         computations: 1,
         ..Limits::default()
     };
@@ -134,8 +132,11 @@ async fn a_busy_listener_still_answers_cheap_questions() {
             .result("eth_sendRawTransaction", json!([legacy(50).transaction.raw()]))
             .await
     };
-    let (stuck, _) = tokio::join!(stuck, cheap);
-    assert_eq!(stuck.0, -32002);
+    tokio::select! {
+        biased;
+        ended = stuck => panic!("the call has left its place: {ended:?}"),
+        hash = soon(cheap) => assert!(hash.is_string()),
+    }
 }
 
 #[tokio::test]

@@ -6,7 +6,7 @@ use althing_rpc::Limits;
 use serde_json::{Value, json};
 
 use super::chain::{COMMITS, REVERTS, TOKEN, TRANSFER, dynamic_fee, legacy};
-use super::server::{PATIENCE, TestServer, start};
+use super::server::{PATIENCE, TestServer, soon, start};
 use super::websocket::Socket;
 
 const WAITING: &str = "althing_rpc_receipts_waiting";
@@ -17,12 +17,9 @@ fn long() -> Limits {
     Limits {
         receipt_wait: Duration::from_secs(3600),
         request_timeout: Duration::from_secs(3600),
+        follow_up: Duration::from_secs(3600),
         ..Limits::default()
     }
-}
-
-async fn soon<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, work).await.expect("never answered")
 }
 
 async fn receipt(server: &TestServer, hash: impl serde::Serialize) -> Value {
@@ -213,31 +210,26 @@ async fn a_client_that_goes_away_frees_its_place() {
 
 #[tokio::test]
 async fn the_receipts_of_a_batch_share_one_wait() {
-    let server = start(Limits {
-        receipt_wait: Duration::from_millis(300),
-        ..Limits::default()
-    })
-    .await;
     let pending: Vec<_> = (10..110).map(legacy).collect();
-    let ask = |(id, sent): (u64, &althing_types::RecoveredTransaction)| {
-        request(id, RECEIPT, json!([server.group.pend(sent)]))
+    let batch = |server: &TestServer| {
+        let ask = |(id, sent)| request(id, RECEIPT, json!([server.group.pend(sent)]));
+        Value::Array((0..).zip(&pending).map(ask).collect()).to_string()
     };
-    let batch: Vec<Value> = (0..).zip(&pending).map(ask).collect();
-    let body = Value::Array(batch).to_string();
-    let began = Instant::now();
-    let (_, answers) = soon(server.post("/", body.clone())).await;
-    let took = began.elapsed();
+    // A hundred of these, one after the other, would outlast the patience.
+    let receipt_wait = PATIENCE / 90;
+    let server = start(Limits { receipt_wait, ..long() }).await;
+    let (body, began) = (batch(&server), Instant::now());
+    let (_, answers) = soon(server.post("/", body)).await;
     assert!(answers.as_array().unwrap().iter().all(|a| a["result"].is_null()));
-    assert!(took >= Duration::from_millis(300), "{took:?}");
-    assert!(
-        took < Duration::from_secs(15),
-        "100 waits one after the other take 30 s: {took:?}"
-    );
+    assert!(began.elapsed() >= receipt_wait, "{:?}", began.elapsed());
+
+    let server = start(long()).await;
     let commit = async {
         server.until(WAITING, 100).await;
+        server.group.forget_pool();
         server.group.commit(pending[..50].to_vec());
     };
-    let ((_, answers), ()) = tokio::join!(soon(server.post("/", body)), commit);
+    let ((_, answers), ()) = tokio::join!(soon(server.post("/", batch(&server))), commit);
     let found = |place: usize| answers[place]["result"]["transactionHash"] == json!(pending[place].transaction.hash());
     assert_eq!(
         (0..100).filter(|place| found(*place)).collect::<Vec<_>>(),

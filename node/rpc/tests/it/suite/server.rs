@@ -13,7 +13,11 @@ use super::chain::{MemoryGroup, group_id};
 use super::node::MemoryNode;
 
 /// How long a test waits for what must happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+
+pub(crate) async fn soon<T>(work: impl Future<Output = T>) -> T {
+    tokio::time::timeout(PATIENCE, work).await.expect("never answered")
+}
 
 pub(crate) struct TestServer {
     pub(crate) handle: ServerHandle,

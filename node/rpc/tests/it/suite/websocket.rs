@@ -10,7 +10,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::{WebSocketStream, client_async};
 
 use super::chain::{NEVER_ENDS, TOKEN, access_list, dynamic_fee, legacy};
-use super::server::{TestServer, start};
+use super::server::{PATIENCE, TestServer, start};
 
 pub(crate) struct Socket(pub(crate) WebSocketStream<TcpStream>);
 
@@ -29,9 +29,7 @@ impl Socket {
 
     pub(crate) async fn next(&mut self) -> Value {
         loop {
-            let message = tokio::time::timeout(Duration::from_secs(10), self.0.next())
-                .await
-                .unwrap();
+            let message = tokio::time::timeout(PATIENCE, self.0.next()).await.unwrap();
             match message.unwrap().unwrap() {
                 Message::Text(text) => return serde_json::from_str(text.as_str()).unwrap(),
                 Message::Ping(_) | Message::Pong(_) => {}
@@ -221,9 +219,7 @@ async fn a_cancelled_listener_closes_open_sockets() {
     let mut socket = Socket::open(&server).await;
     socket.ask("eth_subscribe", json!(["newHeads"])).await;
     server.shutdown.cancel();
-    let ended = tokio::time::timeout(Duration::from_secs(10), async {
-        while let Some(Ok(_)) = socket.0.next().await {}
-    });
+    let ended = tokio::time::timeout(PATIENCE, async { while let Some(Ok(_)) = socket.0.next().await {} });
     ended.await.unwrap();
     server.handle.stopped().await;
 }
@@ -238,7 +234,7 @@ async fn a_subscription_lets_go_of_a_group_that_has_stopped() {
     }
     assert_eq!(std::sync::Arc::strong_count(&server.group), held + 3);
     server.group.stop();
-    let deadline = tokio::time::Instant::now() + super::server::PATIENCE;
+    let deadline = tokio::time::Instant::now() + PATIENCE;
     while std::sync::Arc::strong_count(&server.group) > held {
         assert!(tokio::time::Instant::now() < deadline, "it is still held");
         tokio::time::sleep(Duration::from_millis(5)).await;

@@ -69,7 +69,7 @@ mod tests {
         );
         drop(listener);
         // A process that another test is starting has a copy of the listener until its own program begins.
-        let deadline = Instant::now() + Duration::from_secs(10);
+        let deadline = Instant::now() + Duration::from_secs(60);
         while !is_free(address, port) {
             assert!(Instant::now() < deadline, "port {port} stays taken");
             std::thread::yield_now();
