@@ -97,10 +97,8 @@ pub struct Start {
     pub sealers: SealerSet,
     /// Every record of the vote log above `head.height`, in the order written. Lower ones may be given and are ignored.
     pub log: Vec<Record>,
-    /// Set when the vote log is absent or provably outdated: no vote is sent up to this height. Let H be the highest certified height among
-    /// this node's ledger and a quorum of sealers. The value is at least H + 1, and H + 2 if the ledger may be lost too, because this node
-    /// may have voted one height above a block that only it saw certified. It is 0 if a quorum reports that the group has not begun, and
-    /// `u64::MAX` until a second `Start` supplies the height.
+    /// Set when the vote log is absent or provably outdated: no vote is sent up to this height. [`crate::Witnesses`]
+    /// determines it. It is 0 if the group has not begun, and `u64::MAX` until a second `Start` supplies the height.
     ///
     /// The consensus writes the value to the log, so later starts pass `None`. A log without an abstention record, or whose last one is
     /// `u64::MAX`, counts as absent.

@@ -14,6 +14,7 @@
 //! Algorithm*, 2020, with the justified round changes of its section 4), the timer rules those of PBFT (Castro and
 //! Liskov, OSDI 1999, section 4.5.2) as spec/ledger.md 3 bounds them.
 
+mod abstention;
 mod candidate;
 mod domain;
 mod input;
@@ -25,6 +26,7 @@ mod record;
 mod settings;
 mod status;
 
+pub use abstention::{Standing, Witnesses};
 use althing_types::genesis::ConsensusKind;
 pub use candidate::{BlockDecoder, BlockSummary, Candidate};
 pub use domain::{Domains, RecoveredHeight, open_envelope};

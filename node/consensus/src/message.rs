@@ -37,6 +37,9 @@ pub trait Unverified {
     /// Counts the signatures in its proofs that are not of `sealers`.
     fn foreign_signatures(&self, sealers: &SealerSet) -> usize;
 
+    /// The greatest height for which its proofs hold a signature of this node. It proves nothing until [`Self::verify`] has passed.
+    fn height_signed_by(&self, node: &NodeId) -> Option<u64>;
+
     /// `Some` whenever [`Self::verify`] would decode a block.
     fn block_role(&self) -> Option<BlockRole>;
 

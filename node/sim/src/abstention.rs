@@ -1,29 +1,28 @@
-//! Abstention after a possible loss of votes, modelled on the node's shell (spec/ledger.md 3).
+//! Abstention after a possible loss of votes, by the node's own rule (spec/ledger.md 3).
 //!
 //! A new vote log is indistinguishable from a lost one, so a node without an abstention record sends no vote until its peers report their
 //! status. If a quorum has not begun, it may vote. Otherwise it abstains through the heights at which it may have voted.
 
-use althing_consensus::{Input, PersistId, Start};
+use althing_consensus::{Input, PersistId, Standing, Start};
 
 use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::network::Packet;
-use crate::peer_statuses::Status;
 use crate::plan::NodeFault;
 
 /// The delay between healing and the manual intervention for nodes that still abstain.
 pub(crate) const INTERVENTION_MS: u64 = 10_000;
 
 impl Cluster {
-    pub(crate) fn true_status(&self, n: usize) -> Status {
+    pub(crate) fn true_status(&self, n: usize) -> Standing {
         let node = self.nodes.get(n);
         let height = node.map_or(0, |node| node.ledger.head().height);
         let begun = height > 0 || node.is_some_and(|node| node.voted);
-        Status { height, begun }
+        Standing { height, begun }
     }
 
     /// The status that a node reports, which may be false if the node is Byzantine.
-    pub(crate) fn reported_status(&mut self, n: usize) -> Status {
+    pub(crate) fn reported_status(&mut self, n: usize) -> Standing {
         let status = self.true_status(n);
         self.lie(n, |liar, context| liar.status(context, status))
             .unwrap_or(status)
@@ -43,14 +42,14 @@ impl Cluster {
     }
 
     /// Delivers a peer's status. A status sent to an earlier process is lost with its connection.
-    pub(crate) fn on_status(&mut self, from: usize, to: usize, status: Status, process: u32) {
-        let Some(identity) = self.nodes.get(from).map(|node| node.identity) else {
+    pub(crate) fn on_status(&mut self, from: usize, to: usize, status: Standing, process: u32) {
+        let Some(&id) = self.nodes.get(from).and_then(|node| self.plan.ids.get(node.identity)) else {
             return;
         };
         let Some(node) = self.nodes.get_mut(to).filter(|node| node.process == process) else {
             return;
         };
-        node.beginnings.announced(identity, status);
+        node.witnesses.report(id, status);
         let mine = node.ledger.head().height;
         self.determine_abstention(to);
         if status.height > mine {
@@ -65,13 +64,8 @@ impl Cluster {
             return;
         };
         let sealers = self.plan.sealers(node.ledger.epoch());
-        let quorum = self.plan.protocol.fault_model().quorum(sealers.len());
-        let sealing: Vec<usize> = sealers
-            .as_slice()
-            .iter()
-            .filter_map(|id| self.plan.identity(id))
-            .collect();
-        let Some(through) = node.beginnings.abstain_through(node.identity, status, &sealing, quorum) else {
+        let (own, model) = (self.plan.ids.get(node.identity), self.plan.protocol.fault_model());
+        let Some(through) = own.and_then(|own| node.witnesses.abstain_through(own, status, &sealers, model)) else {
             return;
         };
         if through == 0 {

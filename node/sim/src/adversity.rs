@@ -82,7 +82,7 @@ impl Cluster {
         let changed = if up {
             node.connected.insert(other)
         } else {
-            node.beginnings.lost(identity);
+            node.witnesses.disconnect(&id);
             node.connected.remove(&other)
         };
         if !changed {

@@ -25,7 +25,6 @@ mod node;
 mod options;
 pub mod oracle;
 mod outputs;
-pub mod peer_statuses;
 pub mod plan;
 pub mod random;
 mod shell;

@@ -1,10 +1,10 @@
 //! The simulated network: packet loss, delay, duplication, reordering and partitions.
 
 use alloy_primitives::Bytes;
+use althing_consensus::Standing;
 
 use crate::counts::Counts;
 use crate::disk::StoredBlock;
-use crate::peer_statuses::Status;
 use crate::random::Random;
 
 #[derive(Clone, Debug)]
@@ -13,7 +13,7 @@ pub enum Packet {
     Consensus(Bytes),
     /// Sync: the sender's height.
     Status {
-        status: Status,
+        status: Standing,
         /// Which process of the receiver it was sent to.
         process: u32,
     },

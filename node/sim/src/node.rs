@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Consensus, PersistId, Timer, To, WorkReason};
+use althing_consensus::{Consensus, PersistId, Timer, To, Witnesses, WorkReason};
 use althing_crypto::HashFn;
 
 use crate::byzantine::Liar;
 use crate::disk::{Ledger, StoredBlock, VoteLog};
-use crate::peer_statuses::PeerStatuses;
 
 /// The number of transactions that are reported to the core as waiting.
 const WAITING: usize = 3;
@@ -46,8 +45,7 @@ pub(crate) struct Node {
     pub(crate) voted: bool,
     /// Whether its abstention height is undetermined.
     pub(crate) open: bool,
-    /// Tracks whether the peers have begun voting.
-    pub(crate) beginnings: PeerStatuses,
+    pub(crate) witnesses: Witnesses,
     /// Blocks decided and not yet written.
     pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
@@ -77,7 +75,7 @@ impl Node {
             process: 0,
             voted: false,
             open: false,
-            beginnings: PeerStatuses::default(),
+            witnesses: Witnesses::default(),
             decided: VecDeque::new(),
             lost: false,
             forgetful: false,
@@ -95,7 +93,7 @@ impl Node {
         self.withheld.clear();
         self.connected.clear();
         self.process += 1;
-        self.beginnings = PeerStatuses::default();
+        self.witnesses = Witnesses::default();
         self.decided.clear();
     }
 

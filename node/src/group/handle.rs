@@ -189,6 +189,7 @@ impl Group {
 
         let driver = Driver::new(
             DriverContext {
+                own: spec.own,
                 protocol,
                 genesis_hash: ledger.genesis_hash(),
                 timeout_ms: active_config.config().timeout_ms,

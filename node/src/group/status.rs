@@ -84,7 +84,7 @@ pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &Cons
         ));
     }
     let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
-    waits.then(|| "waits for a quorum to report its height before voting".to_owned())
+    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to four that is all of them".to_owned())
 }
 
 /// The failed dials that may be the cause of a missing quorum, as clauses to append.
@@ -104,9 +104,10 @@ fn dial_errors(consensus: &ConsensusStatus, unreached: &[(PeerAddress, String)])
 /// Why a sealer does not vote, which makes it count as down (spec/ledger.md 3).
 fn abstention(consensus: &ConsensusStatus) -> Option<String> {
     match consensus.abstaining_through {
-        Some(u64::MAX) if consensus.sealing => {
-            Some("its votes may have been lost: it abstains until a quorum has reported its height".to_owned())
-        }
+        Some(u64::MAX) if consensus.sealing => Some(
+            "its votes may have been lost: it abstains until a quorum of the other sealers has reported its height"
+                .to_owned(),
+        ),
         Some(through) if consensus.sealing && through >= consensus.height => Some(format!(
             "its votes were lost, or it has started after the first block: it abstains through block {through}, to which its proofs of life bring the group if a quorum still \
              votes. If none does, bind its old volume again if it had one (docs/operations/lost.md) or recover the group (docs/operations/recovery.md)"

@@ -1,6 +1,7 @@
 //! Block synchronisation messages: heights, and blocks with their certificates.
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use althing_consensus::Standing;
 use althing_types::codec::bounded;
 use althing_types::{B256, Bytes, CommitCertificate, DecodeError};
 
@@ -23,6 +24,15 @@ pub struct Status {
     pub unix_ms: u64,
     /// The last height at which it does not vote; 0 if there is none or it is undetermined.
     pub abstains_through: u64,
+}
+
+impl Status {
+    pub(super) const fn standing(&self) -> Standing {
+        Standing {
+            height: self.height,
+            begun: self.begun,
+        }
+    }
 }
 
 /// A request for consecutive blocks.

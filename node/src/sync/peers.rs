@@ -1,7 +1,6 @@
-//! Tracks peers' announcements to derive this node's lag, the peer to fetch from, and the height through which a node without its vote log
-//! abstains. Pure; time is passed in.
+//! Tracks peers' announcements to derive this node's lag and the peer to fetch from. Pure; time is passed in.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use althing_types::{FaultModel, NodeId, SealerSet};
 
@@ -23,8 +22,6 @@ struct Pending {
 pub struct SyncPeers {
     fault_model: FaultModel,
     statuses: BTreeMap<NodeId, Status>,
-    /// Peers that have reported, since this node started, that they never voted in this group.
-    seen_fresh: BTreeSet<NodeId>,
     /// How far each peer's clock is ahead of this node's, milliseconds.
     offsets: BTreeMap<NodeId, i64>,
     pending: Option<Pending>,
@@ -47,9 +44,6 @@ impl SyncPeers {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         self.offsets
             .insert(peer, signed(status.unix_ms).saturating_sub(signed(unix_ms)));
-        if !status.begun {
-            self.seen_fresh.insert(peer);
-        }
         self.statuses.insert(peer, status);
     }
 
@@ -73,7 +67,6 @@ impl SyncPeers {
     pub fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
         self.statuses.retain(|peer, _| stays(peer));
         self.offsets.retain(|peer, _| stays(peer));
-        self.seen_fresh.retain(stays);
     }
 
     /// The latest announcement of each connected peer.
@@ -160,47 +153,6 @@ impl SyncPeers {
         self.pending.take_if(|pending| pending.peer == *peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
-
-    /// The height through which a sealer that starts without its vote log abstains (spec/ledger.md 3).
-    /// 0 if it need not abstain; `None` until enough sealers, this node included, have reported their status.
-    ///
-    /// - If a quorum including this node has not begun, the lost votes cannot have helped to prepare a block: the group is new and no node
-    ///   abstains. A peer's report still counts after it begins, because its votes then postdate this node's start.
-    /// - Otherwise, once no such quorum is possible and this node has caught up, the result is H + 2, where H is the highest height of a
-    ///   quorum: this node may have voted one height above a block that only it saw certified. A peer that cannot deliver the blocks of its
-    ///   claimed height is ignored.
-    pub fn abstain_through(&self, own: &NodeId, own_status: Status, sealers: &SealerSet) -> Option<u64> {
-        let is_counted = |peer: &NodeId| peer != own && sealers.contains(peer) && !self.backoff.contains_key(peer);
-        let others = || self.statuses.iter().filter(|(peer, _)| is_counted(peer));
-        let quorum = self.fault_model.quorum(sealers.len());
-        let own_vote = sealers.contains(own);
-        let fresh = self
-            .seen_fresh
-            .iter()
-            .filter(|peer| *peer != own && sealers.contains(peer))
-            .count();
-        let fresh = fresh + usize::from(own_vote && !own_status.begun);
-        if fresh >= quorum {
-            return Some(0);
-        }
-        let known = others().count() + usize::from(own_vote);
-        let begun = others()
-            .filter(|(peer, status)| status.begun && !self.seen_fresh.contains(*peer))
-            .count();
-        let begun = begun + usize::from(own_vote && own_status.begun);
-        if known < quorum || sealers.len() - begun >= quorum {
-            return None;
-        }
-        let highest = others()
-            .map(|(_, status)| status.height)
-            .fold(own_status.height, u64::max);
-        (highest <= own_status.height + 1).then_some(highest + 2)
-    }
-
-    /// Called when a running node detects lost votes: earlier reports that peers had not begun no longer prove that voting is safe.
-    pub fn clear_fresh(&mut self) {
-        self.seen_fresh.clear();
-    }
 }
 
 #[cfg(test)]
@@ -228,22 +180,6 @@ mod tests {
     }
 
     #[test]
-    fn node_without_vote_log_abstains_until_quorum_reports() {
-        let mut peers = SyncPeers::default();
-        peers.announced(node(2), status(9, true), 0);
-        peers.announced(node(9), status(50, true), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(10, true), &four()), None);
-        peers.announced(node(3), status(10, true), 0);
-        assert_eq!(
-            peers.abstain_through(&node(1), status(0, false), &four()),
-            None,
-            "it has yet to catch up"
-        );
-        assert_eq!(peers.abstain_through(&node(1), status(9, true), &four()), Some(12));
-        assert_eq!(peers.abstain_through(&node(1), status(10, true), &four()), Some(12));
-    }
-
-    #[test]
     fn new_identity_is_not_asked_when_another_outsider_just_failed() {
         let mut peers = SyncPeers::default();
         peers.announced(node(9), status(1 << 40, true), 0);
@@ -254,75 +190,6 @@ mod tests {
         }
         assert!(peers.ahead(10, &four(), 0).is_empty());
         assert_eq!(peers.ahead(10, &four(), 2 * REQUEST_TIMEOUT_MS).len(), 1);
-    }
-
-    #[test]
-    fn one_false_height_does_not_cause_endless_abstention() {
-        let mut peers = SyncPeers::default();
-        for (peer, height) in [(2, 10), (3, 10), (4, u64::MAX / 2)] {
-            peers.announced(node(peer), status(height, true), 0);
-        }
-        let own = status(10, true);
-        assert_eq!(peers.abstain_through(&node(1), own, &four()), None);
-        let (asked, _) = peers.next_request(10, &four(), 0).unwrap();
-        assert_eq!(asked, node(4));
-        peers.failed(&node(4), 100);
-        assert_eq!(peers.abstain_through(&node(1), own, &four()), Some(12));
-    }
-
-    #[test]
-    fn a_group_that_has_not_begun_starts_without_abstention() {
-        let mut peers = SyncPeers::default();
-        peers.announced(node(2), status(0, false), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), None);
-        peers.announced(node(3), status(0, false), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), Some(0));
-    }
-
-    #[test]
-    fn sole_sealer_does_not_abstain_when_the_group_is_new() {
-        let one = SealerSet::new(vec![node(1)]);
-        assert_eq!(
-            SyncPeers::default().abstain_through(&node(1), status(0, false), &one),
-            Some(0)
-        );
-    }
-
-    #[test]
-    fn early_sealer_does_not_block_starting_sealers() {
-        let mut peers = SyncPeers::default();
-        peers.announced(node(2), status(0, false), 0);
-        peers.announced(node(2), status(0, true), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), None);
-        peers.announced(node(3), status(1, true), 0);
-        assert_eq!(
-            peers.abstain_through(&node(1), status(0, false), &four()),
-            None,
-            "the fourth may not have begun"
-        );
-        peers.announced(node(4), status(0, false), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), Some(0));
-    }
-
-    #[test]
-    fn wiped_sealer_abstains_when_two_of_four_had_begun() {
-        let mut peers = SyncPeers::default();
-        peers.announced(node(2), status(0, true), 0);
-        peers.announced(node(4), status(0, false), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), None);
-        peers.announced(node(3), status(0, true), 0);
-        assert_eq!(peers.abstain_through(&node(1), status(0, false), &four()), Some(2));
-    }
-
-    #[test]
-    fn fresh_start_does_not_excuse_votes_lost_later() {
-        let mut peers = SyncPeers::default();
-        for peer in [2, 3, 4] {
-            peers.announced(node(peer), status(0, false), 0);
-            peers.announced(node(peer), status(7, true), 0);
-        }
-        peers.clear_fresh();
-        assert_eq!(peers.abstain_through(&node(1), status(7, true), &four()), Some(9));
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use althing_consensus::ConsensusStatus;
+use althing_consensus::{ConsensusStatus, Witnesses};
 use althing_execution::governance;
 use althing_ledger::Ledger;
 use althing_network::Inbox;
@@ -59,6 +59,7 @@ pub(crate) struct SyncContext {
 pub(crate) struct SyncTask {
     context: SyncContext,
     peers: SyncPeers,
+    witnesses: Witnesses,
     requests: Requests,
     /// Set while it is not known through which height to abstain.
     abstention_open: bool,
@@ -79,6 +80,7 @@ impl SyncTask {
         Self {
             context,
             peers: SyncPeers::new(fault_model),
+            witnesses: Witnesses::default(),
             requests: Requests::default(),
             abstention_open,
             importing: false,
@@ -142,6 +144,7 @@ impl SyncTask {
         let stays = |peer: &NodeId| connected.contains(peer) || sealers.contains(peer);
         self.received_ms.retain(|peer, _| stays(peer));
         self.peers.retain(stays);
+        self.witnesses.retain(stays);
     }
 
     /// Expires old transactions, taking into account whether a quorum could have included them.
@@ -209,6 +212,7 @@ impl SyncTask {
             SyncEvent::Peer { id, up: false } => {
                 self.received_ms.remove(&id);
                 self.peers.lost(&id);
+                self.witnesses.disconnect(&id);
             }
             SyncEvent::Committed => self.announce(),
             SyncEvent::Fetch { height, from } => {
@@ -223,7 +227,7 @@ impl SyncTask {
             SyncEvent::ImportDone => self.importing = false,
             SyncEvent::VotesLost => {
                 self.abstention_open = true;
-                self.peers.clear_fresh();
+                self.witnesses.forget_fresh();
                 self.settle_abstention();
             }
             SyncEvent::Inbox | SyncEvent::Stop => {}
@@ -300,6 +304,7 @@ impl SyncTask {
             Ok(SyncMessage::Status(status)) => {
                 self.received_ms.insert(peer, self.context.clock.monotonic_ms());
                 self.peers.announced(peer, status, self.context.clock.unix_ms());
+                self.witnesses.report(peer, status.standing());
                 self.settle_abstention();
                 self.notify_removed(&peer, status.height);
             }
@@ -317,9 +322,11 @@ impl SyncTask {
         if !self.abstention_open {
             return;
         }
-        let own = self.own_status();
-        let head = self.context.ledger.head();
-        if let Some(height) = self.peers.abstain_through(&self.context.own, own, &head.next_sealers) {
+        let (own, model) = (self.own_status().standing(), self.context.consensus.load().fault_model);
+        if let Some(height) = self
+            .witnesses
+            .abstain_through(&self.context.own, own, &self.sealers(), model)
+        {
             self.abstention_open = false;
             let _ = self.context.driver.send(DriverEvent::AbstainThrough(height));
         }

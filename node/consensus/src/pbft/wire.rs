@@ -352,15 +352,12 @@ impl Unverified for ParsedMessage {
     }
 
     fn foreign_signatures(&self, sealers: &SealerSet) -> usize {
-        let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {
-            Wire::Proposal(proposal) => (&proposal.round_changes, &proposal.certificate),
-            Wire::Vote(_) => (&[], &[]),
-            Wire::RoundChange(message) => (&[], &message.certificate),
-            Wire::Committed(certificate) => (&[], std::slice::from_ref(certificate)),
-        };
-        let of_changes = changes.iter().map(|change| &change.by);
-        let signed = of_changes.chain(certificates.iter().flat_map(|certificate| &certificate.votes));
-        signed.filter(|by| !sealers.contains(&NodeId::new(by.sealer.0))).count()
+        self.proofs().filter(|(_, signer)| !sealers.contains(signer)).count()
+    }
+
+    fn height_signed_by(&self, node: &NodeId) -> Option<u64> {
+        let signed = self.proofs().filter(|(_, signer)| signer == node);
+        signed.map(|(height, _)| height).max()
     }
 
     fn verify(
@@ -389,6 +386,23 @@ impl From<WireError> for MessageRefusal {
 }
 
 impl ParsedMessage {
+    /// The height and the signer of each signature that the message cites.
+    fn proofs(&self) -> impl Iterator<Item = (u64, NodeId)> {
+        let (changes, certificates): (&[WireRoundChange], &[WireCertificate]) = match &self.0 {
+            Wire::Proposal(proposal) => (&proposal.round_changes, &proposal.certificate),
+            Wire::Vote(_) => (&[], &[]),
+            Wire::RoundChange(message) => (&[], &message.certificate),
+            Wire::Committed(certificate) => (&[], std::slice::from_ref(certificate)),
+        };
+        let of_changes = changes.iter().map(|change| (change.height, &change.by));
+        let of_certificates = certificates
+            .iter()
+            .flat_map(|certificate| certificate.votes.iter().map(|by| (certificate.height, by)));
+        of_changes
+            .chain(of_certificates)
+            .map(|(height, by)| (height, NodeId::new(by.sealer.0)))
+    }
+
     /// Decodes the block and compares it with the hash in the message.
     fn describe(self, blocks: &dyn BlockDecoder) -> Result<Message, WireError> {
         match self.0 {

@@ -1,11 +1,11 @@
 //! The interface of a Byzantine behaviour.
 
 use alloy_primitives::Bytes;
+use althing_consensus::Standing;
 use althing_consensus::pbft::Message;
 
 use super::LiarContext;
 use crate::disk::StoredBlock;
-use crate::peer_statuses::Status;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipient {
@@ -33,7 +33,7 @@ pub trait Liar: std::fmt::Debug + Send {
     }
 
     /// Returns the status to announce.
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Standing) -> Standing {
         let _ = context;
         status
     }

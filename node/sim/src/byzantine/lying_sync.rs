@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
+use althing_consensus::Standing;
 use althing_consensus::pbft::{Committed, Message, Phase, VoteCertificate, encode_message};
 
 use super::{Liar, LiarContext, Outbox, Recipient};
 use crate::disk::StoredBlock;
-use crate::peer_statuses::Status;
 
 #[derive(Debug)]
 pub struct LyingSync;
@@ -56,14 +56,14 @@ impl Liar for LyingSync {
         ]
     }
 
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Standing) -> Standing {
         let height = match context.random.below(3) {
             0 => status.height,
             1 => status.height + context.random.below(1_000),
             _ => context.random.below(status.height + 1),
         };
         let begun = status.begun ^ context.random.per_mille(300);
-        Status { height, begun }
+        Standing { height, begun }
     }
 
     fn blocks(&mut self, context: &mut LiarContext<'_>, mut blocks: Vec<StoredBlock>) -> Vec<StoredBlock> {

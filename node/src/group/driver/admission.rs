@@ -20,7 +20,11 @@ impl Driver {
         let verified = self.admit(peer, payload);
         self.context.metrics.stage("consensus_verify", cpu.seconds());
         match verified {
-            Ok(verified) => self.step(Input::Message(verified)),
+            Ok((verified, signed)) => {
+                // Before the step: a relayed certificate can lead the consensus to a height at which the lost votes were cast.
+                self.detect_lost_votes(signed)?;
+                self.step(Input::Message(verified))
+            }
             Err(refusal) => {
                 self.context.metrics.message_refused(refusal.name());
                 if refusal.is_malice() {
@@ -32,7 +36,8 @@ impl Driver {
         }
     }
 
-    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<Verified, MessageRefusal> {
+    /// Returns the message, and the greatest height for which it cites a signature of this node.
+    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(Verified, Option<u64>), MessageRefusal> {
         let context = &self.context;
         let (recovery, payload) = open_envelope(payload);
         let message = context.protocol.read_message(&payload, context.limits)?;
@@ -43,8 +48,10 @@ impl Driver {
         if message.foreign_signatures(&sealers) > FOREIGN_SIGNATURES_MAX {
             return Err(MessageRefusal::ForeignSigners);
         }
+        let signed = message.height_signed_by(&context.own);
         let Some(role) = message.block_role() else {
-            return message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains);
+            let verified = message.verify(recovery, &|_: &Bytes| None, context.suite.as_ref(), self.domains)?;
+            return Ok((verified, signed));
         };
         let (debtor, now_ms) = (Debtor { peer: *peer, role }, context.clock.monotonic_ms());
         // Another member may have become a sealer in a block that this node lacks.
@@ -66,6 +73,6 @@ impl Driver {
             .get()
             .filter(|_| !verified.as_ref().is_err_and(MessageRefusal::is_malice));
         self.block_debts.charge(debtor, hash, micros.get(), now_ms);
-        verified
+        Ok((verified?, signed))
     }
 }

@@ -57,6 +57,7 @@ const EVIDENCE_LOG_INTERVAL_MS: u64 = 60_000;
 
 /// Dependencies of the consensus thread.
 pub(super) struct DriverContext {
+    pub(super) own: NodeId,
     pub(super) protocol: &'static dyn Protocol,
     pub(super) genesis_hash: B256,
     pub(super) active_config: ActiveConfig,
@@ -201,8 +202,10 @@ impl Driver {
         let head = self.context.ledger.head();
         match abstain_through {
             None => {}
-            Some(0) => info!("a quorum reports that the group has not begun: voting is enabled"),
-            Some(u64::MAX) => info!("votes may have been lost: none is sent until a quorum has reported its height"),
+            Some(0) => info!("the other sealers report that the group has not begun: voting is enabled"),
+            Some(u64::MAX) => info!(
+                "votes may have been lost: none is sent until a quorum of the other sealers has reported its height"
+            ),
             Some(height) => warn!(height, "votes were lost: none is sent up to this height"),
         }
         let recovered = self.recovered()?;
@@ -316,7 +319,7 @@ impl Driver {
         self.begin(Some(through))
     }
 
-    /// This node's signature in a certificate above all logged votes proves that the vote log is outdated, as after restoring a backup. The
+    /// This node's signature in a certificate or proposal above all logged votes proves that the vote log is outdated, as after restoring a backup. The
     /// node abstains until sync has determined a safe height (spec/ledger.md 3).
     fn detect_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
         let Some(height) = signed.filter(|height| *height > self.voted_through) else {

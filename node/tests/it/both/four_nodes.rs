@@ -1,5 +1,8 @@
 //! Four sealers of four agencies, from their files: blocks, a restart, somebody who joins later, and a stranger of the other edition.
 
+use std::fs;
+use std::process::Command;
+
 use alloy_primitives::{Address, address};
 use alloy_sol_types::{SolCall, sol};
 use serde_json::{Value, json};
@@ -104,6 +107,55 @@ fn sealer_advances_idle_group_when_its_votes_are_lost() {
     let knock = &made["transactions"][0];
     assert_eq!(knock["from"], knock["to"], "{made}");
     nodes.iter().for_each(is_ready);
+}
+
+fn commit(running: &Running, account: u8) -> Value {
+    let hash = Account::new(running, account).send(Address::ZERO, vec![], 21_000);
+    receipt(running, &hash.unwrap())["blockNumber"].clone()
+}
+
+/// A sealer with a restored disk stands for a liar: it reports an old height.
+#[test]
+fn wiped_sealer_waits_for_the_one_witness_of_its_lost_votes() {
+    let folders = folders(4);
+    let [wiped, truthful, late, liar] = &folders[..] else {
+        unreachable!()
+    };
+    let nodes: Vec<Running> = folders.iter().map(start).collect();
+    nodes.iter().for_each(is_ready);
+    let old = commit(&nodes[0], 1);
+    nodes.iter().for_each(|node| has_block_of(node, &nodes[0], &old));
+    drop(nodes);
+    let copied = Command::new("cp")
+        .arg("-a")
+        .args([liar.file("data"), liar.file("old")])
+        .status();
+    assert!(copied.unwrap().success());
+
+    let nodes = [truthful, wiped, liar].map(start);
+    nodes.iter().for_each(is_ready);
+    let voted = (2..=5)
+        .map(|account| number(&commit(&nodes[0], account)))
+        .max()
+        .unwrap();
+    drop(nodes);
+    for folder in [wiped, liar] {
+        fs::remove_dir_all(folder.file("data")).unwrap();
+    }
+    fs::rename(liar.file("old"), liar.file("data")).unwrap();
+
+    let [mut wiped, late, _liar] = [wiped, late, liar].map(start);
+    has_block_of(&wiped, &late, &old);
+    wiped.until("two sealers have reported", |node| {
+        node.ask("getSyncStatus", json!([1]))["result"]["peers"]
+            .as_array()
+            .map(Vec::len)
+            == Some(2)
+    });
+    let _truthful = start(truthful);
+    let line = wiped.until_said("votes were lost: none is sent up to this height");
+    let through: u64 = line.rsplit_once("height=").unwrap().1.trim().parse().unwrap();
+    assert!(through > voted, "it voted through {voted}: {line}");
 }
 
 #[test]
