@@ -55,9 +55,48 @@ impl Deadline {
     }
 }
 
+/// The deadline of a view. It pauses while the view has no work, and then goes on from where it was: otherwise a client could put it
+/// off for ever, by replacing the transactions that wait.
+#[derive(Debug, Default)]
+struct RoundTimer {
+    deadline: Deadline,
+    /// When it last began to run.
+    resumed_ms: u64,
+    /// How long it had run in this view before that.
+    spent_ms: u64,
+}
+
+impl RoundTimer {
+    /// Lets it run for the rest of `length_ms`, unless it runs.
+    fn resume(&mut self, now: Now, length_ms: u64, out: &mut Vec<Output>) {
+        if self.deadline.due_ms.is_none() {
+            self.resumed_ms = now.monotonic_ms;
+            self.deadline
+                .set(now, length_ms.saturating_sub(self.spent_ms), Timer::Round, out);
+        }
+    }
+
+    fn pause(&mut self, now: Now, out: &mut Vec<Output>) {
+        if self.deadline.due_ms.is_some() {
+            self.spent_ms += now.monotonic_ms.saturating_sub(self.resumed_ms);
+        }
+        self.deadline.cancel(Timer::Round, out);
+    }
+
+    fn restart(&mut self, now: Now, length_ms: u64, out: &mut Vec<Output>) {
+        *self = Self::default();
+        self.resume(now, length_ms, out);
+    }
+
+    fn reset(&mut self, out: &mut Vec<Output>) {
+        self.spent_ms = 0;
+        self.deadline.cancel(Timer::Round, out);
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Timers {
-    pub(super) round: Deadline,
+    round: RoundTimer,
     pub(super) seal: Deadline,
     pub(super) resend: Deadline,
     pub(super) behind: Deadline,
@@ -66,7 +105,7 @@ pub(super) struct Timers {
 impl Timers {
     pub(super) fn running(&self) -> Vec<Timer> {
         let all = [
-            (&self.round, Timer::Round),
+            (&self.round.deadline, Timer::Round),
             (&self.seal, Timer::Seal),
             (&self.resend, Timer::Resend),
             (&self.behind, Timer::Behind),
@@ -78,7 +117,7 @@ impl Timers {
     }
 
     pub(super) fn end_round(&mut self, out: &mut Vec<Output>) {
-        self.round.cancel(Timer::Round, out);
+        self.round.reset(out);
         self.seal.cancel(Timer::Seal, out);
         self.resend.cancel(Timer::Resend, out);
     }
@@ -94,11 +133,9 @@ impl Pbft {
     pub(super) fn update_timers(&mut self) {
         if self.round_timer_runs() {
             let after_ms = self.round_ms();
-            self.timers
-                .round
-                .set_if_idle(self.now, after_ms, Timer::Round, &mut self.out);
+            self.timers.round.resume(self.now, after_ms, &mut self.out);
         } else {
-            self.timers.round.cancel(Timer::Round, &mut self.out);
+            self.timers.round.pause(self.now, &mut self.out);
         }
         if self.resend_timer_runs() {
             let after_ms = self.settings.resend_ms;
@@ -156,7 +193,7 @@ impl Pbft {
     pub(super) fn extend_round_timer(&mut self) {
         if self.may_vote() {
             let after_ms = self.settings.round_ms(self.round.slot.view);
-            self.timers.round.set(self.now, after_ms, Timer::Round, &mut self.out);
+            self.timers.round.restart(self.now, after_ms, &mut self.out);
         }
     }
 
@@ -165,12 +202,12 @@ impl Pbft {
         let agreed = Settings::with_timeout_ms(timeout_ms).timeout_ms;
         if self.settings.timeout_ms != agreed {
             self.settings.timeout_ms = agreed;
-            self.timers.round.cancel(Timer::Round, &mut self.out);
+            self.timers.round.reset(&mut self.out);
         }
     }
 
     pub(super) fn on_round_timer(&mut self) {
-        if !self.timers.round.is_due(self.now, Timer::Round, &mut self.out) || !self.round_timer_runs() {
+        if !self.timers.round.deadline.is_due(self.now, Timer::Round, &mut self.out) || !self.round_timer_runs() {
             return;
         }
         self.round.timed_out = true;

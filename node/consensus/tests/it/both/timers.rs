@@ -47,6 +47,32 @@ fn the_round_timer_runs_while_a_forwarded_transaction_waits() {
 }
 
 #[test]
+fn round_ends_in_time_when_waiting_transactions_are_replaced() {
+    let mut harness = Harness::follower(4, 0);
+    harness.step(waiting(0));
+    for replaced in 0..2 {
+        // A stale wake-up only lets a second pass.
+        harness.wake(Timer::Seal, 1_000);
+        let reason = WorkReason::Waiting(B256::repeat_byte(replaced));
+        harness.step(Input::Work { reason, on: false });
+        harness.step(waiting(replaced + 1));
+    }
+    harness.wake(Timer::Round, 1_000);
+    assert_eq!(harness.core.status().view, 1);
+}
+
+#[test]
+fn round_timer_does_not_count_the_time_without_work() {
+    let mut harness = Harness::follower(4, 0);
+    harness.step(waiting(1));
+    harness.wake(Timer::Seal, 10);
+    let reason = WorkReason::Waiting(B256::repeat_byte(1));
+    harness.step(Input::Work { reason, on: false });
+    harness.wake(Timer::Seal, 60_000);
+    assert_eq!(timer(&harness.step(waiting(2)), Timer::Round), Some(2_990));
+}
+
+#[test]
 fn the_round_timer_runs_when_f_plus_one_round_changes_arrived() {
     let mut harness = Harness::follower(4, 1);
     let mut out = Vec::new();
