@@ -41,7 +41,8 @@ impl Audience {
         self.members.load_full()
     }
 
-    /// Whether a peer is sent blocks, votes and transactions.
+    /// Whether a peer is sent blocks, votes and transactions, and may send votes and transactions. A node that is not yet listed makes
+    /// no exception: it would relay an outsider's transactions once it is a member.
     pub(crate) fn receives(&self, peer: &NodeId) -> bool {
         self.allow_free_node || self.members.load().contains(peer)
     }
@@ -49,11 +50,6 @@ impl Audience {
     /// Whether this node receives the group's messages, according to its own ledger.
     pub(crate) fn includes_own(&self) -> bool {
         self.receives(&self.own)
-    }
-
-    /// Whether a peer's votes and transactions are accepted, by the same rule as [`Self::receives_status`].
-    pub(crate) fn accepts_from(&self, peer: &NodeId) -> bool {
-        self.receives_status(peer)
     }
 
     /// Whether a peer is sent this node's height. A node that its own ledger does not list is new or far behind. Its member list may be

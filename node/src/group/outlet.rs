@@ -123,11 +123,11 @@ pub(crate) struct MembersOnly<F> {
 
 impl<F: Fn() + Send + Sync + 'static> Listener for MembersOnly<F> {
     fn accepts(&self, peer: &NodeId) -> bool {
-        let accepts_from = self.audience.accepts_from(peer);
-        if !accepts_from {
+        let is_member = self.audience.receives(peer);
+        if !is_member {
             self.metrics.message_refused("no_member");
         }
-        accepts_from
+        is_member
     }
 
     fn wake(&self) {

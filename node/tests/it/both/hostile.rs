@@ -20,7 +20,7 @@ use tokio::net::TcpSocket;
 use super::account::Account;
 use super::client::Client;
 use super::edition;
-use super::folder::{Folder, identity};
+use super::folder::{Folder, genesis, identity};
 use super::running::{PATIENCE, Running};
 
 /// The modules of a group, as `node/src/group/outlet.rs` numbers them.
@@ -164,15 +164,26 @@ fn clock_offset_stays_when_an_outsider_claims_a_time() {
     });
 }
 
+fn gossip(running: &Running) -> Vec<u8> {
+    let transaction = Account::new(running, 1).sign(TxKind::Call(Address::ZERO), vec![], 21_000);
+    alloy_rlp::encode(vec![OfClient {
+        client: 1,
+        transactions: vec![hex::decode(transaction).unwrap().into()],
+    }])
+}
+
+#[test]
+fn outsider_s_gossip_is_refused_when_the_node_is_not_listed_yet() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.genesis", genesis(&[&folder.beside().node_id], 1));
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    let outsider = Outsider::beside(&folder, &running);
+    outsider.say(TRANSACTIONS, gossip(&running));
+    until_one_is_refused(&running);
+}
+
 #[test]
 fn transaction_is_not_taken_when_an_outsider_gossips_it() {
-    let gossip = |running: &Running| {
-        let transaction = Account::new(running, 1).sign(TxKind::Call(Address::ZERO), vec![], 21_000);
-        alloy_rlp::encode(vec![OfClient {
-            client: 1,
-            transactions: vec![hex::decode(transaction).unwrap().into()],
-        }])
-    };
     after_frame(TRANSACTIONS, gossip, |running| {
         let included = running.ask("getTotalTransactionCount", json!([1]));
         assert_eq!(included["result"]["txSum"], "0x1", "{included}");
