@@ -186,7 +186,7 @@ spec:
                     default: 4194304
                     description: The maximum size of a block in bytes. Defaults to 4 MiB.
                     format: int64
-                    maximum: 33554432.0
+                    maximum: 7340032.0
                     minimum: 65536.0
                     type: integer
                   committee:

@@ -128,7 +128,7 @@ pub struct GroupGenesis {
     pub gas_limit: i64,
     /// The maximum size of a block in bytes. Defaults to 4 MiB.
     #[serde(default = "block_bytes")]
-    #[schemars(range(min = 65_536, max = 33_554_432))]
+    #[schemars(range(min = 65_536, max = 7_340_032))]
     pub block_bytes: i64,
     /// The hash function that the EVM uses.
     #[serde(default)]

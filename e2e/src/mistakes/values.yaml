@@ -130,7 +130,7 @@ values:
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
     consortium: {wrong: nobody}
-    genesis.blockBytes: {usual: 8388608, small: 65536, large: 33554432}
+    genesis.blockBytes: {usual: 6291456, small: 65536, large: 7340032}
     "genesis.committee.seats[].agency": {wrong: nobody, others: agency-b}
     "genesis.committee.seats[].weight": {usual: 2, large: 1000000}
     genesis.committee.threshold: {usual: 66, large: 99}

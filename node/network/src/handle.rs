@@ -198,7 +198,7 @@ impl NetworkHandle {
 
     /// Queues a frame to one peer.
     pub fn send(&self, peer: &NodeId, lane: Lane, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {
-        if payload.len() > self.context.config.limits.payload_bytes_of(module) {
+        if self.refuses_length(group, module, &payload) {
             return SendOutcome::TooLong;
         }
         match self.context.table.connection(peer, lane) {
@@ -222,7 +222,7 @@ impl NetworkHandle {
         let Some(served) = find_group(&groups, group) else {
             return outcome;
         };
-        let too_long = payload.len() > self.context.config.limits.payload_bytes_of(module);
+        let too_long = self.refuses_length(group, module, payload);
         for connection in self.context.table.of_group(served, lane, is_recipient) {
             let queued = match connection {
                 Some(connection) if !too_long => self.push(&connection, group, module, payload.clone()).is_queued(),
@@ -235,6 +235,15 @@ impl NetworkHandle {
             }
         }
         outcome
+    }
+
+    /// A payload over the limit is a fault of its module. No retry mends it, so it must not pass in silence.
+    fn refuses_length(&self, group: GroupId, module: u16, payload: &Bytes) -> bool {
+        let (bytes, accepted) = (payload.len(), self.context.config.limits.payload_bytes_of(module));
+        if bytes > accepted && self.context.metrics.too_long.inc() == 0 {
+            tracing::error!(%group, module, bytes, accepted, "a message is too long for a frame and is not sent; report this");
+        }
+        bytes > accepted
     }
 
     fn push(&self, connection: &Connection, group: GroupId, module: u16, payload: Bytes) -> SendOutcome {

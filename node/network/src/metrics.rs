@@ -60,6 +60,7 @@ pub(crate) struct Metrics {
     pub(crate) inbound_full: Counter,
     pub(crate) inbound_unclaimed: Counter,
     pub(crate) throttled: Counter,
+    pub(crate) too_long: Counter,
     pub(crate) genesis_differs: Counter,
 }
 
@@ -104,6 +105,12 @@ impl Metrics {
             "Pauses in reading peers over their bulk rate",
             throttled.clone(),
         );
+        let too_long = Counter::default();
+        registry.register(
+            "althing_network_too_long",
+            "Messages of this node that were not sent because no frame carries them",
+            too_long.clone(),
+        );
         let genesis_differs = Counter::default();
         registry.register(
             "althing_network_genesis_differs",
@@ -122,6 +129,7 @@ impl Metrics {
             inbound_full: drop_of("full"),
             inbound_unclaimed: drop_of("unclaimed"),
             throttled,
+            too_long,
             genesis_differs,
         }
     }

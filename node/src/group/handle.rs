@@ -9,6 +9,7 @@ use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_rpc::backend::GroupEvent;
+use althing_types::codec::BLOCK_ENVELOPE_BYTES;
 use althing_types::{B256, GroupId, NodeId, RecoveredTransaction};
 use arc_swap::ArcSwap;
 use crossbeam_channel::{Sender, bounded, unbounded};
@@ -41,8 +42,6 @@ use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool
 const EVENTS_MAX: usize = 16_384;
 /// Group events a slow RPC reader may lag behind before it loses some.
 const GROUP_EVENTS: usize = 4_096;
-/// Bytes of a block's envelope beyond its transactions.
-const BLOCK_ENVELOPE: usize = 64 * 1024;
 
 /// A running group. Dropping it does not stop it; [`Group::stop`] does.
 pub struct Group {
@@ -195,7 +194,7 @@ impl Group {
                 timeout_ms: active_config.config().timeout_ms,
                 active_config,
                 limits: MessageLimits {
-                    block_bytes: genesis.block_bytes as usize + BLOCK_ENVELOPE,
+                    block_bytes: genesis.block_bytes as usize + BLOCK_ENVELOPE_BYTES,
                 },
                 suite: Arc::clone(&suite),
                 ledger: ledger.clone(),

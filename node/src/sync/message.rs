@@ -2,15 +2,15 @@
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::Standing;
-use althing_types::codec::bounded;
+use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, CommitCertificate, DecodeError};
 
 /// Blocks asked for at once.
 pub const BLOCKS_PER_REQUEST: u64 = 32;
-/// Bytes of blocks in one answer; at least one block is always sent.
-pub(super) const ANSWER_BYTES: usize = 4 << 20;
+/// Bytes of blocks in one answer, unless its only block is larger. Small, so that a slow line completes some answers.
+const ANSWER_BYTES: usize = 1 << 20;
 /// Bytes a message may have: one block of the largest size beside its certificate.
-const MESSAGE_BYTES_MAX: usize = 40 << 20;
+pub(super) const MESSAGE_BYTES_MAX: usize = BLOCK_BYTES_MAX + 64 * 1024;
 
 /// A node's announcement of its head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
@@ -50,6 +50,22 @@ pub struct SyncedBlock {
     /// The encoded block.
     pub block: Bytes,
     pub certificate: CommitCertificate,
+}
+
+/// Takes the blocks of one answer: the first, and then as many as fit. The one that does not fit must be left out, or two large
+/// blocks would exceed the frame and could never be fetched.
+pub(super) fn one_answer(blocks: impl Iterator<Item = SyncedBlock>) -> Vec<SyncedBlock> {
+    let (mut answer, mut bytes) = (Vec::new(), 0);
+    for synced in blocks {
+        bytes += synced.length();
+        if bytes <= ANSWER_BYTES || answer.is_empty() {
+            answer.push(synced);
+        }
+        if bytes >= ANSWER_BYTES {
+            break;
+        }
+    }
+    answer
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,6 +125,9 @@ impl SyncMessage {
 
 #[cfg(test)]
 mod tests {
+    use althing_types::SealerSignature;
+    use althing_types::codec::SEALERS_MAX;
+
     use super::*;
 
     fn check(message: SyncMessage) {
@@ -135,6 +154,35 @@ mod tests {
             block: Bytes::from_static(b"block"),
             certificate,
         }]));
+    }
+
+    #[test]
+    fn answer_fits_a_frame_whatever_the_sizes_of_its_blocks() {
+        let signature = SealerSignature {
+            sealer: 255,
+            signature: [0xff; 64].into(),
+        };
+        let block = |bytes: &usize| SyncedBlock {
+            block: vec![0; *bytes].into(),
+            certificate: CommitCertificate {
+                height: u64::MAX,
+                view: u64::MAX,
+                block: B256::ZERO,
+                signatures: vec![signature.clone(); SEALERS_MAX],
+            },
+        };
+        for (sizes, taken) in [
+            (&[BLOCK_BYTES_MAX; 2][..], 1),
+            (&[(4 << 20) - 100; 2], 1),
+            (&[1_000, BLOCK_BYTES_MAX, 1_000], 1),
+            (&[1_000; 32], 32),
+        ] {
+            let answer = one_answer(sizes.iter().map(block));
+            assert_eq!(answer.len(), taken, "{sizes:?}");
+            let message = SyncMessage::Blocks(answer);
+            assert!(message.encode().len() <= althing_network::Limits::default().payload_bytes);
+            assert!(SyncMessage::decode(&message.encode()).is_ok());
+        }
     }
 
     #[test]

@@ -14,7 +14,7 @@ use arc_swap::ArcSwap;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
 use tracing::{debug, warn};
 
-use super::message::{ANSWER_BYTES, BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock};
+use super::message::{BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock, one_answer};
 use super::peers::SyncPeers;
 use super::requests::Requests;
 use super::{SyncEvent, SyncView, live};
@@ -349,7 +349,7 @@ impl SyncTask {
         }
     }
 
-    /// Returns the bytes of the blocks that were sent.
+    /// Returns the bytes that were sent.
     fn answer(&self, peer: &NodeId, request: Request) -> usize {
         let mut readable = self
             .readable(peer, request.from)
@@ -359,25 +359,13 @@ impl SyncTask {
             debug!(peer = %peer.short(), "ignoring a block request from a free node");
             return 0;
         }
-        let mut blocks = Vec::new();
-        let mut bytes = 0;
-        for height in readable {
-            match self.stored(height) {
-                Ok(Some(synced)) => {
-                    bytes += synced.block.len();
-                    blocks.push(synced);
-                }
-                Ok(None) => break,
-                Err(error) => {
-                    warn!(height, "a block cannot be read for a peer: {error}");
-                    break;
-                }
-            }
-            if bytes >= ANSWER_BYTES {
-                break;
-            }
-        }
-        self.context.outlet.sync_to(peer, SyncMessage::Blocks(blocks).encode());
+        let stored = readable.map_while(|height| {
+            let warn = |error: &_| warn!(height, "a block cannot be read for a peer: {error}");
+            self.stored(height).inspect_err(warn).ok().flatten()
+        });
+        let answer = SyncMessage::Blocks(one_answer(stored)).encode();
+        let bytes = answer.len();
+        self.context.outlet.sync_to(peer, answer);
         bytes
     }
 

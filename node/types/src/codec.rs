@@ -1,7 +1,12 @@
 //! Decoding errors, and the bounds on all untrusted input (spec/safety.md 9).
 
+/// The most bytes of transactions that a genesis may allow in a block. With its envelope and its proofs, such a block fits the 8 MiB of
+/// one frame between peers.
+pub const BLOCK_CONTENT_BYTES_MAX: usize = 7 * 1024 * 1024;
+/// Bytes of a block beyond its transactions: header, section, and up to four bytes of RLP before each transaction.
+pub const BLOCK_ENVELOPE_BYTES: usize = 64 * 1024 + 4 * BLOCK_TRANSACTIONS_MAX as usize;
 /// Bytes a block may have on the wire, whatever its genesis says.
-pub const BLOCK_BYTES_MAX: usize = 32 * 1024 * 1024;
+pub const BLOCK_BYTES_MAX: usize = BLOCK_CONTENT_BYTES_MAX + BLOCK_ENVELOPE_BYTES;
 /// Transactions a block may have, whatever its genesis or a vote says.
 pub const BLOCK_TRANSACTIONS_MAX: u32 = 100_000;
 /// Bytes a transaction may have: the 128 KiB of Ethereum's pools, doubled twice for the code size limit of this ledger.

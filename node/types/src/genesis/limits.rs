@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use super::{ConsensusKind, Genesis, GenesisError};
-use crate::codec::{BLOCK_BYTES_MAX, SEALERS_MAX};
+use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
 /// Numbers that JavaScript clients read without loss.
 const SAFE_INTEGER: u64 = (1 << 53) - 1;
@@ -25,7 +25,7 @@ pub(super) const HEARTBEATS: RangeInclusive<u64> = 100..=3_600_000;
 /// Gas; the lower bound is FISCO's for `tx_gas_limit`.
 pub(super) const GAS_LIMITS: RangeInclusive<u64> = 100_000..=SAFE_INTEGER;
 /// Bytes of a block.
-pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_BYTES_MAX as u64;
+pub(super) const BLOCK_BYTES: RangeInclusive<u64> = 65_536..=BLOCK_CONTENT_BYTES_MAX as u64;
 /// Weight of a seat.
 pub(super) const WEIGHTS: RangeInclusive<u32> = 1..=1_000_000;
 /// Percent of the weight that a change must exceed (spec/governance.md 1: at least 50).

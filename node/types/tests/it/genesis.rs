@@ -53,7 +53,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
         any::<bool>(),
         any::<bool>(),
         any::<bool>(),
-        65_536..=1_u64 << 25,
+        65_536..=7_u64 << 20,
         any::<bool>(),
         any::<bool>(),
     );

@@ -84,6 +84,7 @@ async fn our_own_over_long_frame_is_not_sent() {
         node.send(&b.node_id, Lane::Bulk, group(1), 8, long.clone()),
         SendOutcome::TooLong
     );
+    assert_eq!(node.metric("althing_network_too_long_total"), 1);
     assert_eq!(
         node.send(&b.node_id, Lane::Bulk, group(1), 7, long),
         SendOutcome::Queued
