@@ -31,6 +31,9 @@ const READ_BYTES: usize = 16 << 10;
 /// Payloads from this length on are written from where they are instead of being copied into the batch.
 const WRITE_DIRECT_BYTES: usize = 16 << 10;
 
+/// A long payload is written in pieces of this size. Each counts as progress, so that a slow line is not taken for a stalled one.
+const WRITE_PIECE_BYTES: usize = 64 << 10;
+
 /// The rate limit charge for re-presented certificates: verifying a chain costs as much as reading this many frames.
 const UPDATE_COST_FRAMES: usize = 500;
 
@@ -67,7 +70,11 @@ pub(crate) struct Connection {
     pub(crate) pong: Notify,
     /// Milliseconds of the network's clock when bytes last came in.
     last_received: AtomicU64,
-    /// Milliseconds of the network's clock when the running write began; 0 when none runs.
+    /// The bytes that came in, whole frames or not.
+    pub(crate) received_bytes: AtomicU64,
+    /// Milliseconds of the network's clock when a write last ended.
+    last_written: AtomicU64,
+    /// Milliseconds of the network's clock when the running write began or last made progress; 0 when none runs.
     writing_since: AtomicU64,
 }
 
@@ -91,6 +98,8 @@ impl Connection {
             stop: context.stop.child_token(),
             pong: Notify::new(),
             last_received: AtomicU64::new(context.now_ms()),
+            received_bytes: AtomicU64::new(0),
+            last_written: AtomicU64::new(context.now_ms()),
             writing_since: AtomicU64::new(0),
         }
     }
@@ -122,11 +131,13 @@ impl Connection {
             0 => Duration::ZERO,
             since => Duration::from_millis(now.saturating_sub(since)),
         };
+        // The ping of a peer that sends a long frame waits behind that frame, so the receiver must show life unasked.
+        let unwritten = Duration::from_millis(now.saturating_sub(self.last_written.load(Ordering::Relaxed)));
         if silent > idle {
             self.close("the peer is silent");
         } else if writing > idle {
             self.close("the peer does not read our data");
-        } else if silent >= heartbeat {
+        } else if silent.max(unwritten) >= heartbeat {
             self.queue.push_control(control::PING, Bytes::new());
         }
     }
@@ -205,7 +216,10 @@ impl Connection {
             buffer.reserve(READ_BYTES);
             match from_peer.read_buf(&mut buffer).await {
                 Ok(0) => return ReadError::Lost("the peer closed it".to_owned()),
-                Ok(_) => self.last_received.store(context.now_ms(), Ordering::Relaxed),
+                Ok(bytes) => {
+                    self.last_received.store(context.now_ms(), Ordering::Relaxed);
+                    self.received_bytes.fetch_add(bytes as u64, Ordering::Relaxed);
+                }
                 Err(error) => return ReadError::Lost(error.to_string()),
             }
         }
@@ -329,12 +343,14 @@ impl Connection {
         let mut bytes = BytesMut::new();
         loop {
             self.queue.take(&mut batch).await;
-            self.writing_since.store(context.now_ms().max(1), Ordering::Relaxed);
+            let progress = || self.writing_since.store(context.now_ms().max(1), Ordering::Relaxed);
+            progress();
             let (frames, size) = (batch.len(), batch.iter().map(Frame::wire_bytes).sum::<usize>());
-            if let Err(error) = write_batch(to_peer, &mut batch, &mut bytes).await {
+            if let Err(error) = write_batch(to_peer, &mut batch, &mut bytes, progress).await {
                 return error;
             }
             self.writing_since.store(0, Ordering::Relaxed);
+            self.last_written.store(context.now_ms(), Ordering::Relaxed);
             let metrics = context.metrics.lane(self.lane);
             metrics.sent_frames.inc_by(frames as u64);
             metrics.sent_bytes.inc_by(size as u64);
@@ -346,6 +362,7 @@ async fn write_batch<W: AsyncWrite + Unpin>(
     to_peer: &mut W,
     batch: &mut Vec<Frame>,
     bytes: &mut BytesMut,
+    progress: impl Fn(),
 ) -> std::io::Result<()> {
     for frame in batch.drain(..) {
         bytes.extend_from_slice(&frame.header());
@@ -354,7 +371,10 @@ async fn write_batch<W: AsyncWrite + Unpin>(
         } else {
             to_peer.write_all(bytes).await?;
             bytes.clear();
-            to_peer.write_all(&frame.payload).await?;
+            for piece in frame.payload.chunks(WRITE_PIECE_BYTES) {
+                to_peer.write_all(piece).await?;
+                progress();
+            }
         }
     }
     to_peer.write_all(bytes).await?;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use althing_types::{GroupId, NodeId};
 use bytes::Bytes;
@@ -256,6 +257,12 @@ impl NetworkHandle {
                 .inc_by(pushed.lost);
         }
         pushed.outcome
+    }
+
+    /// The bytes that have come from a peer over its present connection of this lane, including those of an unfinished frame.
+    pub fn received_bytes(&self, peer: &NodeId, lane: Lane) -> u64 {
+        let connection = self.context.table.connection(peer, lane);
+        connection.map_or(0, |connection| connection.received_bytes.load(Ordering::Relaxed))
     }
 
     /// Every peer with a live connection, by nodeID.

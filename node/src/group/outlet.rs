@@ -61,6 +61,11 @@ impl Outlet {
         self.network.peers_of(self.group)
     }
 
+    /// A running count of the bytes of blocks and transactions from a peer, for all groups.
+    pub(crate) fn received_bytes(&self, peer: &NodeId) -> u64 {
+        self.network.received_bytes(peer, Lane::Bulk)
+    }
+
     /// Reserves connection slots for the current members.
     pub(crate) fn reserve_connections(&self) {
         self.network.set_members(self.group, &self.audience.members());
@@ -71,11 +76,17 @@ impl Outlet {
         self.network.set_members(self.group, &BTreeSet::new());
     }
 
+    /// Not on the bulk lane: a status that waits behind blocks makes its sender look down, and its clock slow.
     pub(crate) fn status_to_all(&self, message: Bytes) {
         let is_recipient = |peer: &NodeId| self.audience.receives_status(peer);
         let _ = self
             .network
-            .broadcast(self.group, Lane::Bulk, module::SYNC, &message.0, is_recipient);
+            .broadcast(self.group, Lane::Consensus, module::SYNC, &message.0, is_recipient);
+    }
+
+    /// On the lane of [`Self::status_to_all`], so that an older status never overtakes a newer one.
+    pub(crate) fn status_to(&self, peer: &NodeId, message: Bytes) {
+        self.to(peer, Lane::Consensus, module::SYNC, message);
     }
 
     pub(crate) fn sync_to(&self, peer: &NodeId, message: Bytes) {

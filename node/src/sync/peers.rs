@@ -4,17 +4,32 @@ use std::collections::BTreeMap;
 
 use althing_types::{FaultModel, NodeId, SealerSet};
 
-use super::message::{BLOCKS_PER_REQUEST, Request, Status};
+use super::message::{BLOCKS_PER_REQUEST, MESSAGE_BYTES_MAX, Request, Status};
 
-/// How long an answer may take before another peer is asked, milliseconds.
+/// How long an answer may take to begin, and at least how long it may take before another peer is asked too; milliseconds.
 pub(super) const REQUEST_TIMEOUT_MS: u64 = 4_000;
+/// The longest wait before a second peer is asked, however slow the last answer was.
+const SECOND_PEER_MS_MAX: u64 = 60_000;
+/// An answer that arrives more slowly than this, 256 kbit/s, is given up.
+const BYTES_PER_MS_MIN: u64 = 32;
 
 /// A request under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pending {
-    peer: NodeId,
     request: Request,
-    deadline_ms: u64,
+    sent_ms: u64,
+    /// The peer's count of received bytes when it was first read after the request, and its growth since.
+    received: Option<(u64, u64)>,
+    /// Whether another peer has answered first.
+    overtaken: bool,
+}
+
+impl Pending {
+    /// Each byte that arrives extends it. The cap ends the request to a peer that sends other things without end.
+    fn deadline_ms(&self) -> u64 {
+        let received = self.received.map_or(0, |(_, since)| since);
+        self.sent_ms + REQUEST_TIMEOUT_MS + received.min(MESSAGE_BYTES_MAX as u64) / BYTES_PER_MS_MIN
+    }
 }
 
 /// The sync state of a group's peers.
@@ -24,7 +39,9 @@ pub struct SyncPeers {
     statuses: BTreeMap<NodeId, Status>,
     /// How far each peer's clock is ahead of this node's, milliseconds.
     offsets: BTreeMap<NodeId, i64>,
-    pending: Option<Pending>,
+    pending: BTreeMap<NodeId, Pending>,
+    /// How long the last first answer took, milliseconds.
+    answer_ms: u64,
     /// Requests made so far.
     requests: usize,
     /// The end of the back-off for each peer that timed out or sent a wrong response.
@@ -60,7 +77,7 @@ impl SyncPeers {
     pub fn lost(&mut self, peer: &NodeId) {
         self.statuses.remove(peer);
         self.offsets.remove(peer);
-        self.pending.take_if(|pending| pending.peer == *peer);
+        self.pending.remove(peer);
     }
 
     /// Drops the announcements of the peers that `stays` rejects.
@@ -103,54 +120,84 @@ impl SyncPeers {
         }
     }
 
-    /// The next request, if this node is behind and none is under way.
+    /// The next request, if this node is behind and no answer is expected in time.
     pub fn next_request(&mut self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Option<(NodeId, Request)> {
-        if let Some(pending) = self.pending {
-            if now_ms < pending.deadline_ms {
-                return None;
-            }
-            self.failed(&pending.peer, now_ms);
+        let stalled = self
+            .pending
+            .iter()
+            .filter(|(_, pending)| pending.deadline_ms() <= now_ms);
+        for peer in stalled.map(|(peer, _)| *peer).collect::<Vec<_>>() {
+            self.failed(&peer, now_ms);
         }
         self.backoff.retain(|_, until| *until > now_ms);
-        let candidates = self.ahead(own_height, sealers, now_ms);
+        if self.expects_answer(own_height + 1, now_ms) {
+            return None;
+        }
+        let mut candidates = self.ahead(own_height, sealers, now_ms);
+        candidates.retain(|(peer, _)| !self.is_asked(peer));
         // Round-robin, so that a peer with short or slow responses does not get all requests.
-        let (peer, status) = candidates.get(self.requests % candidates.len().max(1))?;
+        let &(peer, status) = candidates.get(self.requests % candidates.len().max(1))?;
         self.requests = self.requests.wrapping_add(1);
-        let count = (status.height - own_height).min(BLOCKS_PER_REQUEST);
         let request = Request {
             from: own_height + 1,
-            count,
+            count: (status.height - own_height).min(BLOCKS_PER_REQUEST),
         };
-        let peer = *peer;
-        self.pending = Some(Pending {
-            peer,
+        let pending = Pending {
             request,
-            deadline_ms: now_ms + REQUEST_TIMEOUT_MS,
-        });
+            sent_ms: now_ms,
+            received: None,
+            overtaken: false,
+        };
+        self.pending.insert(peer, pending);
         Some((peer, request))
+    }
+
+    /// A peer that drips its answer cannot be told from a slow line. So after twice the time of the last answer another peer is asked
+    /// too, and the first to finish wins. Each further one is waited for four times as long, because they may share the slow line.
+    fn expects_answer(&self, from: u64, now_ms: u64) -> bool {
+        let awaited = || {
+            let pending = self.pending.values();
+            pending.filter(|pending| pending.request.from == from && !pending.overtaken)
+        };
+        let first_ms = (2 * self.answer_ms).clamp(REQUEST_TIMEOUT_MS, SECOND_PEER_MS_MAX);
+        let wait_ms = awaited().skip(1).fold(first_ms, |wait_ms, _| wait_ms.saturating_mul(4));
+        awaited().any(|pending| now_ms < pending.sent_ms.saturating_add(wait_ms))
+    }
+
+    /// Reads the progress of the answers under way. `count` gives the bytes received from a peer so far, from any origin.
+    pub fn measure(&mut self, count: impl Fn(&NodeId) -> u64) {
+        for (peer, pending) in &mut self.pending {
+            let count = count(peer);
+            let (first, since) = pending.received.get_or_insert((count, 0));
+            *since = count.saturating_sub(*first);
+        }
     }
 
     /// Whether this peer was asked for blocks.
     pub fn is_asked(&self, peer: &NodeId) -> bool {
-        self.pending.is_some_and(|pending| pending.peer == *peer)
+        self.pending.contains_key(peer)
     }
 
     /// Completes the request to this peer and returns whether `heights` match it. A wrong or empty response starts a back-off.
     pub fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
-        let Some(Pending { request, .. }) = self.pending.take_if(|pending| pending.peer == *peer) else {
+        let Some(pending) = self.pending.remove(peer) else {
             return false;
         };
-        let asked = (request.from..request.from + request.count).take(heights.len());
-        let fits = !heights.is_empty() && asked.eq(heights.iter().copied());
+        let Request { from, count } = pending.request;
+        let fits = !heights.is_empty() && (from..from + count).take(heights.len()).eq(heights.iter().copied());
         if !fits {
             self.failed(peer, now_ms);
+        } else if !pending.overtaken {
+            self.answer_ms = now_ms.saturating_sub(pending.sent_ms);
+            let others = self.pending.values_mut().filter(|other| other.request.from <= from);
+            others.for_each(|other| other.overtaken = true);
         }
         fits
     }
 
     /// Starts a back-off after a wrong response or a timeout.
     pub fn failed(&mut self, peer: &NodeId, now_ms: u64) {
-        self.pending.take_if(|pending| pending.peer == *peer);
+        self.pending.remove(peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
 }
@@ -208,6 +255,58 @@ mod tests {
         assert_eq!(peers.next_request(0, &four(), 10), None, "one request at a time");
         let (second, _) = peers.next_request(0, &four(), REQUEST_TIMEOUT_MS).unwrap();
         assert_ne!(first, second);
+    }
+
+    /// Node 1 is at height 0, and these peers are far ahead.
+    fn behind(ahead: &[u8]) -> SyncPeers {
+        let mut peers = SyncPeers::default();
+        for peer in ahead {
+            peers.announced(node(*peer), status(100, true), 0);
+        }
+        peers
+    }
+
+    /// The seconds at which requests are sent, while each asked peer delivers so many bytes a second and finishes nothing.
+    fn requests_within(peers: &mut SyncPeers, height: u64, seconds: std::ops::Range<u64>, rate: u64) -> Vec<u64> {
+        let asks = |second: &u64| {
+            peers.measure(|_| second * rate);
+            let asked = peers.next_request(height, &four(), second * 1_000);
+            peers.measure(|_| second * rate);
+            asked.is_some()
+        };
+        seconds.filter(asks).collect()
+    }
+
+    #[test]
+    fn late_answer_is_taken_when_the_line_is_slow() {
+        // 4 MiB at 2 Mbit/s.
+        let mut peers = behind(&[2]);
+        assert_eq!(requests_within(&mut peers, 0, 0..17, 250_000), [0]);
+        assert!(peers.answered(&node(2), &[1], 17_000));
+    }
+
+    #[test]
+    fn second_peer_is_asked_later_when_the_last_answer_was_slow() {
+        let mut peers = behind(&[2, 3]);
+        assert_eq!(requests_within(&mut peers, 0, 0..30, 125_000), [0, 4]);
+        assert!(peers.answered(&node(2), &[1], 30_000) && peers.answered(&node(3), &[1], 31_000));
+        assert_eq!(requests_within(&mut peers, 1, 31..60, 250_000), [31]);
+    }
+
+    #[test]
+    fn dripping_peer_is_overtaken_and_not_asked_meanwhile() {
+        let mut peers = behind(&[2, 3]);
+        assert_eq!(requests_within(&mut peers, 0, 0..5, 40_000), [0, 4]);
+        for height in 1..5 {
+            assert!(peers.answered(&node(3), &[height], 4_100));
+            assert_eq!(peers.next_request(height, &four(), 4_100).unwrap().0, node(3));
+        }
+    }
+
+    #[test]
+    fn request_ends_when_other_bytes_keep_coming_instead() {
+        let mut peers = behind(&[2]);
+        assert_eq!(requests_within(&mut peers, 0, 0..300, 1 << 20).len(), 2);
     }
 
     #[test]

@@ -261,7 +261,7 @@ impl SyncTask {
 
     fn send_status(&self, peer: &NodeId) {
         let status = SyncMessage::Status(self.own_status());
-        self.context.outlet.sync_to(peer, status.encode());
+        self.context.outlet.status_to(peer, status.encode());
     }
 
     /// Announces to a peer that was removed while offline the blocks up to its removal, and no later ones. It would otherwise wait forever.
@@ -278,7 +278,9 @@ impl SyncTask {
             hash: block.hash,
             ..self.own_status()
         };
-        self.context.outlet.sync_to(peer, SyncMessage::Status(status).encode());
+        self.context
+            .outlet
+            .status_to(peer, SyncMessage::Status(status).encode());
     }
 
     /// Whether to decode a message. Blocks must have been requested from this peer. Non-members are rate-limited, because each response
@@ -420,7 +422,11 @@ impl SyncTask {
         if awaits_consensus || self.importing {
             return;
         }
+        let received = |peer: &NodeId| self.context.outlet.received_bytes(peer);
+        self.peers.measure(received);
         if let Some((peer, request)) = self.peers.next_request(height, &sealers, now_ms) {
+            // Counts from before the request is sent.
+            self.peers.measure(received);
             if self.starting_height == 0 {
                 self.starting_height = height;
             }
