@@ -17,6 +17,7 @@ pub fn sync_message(data: &[u8]) {
 /// Transactions as peers send them.
 pub fn transactions(data: &[u8]) {
     let _ = gossip::decode(data);
+    let _ = gossip::decode_hashes(data);
 }
 
 /// Recovers the signer of a transaction.

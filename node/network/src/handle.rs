@@ -265,6 +265,12 @@ impl NetworkHandle {
         connection.map_or(0, |connection| connection.received_bytes.load(Ordering::Relaxed))
     }
 
+    /// The bytes that wait in the queue to a peer.
+    pub fn queued_bytes(&self, peer: &NodeId, lane: Lane) -> usize {
+        let connection = self.context.table.connection(peer, lane);
+        connection.map_or(0, |connection| connection.queue.bytes())
+    }
+
     /// Every peer with a live connection, by nodeID.
     pub fn peers(&self) -> Vec<PeerInfo> {
         self.context.table.infos()

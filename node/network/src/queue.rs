@@ -95,6 +95,10 @@ impl OutQueue {
         PushOutcome { outcome, lost }
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.state.lock().bytes
+    }
+
     /// Adds one of the network's own frames; these go first.
     pub(crate) fn push_control(&self, module: u16, payload: Bytes) {
         let mut state = self.state.lock();

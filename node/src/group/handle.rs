@@ -257,6 +257,7 @@ impl Group {
             pool: Arc::clone(&pool),
             outlet: outlet.clone(),
             metrics: metrics.clone(),
+            clock,
             stopping: Arc::clone(&stopping),
         };
         spawn("transactions", Box::new(move || intake.run(&inbox, &woken)))?;

@@ -8,6 +8,9 @@ use althing_types::{Bytes, GroupId, NodeId};
 use super::Audience;
 use crate::metrics::Metrics;
 
+/// A queue to a peer that holds more than this is not drained in a moment.
+const CONGESTED_BYTES: usize = 256 * 1024;
+
 /// The modules of a group on the network.
 pub(crate) mod module {
     /// Proposals and votes.
@@ -64,6 +67,11 @@ impl Outlet {
     /// A running count of the bytes of blocks and transactions from a peer, for all groups.
     pub(crate) fn received_bytes(&self, peer: &NodeId) -> u64 {
         self.network.received_bytes(peer, Lane::Bulk)
+    }
+
+    /// Whether blocks or transactions, of any group, still wait for the line to this peer.
+    pub(crate) fn is_congested(&self, peer: &NodeId) -> bool {
+        self.network.queued_bytes(peer, Lane::Bulk) > CONGESTED_BYTES
     }
 
     /// Reserves connection slots for the current members.

@@ -125,7 +125,7 @@ impl SyncMessage {
 
 #[cfg(test)]
 mod tests {
-    use althing_types::SealerSignature;
+    use althing_types::certificate::SealerSignature;
     use althing_types::codec::SEALERS_MAX;
 
     use super::*;

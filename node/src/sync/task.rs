@@ -34,8 +34,8 @@ const CLOCK_OFF_MS: u64 = 5_000;
 /// The minimum interval between two messages of one kind from a non-member. An honest node sends its status every 500 ms, and requests
 /// blocks only after writing the previous ones.
 const NON_MEMBER_PAUSE_MS: u64 = 50;
-/// The minimum interval between two copies of the pool for one member, which can trigger a copy by announcing the group again.
-const POOL_COPY_PAUSE_MS: u64 = 5_000;
+/// The minimum interval between two announcements of the whole pool to one member, which can trigger one by announcing the group again.
+const POOL_PAUSE_MS: u64 = 5_000;
 /// The time that the consensus gets to commit the next block before sync fetches it.
 const FETCH_DELAY_MS: u64 = 300;
 
@@ -70,7 +70,7 @@ pub(crate) struct SyncTask {
     received_ms: BTreeMap<NodeId, u64>,
     /// Messages of each kind from each peer that is no member.
     non_members: Throttle<(NodeId, Option<u8>)>,
-    /// Members that wait for their copy of the pool.
+    /// Members that have connected and wait for the announcement of the pool.
     newcomers: ThrottledQueue<NodeId>,
 }
 
@@ -89,7 +89,7 @@ impl SyncTask {
             clock_off: false,
             received_ms: BTreeMap::new(),
             non_members: Throttle::new(NON_MEMBER_PAUSE_MS),
-            newcomers: ThrottledQueue::new(POOL_COPY_PAUSE_MS),
+            newcomers: ThrottledQueue::new(POOL_PAUSE_MS),
         }
     }
 
@@ -117,7 +117,7 @@ impl SyncTask {
                 tick = Instant::now() + TICK;
                 self.context.outlet.reserve_connections();
                 self.forget_absent();
-                self.send_pool();
+                self.announce_pool();
                 self.announce();
                 self.settle_abstention();
                 self.check_clocks();
@@ -234,7 +234,7 @@ impl SyncTask {
         }
     }
 
-    /// Sends this node's status and pending transactions to a new peer, as far as it may receive them.
+    /// Sends this node's status and the hashes of pending transactions to a new peer, as far as it may receive them.
     fn on_connect(&mut self, peer: &NodeId) {
         let audience = self.context.outlet.audience();
         if audience.receives_status(peer) {
@@ -242,20 +242,15 @@ impl SyncTask {
         }
         if audience.receives(peer) {
             self.newcomers.push(*peer);
-            self.send_pool();
+            self.announce_pool();
         }
     }
 
-    fn send_pool(&mut self) {
+    fn announce_pool(&mut self) {
         let (context, now_ms) = (&self.context, self.context.clock.monotonic_ms());
-        let due = self.newcomers.take_due(now_ms);
-        for peer in due.filter(|peer| context.outlet.audience().receives(peer)) {
-            let waiting = context
-                .pool
-                .with(|pool| pool.to_gossip(gossip::WELCOME_BYTES, |_, _| true));
-            for frame in gossip::frames(waiting) {
-                context.outlet.transactions_to(&peer, gossip::encode(&frame));
-            }
+        let due: Vec<NodeId> = self.newcomers.take_due(now_ms).collect();
+        if !due.is_empty() {
+            gossip::announce(&context.pool, &context.outlet, &due, |_, _| true);
         }
     }
 

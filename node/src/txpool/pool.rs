@@ -514,22 +514,26 @@ impl Pool {
         }
     }
 
-    /// Executable transactions up to `bytes`, including those of throttled clients. `is_wanted` filters by origin and arrival time.
-    pub fn to_gossip(
-        &self,
-        bytes: usize,
-        is_wanted: impl Fn(&Origin, u64) -> bool,
-    ) -> Vec<(Origin, RecoveredTransaction)> {
-        let places = self.scheduler.all().filter_map(|(sender, slot)| {
+    /// The executable transactions, including those of throttled clients. `is_wanted` filters by origin and arrival time.
+    pub fn to_gossip(&self, is_wanted: impl Fn(Origin, u64) -> bool) -> impl Iterator<Item = B256> {
+        self.scheduler.all().filter_map(move |(sender, slot)| {
             let queue = self.senders.get(&sender)?;
-            Some((queue.origin, queue.get(&slot)?))
+            let waiting = queue.get(&slot)?;
+            is_wanted(queue.origin, waiting.since_ms).then(|| waiting.recovered.transaction.hash())
+        })
+    }
+
+    /// Those of these transactions that wait here, up to `bytes`.
+    pub fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
+        let found = hashes.iter().filter_map(|hash| {
+            let recovered = self.get(hash)?;
+            Some((self.senders.get(&recovered.sender)?.origin, recovered))
         });
         let mut left = bytes;
-        places
-            .filter(|(origin, waiting)| is_wanted(origin, waiting.since_ms))
-            .map_while(|(origin, waiting)| {
-                left = left.checked_sub(waiting.recovered.transaction.raw().len())?;
-                Some((origin, waiting.recovered.clone()))
+        found
+            .map_while(|(origin, recovered)| {
+                left = left.checked_sub(recovered.transaction.raw().len())?;
+                Some((origin, recovered.clone()))
             })
             .collect()
     }

@@ -188,11 +188,10 @@ impl TxPool {
         }
     }
 
-    /// Executable transactions to be gossiped again: those of this node's clients after `own_ms`, the others after `relayed_ms`.
-    pub fn stale(&self, own_ms: u64, relayed_ms: u64, bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
-        let now_ms = self.clock.monotonic_ms();
-        self.lock().to_gossip(bytes, |origin, since_ms| {
-            now_ms.saturating_sub(since_ms) >= if origin.is_ours() { own_ms } else { relayed_ms }
-        })
+    /// The first `limit` executable transactions that `is_due` selects by origin and by age in milliseconds.
+    pub fn waiting_hashes(&self, limit: usize, is_due: impl Fn(Origin, u64) -> bool) -> Vec<B256> {
+        let (now_ms, pool) = (self.clock.monotonic_ms(), self.lock());
+        let due = pool.to_gossip(|origin, since_ms| is_due(origin, now_ms.saturating_sub(since_ms)));
+        due.take(limit).collect()
     }
 }

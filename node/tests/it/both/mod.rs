@@ -19,6 +19,7 @@ mod hostile;
 mod idle;
 pub(crate) mod lifecycle;
 mod mount;
+mod pool;
 mod rights;
 mod status;
 mod surroundings;

@@ -1,0 +1,40 @@
+//! Waiting transactions in a group without a quorum: how they reach a member that comes back, and a restart.
+
+use alloy_primitives::Address;
+use serde_json::json;
+
+use super::account::Account;
+use super::running::Running;
+use super::voted::two_sealers;
+
+fn metric(running: &Running, series: &str) -> u64 {
+    let page = running.page("/metrics");
+    let value = page.lines().find_map(|line| line.strip_prefix(series));
+    value.unwrap().trim().parse().unwrap()
+}
+
+#[test]
+fn waiting_transaction_is_fetched_once_when_announced_often() {
+    const BYTES: u64 = 100_000;
+    let (folders, [running, other]) = two_sealers();
+    drop(other);
+    let hash = Account::new(&running, 1).send(Address::ZERO, vec![1; BYTES as usize], 5_000_000);
+    // It abstains without its vote log, so the transaction keeps waiting.
+    folders[1].remove("data/group1/votes.log");
+    running.until("it has voted", |node| {
+        node.ask("getPbftView", json!([1]))["result"] != "0x0"
+    });
+    let other = Running::start(&folders[1].file("config.ini"), folders[1].ports);
+    other.until("the transaction is fetched", |node| {
+        !node.ask("eth_getTransactionByHash", json!([hash.as_ref().unwrap()]))["result"].is_null()
+    });
+    let bulk = |name: &str| {
+        metric(
+            &other,
+            &format!("althing_network_{name}_total{{direction=\"received\",lane=\"bulk\"}}"),
+        )
+    };
+    let frames = bulk("frames");
+    other.until("further frames have come", |_| bulk("frames") >= frames + 8);
+    assert!(bulk("bytes") < 2 * BYTES, "{} bytes", bulk("bytes"));
+}
