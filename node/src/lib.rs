@@ -16,6 +16,7 @@ mod client_threads;
 pub mod clock;
 mod cpu;
 mod descriptors;
+mod durable;
 pub mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;

@@ -1,5 +1,6 @@
 //! A running group: starts its threads, exposes its state and stops it.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
@@ -42,6 +43,8 @@ use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool
 const EVENTS_MAX: usize = 16_384;
 /// Group events a slow RPC reader may lag behind before it loses some.
 const GROUP_EVENTS: usize = 4_096;
+/// The file in a group's data folder that holds its pending transactions while it is stopped.
+const POOL_FILE: &str = "pool.rlp";
 
 /// A running group. Dropping it does not stop it; [`Group::stop`] does.
 pub struct Group {
@@ -51,6 +54,7 @@ pub struct Group {
     audience: Audience,
     ledger: Ledger,
     pool: Arc<TxPool>,
+    pool_file: PathBuf,
     assembler: Arc<Assembler>,
     consensus: Arc<ArcSwap<ConsensusStatus>>,
     sync: Arc<ArcSwap<SyncView>>,
@@ -127,6 +131,9 @@ impl Group {
         };
         let on_entered = on_entered(driver_tx.clone(), entered_tx, events.clone());
         let pool = Arc::new(TxPool::new(admission, pool_limits, clock, metrics.clone(), on_entered));
+
+        let pool_file = spec.folder.join(POOL_FILE);
+        pool.restore(&pool_file, &ledger);
 
         // Initialise the metric so that a scrape before the first event finds a value.
         metrics.pool(pool.with(|pool| pool.size()));
@@ -274,6 +281,7 @@ impl Group {
             audience,
             ledger,
             pool,
+            pool_file,
             assembler,
             consensus: consensus_status,
             sync: sync_view,
@@ -384,7 +392,8 @@ impl Group {
         let _ = self.events.send(GroupEvent::Stopped);
     }
 
-    /// Stops and joins the threads, which blocks until the current block is done. Committed blocks are already durable.
+    /// Stops and joins the threads, which blocks until the current block is done. Committed blocks are already durable; pending
+    /// transactions are saved.
     pub fn stop(&self) {
         self.stopping.store(true, Ordering::Relaxed);
         let _ = self.driver.send(DriverEvent::Stop);
@@ -395,6 +404,7 @@ impl Group {
                 tracing::error!(group = %self.id, "the thread {name} had ended with a panic");
             }
         }
+        self.pool.save(&self.pool_file);
         self.notify_stopped();
         info!(group = %self.id, height = self.ledger.head().height, "group stopped");
     }

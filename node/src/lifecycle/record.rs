@@ -1,7 +1,7 @@
 //! The requested state of a group, stored in `data/groupN/.group_status` as in FISCO. Without the file, a group that has a genesis runs.
 
 use std::fs;
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The state that an administrator requested.
@@ -72,17 +72,8 @@ impl StateFile {
 
     /// Replaces the file atomically and durably.
     pub(crate) fn write(&self, state: RequestedState) -> Result<(), StateFileError> {
-        let write = || {
-            let folder = self.file.parent().unwrap_or_else(|| Path::new("."));
-            fs::create_dir_all(folder)?;
-            let new = self.file.with_extension("new");
-            let mut file = fs::File::create(&new)?;
-            writeln!(file, "{}", state.as_str())?;
-            file.sync_all()?;
-            fs::rename(&new, &self.file)?;
-            fs::File::open(folder)?.sync_all()
-        };
-        write().map_err(|source| self.io(source))
+        let line = format!("{}\n", state.as_str());
+        crate::durable::replace(&self.file, line.as_bytes()).map_err(|source| self.io(source))
     }
 
     /// Removes the file after a failed creation, so that it does not apply to a later group with the same id.

@@ -18,6 +18,7 @@ mod pool;
 #[cfg(test)]
 mod pool_tests;
 mod quotas;
+mod saved;
 mod scheduler;
 mod senders;
 mod shared;

@@ -523,6 +523,17 @@ impl Pool {
         })
     }
 
+    /// All transactions by the arrival of their accounts, each with the client that delivered it. Each account's are in the order of their nonces, because only a
+    /// share of the pool may wait for an earlier nonce.
+    pub(super) fn by_arrival(&self) -> Vec<(Origin, &RecoveredTransaction)> {
+        let mut queues: Vec<&SenderQueue> = self.senders.values().collect();
+        queues.sort_unstable_by_key(|queue| queue.arrival);
+        let all = queues
+            .into_iter()
+            .flat_map(|queue| queue.waiting.values().chain(queue.unordered.values()));
+        all.map(|waiting| (waiting.carrier, &waiting.recovered)).collect()
+    }
+
     /// Those of these transactions that wait here, up to `bytes`.
     pub fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<(Origin, RecoveredTransaction)> {
         let found = hashes.iter().filter_map(|hash| {

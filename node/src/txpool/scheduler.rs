@@ -68,6 +68,11 @@ impl Origin {
         self.peer
     }
 
+    /// The client's number in this node, which [`Self::number`] shortens for gossip.
+    pub(super) const fn own_number(&self) -> u64 {
+        self.client
+    }
+
     /// The lowest origin of the same node, for range queries.
     pub(super) const fn first_of_node(self) -> Self {
         Self { client: 0, ..self }

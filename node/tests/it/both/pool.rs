@@ -4,8 +4,9 @@ use alloy_primitives::Address;
 use serde_json::json;
 
 use super::account::Account;
+use super::folder::Folder;
 use super::running::Running;
-use super::voted::two_sealers;
+use super::voted::{receipt, start, two_sealers};
 
 fn metric(running: &Running, series: &str) -> u64 {
     let page = running.page("/metrics");
@@ -37,4 +38,33 @@ fn waiting_transaction_is_fetched_once_when_announced_often() {
     let frames = bulk("frames");
     other.until("further frames have come", |_| bulk("frames") >= frames + 8);
     assert!(bulk("bytes") < 2 * BYTES, "{} bytes", bulk("bytes"));
+}
+
+#[test]
+fn accepted_transactions_are_included_after_an_orderly_restart() {
+    let (folders, [running, other]) = two_sealers();
+    drop(other);
+    let mut account = Account::new(&running, 1);
+    let hashes: Vec<_> = (0..20)
+        .map(|_| account.send(Address::ZERO, vec![], 21_000).unwrap())
+        .collect();
+    running.stop();
+    let [running, _other] = folders
+        .each_ref()
+        .map(|folder| Running::start(&folder.file("config.ini"), folder.ports));
+    for hash in &hashes {
+        receipt(&running, hash);
+    }
+    assert!(!folders[0].file("data/group1/pool.rlp").exists());
+}
+
+#[test]
+fn group_starts_and_warns_when_its_saved_pool_is_damaged() {
+    let folder = Folder::new();
+    start(&folder).stop();
+    folder.write("data/group1/pool.rlp", [0xf8, 0xff, 1]);
+    let mut running = start(&folder);
+    assert!(running.until_said("pending transactions are lost").contains("pool.rlp"));
+    let hash = Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
+    receipt(&running, &hash);
 }

@@ -71,6 +71,15 @@ impl Running {
         running
     }
 
+    /// Ends it in good order, by SIGTERM.
+    pub(crate) fn stop(mut self) {
+        let told = Command::new("kill")
+            .args(["-TERM", &self.child.id().to_string()])
+            .status();
+        assert!(told.unwrap().success());
+        self.until_said("node stopped");
+    }
+
     /// Waits for a line with these words after the last that was waited for, and returns it.
     pub(crate) fn until_said(&mut self, words: &str) -> String {
         let deadline = Instant::now() + PATIENCE;

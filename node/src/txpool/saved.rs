@@ -1,0 +1,82 @@
+//! The pool's file. An orderly stop writes it and the next start reads it, so that a restart loses no accepted transaction.
+
+use std::path::Path;
+use std::{fs, io};
+
+use alloy_rlp::{RlpDecodable, RlpEncodable};
+use althing_ledger::Ledger;
+use althing_types::{Bytes, NodeId};
+use tracing::{info, warn};
+
+use super::{Origin, TxPool};
+use crate::durable;
+
+/// A transaction with its origin, so that each client keeps its own share of pool and blocks.
+#[derive(RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
+struct Saved {
+    raw: Bytes,
+    client: u64,
+    peer: Option<[u8; 64]>,
+}
+
+impl Saved {
+    fn origin(&self) -> Origin {
+        match self.peer {
+            Some(peer) => Origin::of_peer(NodeId::new(peer), self.client),
+            None => Origin::client(self.client),
+        }
+    }
+}
+
+impl TxPool {
+    /// Writes every waiting transaction. A failure is only logged: it must not keep the node from stopping.
+    pub(crate) fn save(&self, file: &Path) {
+        let saved = self.with(|pool| {
+            let saved = pool.by_arrival().into_iter().map(|(origin, recovered)| Saved {
+                raw: recovered.transaction.raw().clone(),
+                client: origin.own_number(),
+                peer: origin.peer().map(|peer| *peer.as_bytes()),
+            });
+            saved.collect::<Vec<_>>()
+        });
+        let (count, path) = (saved.len(), file.display());
+        if count == 0 {
+            return;
+        }
+        match durable::replace(file, &alloy_rlp::encode(saved)) {
+            Ok(()) => info!(count, "pending transactions are saved for the next start"),
+            Err(error) => warn!(
+                count,
+                "pending transactions are lost unless peers hold them: write {path}: {error}"
+            ),
+        }
+    }
+
+    /// Admits the saved transactions as if they had just arrived, and deletes the file: after a later crash it would bring back
+    /// transactions that have expired or were replaced since.
+    pub(crate) fn restore(&self, file: &Path, ledger: &Ledger) {
+        let saved = match fs::read(file) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return,
+            read => read.and_then(|bytes| alloy_rlp::decode_exact::<Vec<Saved>>(bytes).map_err(io::Error::other)),
+        };
+        let path = file.display();
+        match saved {
+            Ok(saved) => {
+                let answers = saved
+                    .iter()
+                    .flat_map(|saved| self.submit(vec![saved.raw.clone()], saved.origin(), ledger));
+                let count = answers.flatten().count();
+                info!(
+                    count,
+                    refused = saved.len() - count,
+                    "pending transactions are restored"
+                );
+            }
+            Err(error) => warn!("pending transactions are lost unless peers hold them: read {path}: {error}"),
+        }
+        if let Err(error) = fs::remove_file(file) {
+            warn!("delete {path}: {error}");
+        }
+    }
+}
