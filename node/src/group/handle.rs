@@ -39,8 +39,8 @@ use crate::metrics::Metrics;
 use crate::sync::{SyncContext, SyncEvent, SyncTask, SyncView};
 use crate::txpool::{Admission, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
 
-/// The capacity of the event queues. Peers' messages wait in the network's own bounded queues.
-const EVENTS_MAX: usize = 16_384;
+/// The capacity of the event queues, which is allocated in full for each group. Peers' messages wait in the network's own bounded queues.
+const EVENTS_MAX: usize = 1_024;
 /// Group events a slow RPC reader may lag behind before it loses some.
 const GROUP_EVENTS: usize = 4_096;
 /// The file in a group's data folder that holds its pending transactions while it is stopped.

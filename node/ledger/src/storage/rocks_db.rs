@@ -74,7 +74,7 @@ impl Engine for RocksDb {
         }
         let columns =
             Column::ALL.map(|column| ColumnFamilyDescriptor::new(column.name(), column_options(column, self)));
-        let db = DB::open_cf_descriptors(&database_options(self), folder, columns).map_err(engine_error)?;
+        let db = DB::open_cf_descriptors(&database_options(self)?, folder, columns).map_err(engine_error)?;
         Ok(Arc::new(Database { db }))
     }
 
@@ -103,8 +103,10 @@ impl Database {
     }
 }
 
-fn database_options(shared: &RocksDb) -> Options {
-    let mut options = Options::default();
+fn database_options(shared: &RocksDb) -> Result<Options, StorageError> {
+    // Preallocated logs would take 36 MiB of disk for an empty group. The crate has no setter for this option.
+    let options = Options::default().get_options_from_string("allow_fallocate=false");
+    let mut options = options.map_err(engine_error)?;
     options.create_if_missing(true);
     options.create_missing_column_families(true);
     options.set_write_buffer_manager(&shared.write_buffers);
@@ -121,7 +123,7 @@ fn database_options(shared: &RocksDb) -> Options {
     options.set_keep_log_file_num(2);
     options.set_max_log_file_size(TEXT_LOG_BYTES);
     options.set_stats_dump_period_sec(0);
-    options
+    Ok(options)
 }
 
 fn column_options(column: Column, shared: &RocksDb) -> Options {
