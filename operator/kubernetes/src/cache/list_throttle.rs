@@ -83,7 +83,7 @@ mod tests {
             .unwrap();
     }
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn list_waits_only_when_one_of_its_own_scope_is_slow() {
         let server = tower::service_fn(|_| async {
             tokio::time::sleep(2 * FREE).await;

@@ -254,7 +254,7 @@ mod tests {
     use super::*;
     use crate::testing::PATIENCE;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn list_begins_anew_when_its_watch_stays_silent() {
         let client = Client::try_from(Config::new("http://127.0.0.1:1".parse().unwrap())).unwrap();
         let mut list_watch = ListWatch::with_period(
