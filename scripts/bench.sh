@@ -9,11 +9,21 @@ set -euo pipefail
 source "$(dirname "$0")/common.sh"
 cd "$root"
 
+# Runs the end-to-end cases with their bounds on time enforced (e2e/src/wait.rs). One kind's miss does not hide the others' figures.
+pauses() {
+  local kind code=0
+  require_full_run 'bench PART=pauses'
+  export ALTHING_E2E_BOUNDS=1
+  [ $# -eq 0 ] || exec scripts/e2e.sh "$@"
+  for kind in local install cluster; do scripts/e2e.sh "$kind" || code=$?; done
+  exit "$code"
+}
+
 part=${1:-}
 # Package and program.
 node=althing-node=althing-node cli=althing-cli=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
-  pauses) exec scripts/e2e.sh "$@" ;;
+  pauses) pauses "${@:2}" ;;
   throughput | latency | idle | memory | restart | editions | attacks) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
   peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
@@ -23,6 +33,8 @@ case $part in
   all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
   *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;
 esac
+
+[ "${2:-}" != --help ] || { scripts/setup.sh build && exec cargo run --quiet --package althing-bench -- --help; }
 
 target=$(realpath -m "$programs/..")
 # Links to this part's programs, so that a build of the other profile is never run by mistake.

@@ -5,7 +5,6 @@
 #   scripts/e2e.sh NAME           those with NAME in theirs
 #   scripts/e2e.sh KIND [NAME]    those of one kind: local, install, cluster; or with a third-party program: helm3, flux
 #   scripts/e2e.sh fast KIND      those of that kind in e2e/fast-tier.txt
-#   scripts/e2e.sh pauses [NAME]  as the first two, and a case fails if it exceeds one of its bounds on time (e2e/src/wait.rs)
 #
 # Clusters need root, or a kubeconfig in ALTHING_E2E_KUBECONFIG; without either their cases say that they are skipped.
 set -euo pipefail
@@ -14,10 +13,7 @@ cd "$root"
 
 kinds=(local install cluster)
 fast=
-case ${1:-} in
-  fast) fast=yes && shift ;;
-  pauses) export ALTHING_E2E_BOUNDS=1 && shift ;;
-esac
+[ "${1:-}" != fast ] || { fast=yes && shift; }
 case ${1:-} in
   local | install | cluster | helm3 | flux)
     kinds=("$1")
@@ -48,7 +44,11 @@ has_cases() {
 
 # Prints the names of a kind's cases in the fast tier. A name that matches no case would drop out of the tier in silence.
 fast_cases() {
-  local listed name
+  local listed name unknown
+  if unknown=$(grep -vE '^(#.*|(local|install|cluster) [a-z0-9_:]+|)$' e2e/fast-tier.txt); then
+    say "e2e/fast-tier.txt: expected local, install or cluster and the name of a case, found: $unknown" >&2
+    exit 1
+  fi
   listed=$(cases "$1" --quiet -- --list) || exit
   for name in $(sed -n "s/^$1 //p" e2e/fast-tier.txt); do
     if ! grep -qxF "$name: test" <<<"$listed"; then
@@ -66,6 +66,8 @@ for kind in "${kinds[@]}"; do
   case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
   if [ -n "$fast" ]; then
     names=$(fast_cases "$kind")
+    # Without a name, --exact would select every case.
+    [ -n "$names" ] || continue
     # shellcheck disable=SC2086 # a word each
     set -- --exact $names
   fi

@@ -180,7 +180,7 @@ impl Consortium {
     }
 
     /// Waits until all the nodes hold the same block at `height` of a group, and gives its hash.
-    pub async fn agreed(&self, nodes: &[Member], group: u32, height: u64, patience: Duration) -> anyhow::Result<B256> {
+    pub async fn agreed(&self, nodes: &[Member], group: u32, height: u64, bound: Duration) -> anyhow::Result<B256> {
         let clients: Vec<Rpc> = nodes
             .iter()
             .map(|node| node.rpc(group))
@@ -188,7 +188,7 @@ impl Consortium {
         let mut hashes = Vec::new();
         for (node, client) in nodes.iter().zip(&clients) {
             let what = format!("block {height} of group {group} at {}", node.name);
-            let found = crate::until_some(&what, patience, || async {
+            let found = crate::until_some(&what, bound, || async {
                 client.block_hash(height).await.ok().flatten()
             });
             hashes.push(found.await?);
@@ -202,12 +202,12 @@ impl Consortium {
     }
 
     /// Checks that the ledgers of a group are equal block by block up to the highest height anybody has.
-    pub async fn ledgers_are_equal(&self, group: u32, nodes: &[Member], patience: Duration) -> anyhow::Result<u64> {
+    pub async fn ledgers_are_equal(&self, group: u32, nodes: &[Member], bound: Duration) -> anyhow::Result<u64> {
         let mut head = 0;
         for node in nodes {
             head = head.max(node.rpc(group)?.height().await?);
         }
-        self.agreed(nodes, group, head, patience).await?;
+        self.agreed(nodes, group, head, bound).await?;
         for height in 0..head {
             self.agreed(nodes, group, height, Duration::from_secs(5)).await?;
         }
@@ -215,8 +215,8 @@ impl Consortium {
     }
 
     /// Waits until a node says that it is ready.
-    pub async fn ready(&self, member: &Member, patience: Duration) -> anyhow::Result<()> {
-        until(&format!("{} is ready", member.name), patience, || async {
+    pub async fn ready(&self, member: &Member, bound: Duration) -> anyhow::Result<()> {
+        until(&format!("{} is ready", member.name), bound, || async {
             member.page("/readyz").await.is_some()
         })
         .await

@@ -206,9 +206,9 @@ impl Case {
 
     /// Waits until a condition of an object of the case's namespace is `True` for its present generation, such as `Ready` of
     /// `v1/Pod` or `althing.dev/v1alpha1/Node`. The error has the last conditions seen.
-    pub async fn condition(&self, kind: &str, name: &str, condition: &str, patience: Duration) -> anyhow::Result<()> {
+    pub async fn condition(&self, kind: &str, name: &str, condition: &str, bound: Duration) -> anyhow::Result<()> {
         let api = objects::api(&self.client, &self.namespace, &parse_kind(kind)?).await?;
-        self.eventually(&format!("{kind} {name} to be {condition}"), patience, || async {
+        self.eventually(&format!("{kind} {name} to be {condition}"), bound, || async {
             let object = api.get(name).await?;
             if holds(&object, condition) {
                 Ok(())

@@ -23,7 +23,7 @@ use super::{
 pub type Progress<'a> = &'a (dyn Fn(&str) + Send + Sync);
 
 /// How long each stage may take on a machine that is busy building.
-const PATIENCE: Duration = Duration::from_secs(120);
+const PATIENCE: Duration = crate::PATIENCE;
 /// How long the node may take before its kubelet is started again: one that starts on a busy machine can miss a step.
 const KUBELET_PATIENCE: Duration = Duration::from_secs(45);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -22,7 +22,6 @@ use tokio::task::JoinHandle;
 
 use crate::{Consortium, Member, PATIENCE};
 
-/// How long an attacker waits to be connected.
 /// Bytes that one attacker sends a second at most.
 const BYTES_PER_SECOND: usize = 10 << 20;
 

@@ -59,10 +59,10 @@ impl<'a> Object<'a> {
     }
 
     /// Waits until it is Ready for its present generation, and says so as kstatus reads it.
-    pub async fn is_ready(&self, patience: Duration) -> anyhow::Result<Value> {
+    pub async fn is_ready(&self, bound: Duration) -> anyhow::Result<Value> {
         let what = format!("{} {} to be Ready", self.plural, self.name);
         self.case
-            .eventually(&what, patience, || async {
+            .eventually(&what, bound, || async {
                 let object = self.get().await?;
                 ensure!(is_current(&object), "status {}", object["status"]);
                 for (condition, wanted) in [("Ready", "True"), ("Reconciling", "False"), ("Stalled", "False")] {
@@ -76,16 +76,11 @@ impl<'a> Object<'a> {
 
     /// Waits until the condition is `True` for this reason and for its present generation, while it is not Ready (but for
     /// `RestartPending`: it works meanwhile), and an event has told so. Returns the message.
-    pub async fn wait_for_condition(
-        &self,
-        condition: &str,
-        reason: &str,
-        patience: Duration,
-    ) -> anyhow::Result<String> {
+    pub async fn wait_for_condition(&self, condition: &str, reason: &str, bound: Duration) -> anyhow::Result<String> {
         let what = format!("{} {} to say {condition} for {reason}", self.plural, self.name);
         let message = self
             .case
-            .eventually(&what, patience, || async {
+            .eventually(&what, bound, || async {
                 let object = self.get().await?;
                 ensure!(is_current(&object), "status {}", object["status"]);
                 let found = condition_of(&object, condition)?;

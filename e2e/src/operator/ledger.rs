@@ -139,8 +139,8 @@ impl Ledger {
     }
 
     /// Commits one transaction through whichever member answers; its hash.
-    pub async fn commit(&self, account: &Account, patience: Duration) -> anyhow::Result<B256> {
-        self.commit_logged(account, patience, &mut vec![]).await
+    pub async fn commit(&self, account: &Account, bound: Duration) -> anyhow::Result<B256> {
+        self.commit_logged(account, bound, &mut vec![]).await
     }
 
     /// As `commit`; `attempts` gets a line for each attempt, which tells a slow API server from a slow group.
@@ -190,21 +190,21 @@ impl Ledger {
     }
 
     /// Commits a transaction and waits until every member has its block.
-    pub async fn advance(&self, patience: Duration) -> anyhow::Result<u64> {
+    pub async fn advance(&self, bound: Duration) -> anyhow::Result<u64> {
         let what = format!("a member of group {} to answer", self.group);
-        let account = self.case.eventually(&what, patience, || self.account("goes on"));
-        let hash = self.commit(&account.await?, patience).await?;
-        self.holds(&[hash], patience).await?;
+        let account = self.case.eventually(&what, bound, || self.account("goes on"));
+        let hash = self.commit(&account.await?, bound).await?;
+        self.holds(&[hash], bound).await?;
         let what = format!("every member of group {} to tell its height", self.group);
-        let heights = self.case.eventually(&what, patience, || self.heights()).await?;
+        let heights = self.case.eventually(&what, bound, || self.heights()).await?;
         Ok(heights.values().copied().min().unwrap_or_default())
     }
 
     /// Waits until every member has these transactions.
-    pub async fn holds(&self, transactions: &[B256], patience: Duration) -> anyhow::Result<()> {
+    pub async fn holds(&self, transactions: &[B256], bound: Duration) -> anyhow::Result<()> {
         let what = format!("every member of group {} to hold what was acknowledged", self.group);
         self.case
-            .eventually(&what, patience, || async {
+            .eventually(&what, bound, || async {
                 for member in &self.members {
                     let rpc = self.rpc(member).await?;
                     for hash in transactions {

@@ -2,16 +2,18 @@
 
 use std::ops::RangeBounds;
 use std::sync::atomic::Ordering;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use althing_e2e::hostile::{Attack, Attacker, LyingSealer, MEMORY_MAX};
-use althing_e2e::{Account, Consortium, Manifests, Member, PATIENCE, until};
+use althing_e2e::{Account, Consortium, Manifests, Member, until};
 use anyhow::{Context, ensure};
 use clap::ValueEnum;
 use serde_json::{Value, json};
 
 use crate::room;
 
+/// The bound on each step of an honest client or node under attack.
+const SERVED: Duration = Duration::from_secs(30);
 /// Honest transactions during each attack, one after the other: every sealer leads twice.
 const BLOCKS: u64 = 8;
 
@@ -53,13 +55,13 @@ async fn honest_clients_are_served(attacks: impl RangeBounds<Attack>) {
         if *attack == Attack::InventedSealers {
             let series = r#"althing_messages_refused_total{group="1",reason="foreign_signers"}"#;
             let are_refused = || async { attacker.honest()[0].metric(series).await > Some(0.0) };
-            until("invented votes are refused unverified", PATIENCE, are_refused)
+            until("invented votes are refused unverified", SERVED, are_refused)
                 .await
                 .unwrap();
         }
         attacker.ensure_running().await.unwrap();
         for sealer in attacker.honest() {
-            consortium.ready(sealer, PATIENCE).await.unwrap();
+            consortium.ready(sealer, SERVED).await.unwrap();
         }
     }
 }
@@ -76,7 +78,7 @@ async fn a_lying_leader_halts_nobody() -> anyhow::Result<()> {
     // From here on no block is made without the sealer that was lied to.
     drop(liar);
     is_served(&consortium.account("while it is silent", &rpc).await?, honest).await?;
-    consortium.ledgers_are_equal(1, honest, PATIENCE).await.map(drop)
+    consortium.ledgers_are_equal(1, honest, SERVED).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,13 +94,13 @@ async fn node_catches_up_when_its_first_source_changes_bodies() -> anyhow::Resul
         other.stop().await?;
     }
     let _victim = victim.start_as_it_is()?;
-    until("the liar is asked for blocks", PATIENCE, || async {
+    until("the liar is asked for blocks", SERVED, || async {
         liar.lies().answers.load(Ordering::Relaxed) > 0
     })
     .await?;
     let _others = (others[0].start_as_it_is()?, others[1].start_as_it_is()?);
-    consortium.agreed(&members[..3], 1, BLOCKS, PATIENCE).await?;
-    consortium.ready(victim, PATIENCE).await
+    consortium.agreed(&members[..3], 1, BLOCKS, SERVED).await?;
+    consortium.ready(victim, SERVED).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -119,15 +121,15 @@ async fn sealers_connect_when_outsiders_hold_every_peer_place() -> anyhow::Resul
     ensure!(limit.is_match(&text), "{text}");
     std::fs::write(&file, &*limit.replace(&text, "max_nodes_limit=2"))?;
     let _victim = victim.start_as_it_is()?;
-    until("the outsiders are connected", PATIENCE, || async {
+    until("the outsiders are connected", SERVED, || async {
         victim.metric("althing_network_peers").await == Some(2.0)
     })
     .await?;
     let _other = other.start_as_it_is()?;
-    consortium.ready(victim, PATIENCE).await?;
+    consortium.ready(victim, SERVED).await?;
     let (raw, hash) = consortium.account("after", &victim.rpc(1)?).await?.nothing(0);
     victim.rpc(1)?.send_raw(&raw).await?;
-    victim.rpc(1)?.mined(hash, PATIENCE).await.map(drop)
+    victim.rpc(1)?.mined(hash, SERVED).await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -155,7 +157,7 @@ async fn is_served(account: &Account, sealers: &[Member]) -> anyhow::Result<()> 
         let rpc = sealers[0].rpc(1)?;
         let (raw, hash) = account.nothing(nonce);
         rpc.send_raw(&raw).await?;
-        rpc.mined(hash, PATIENCE).await?;
+        rpc.mined(hash, SERVED).await?;
         rpc.call::<Value>("eth_call", json!([{"to": account.address()}, "latest"]))
             .await?;
         rpc.call::<Value>("eth_newBlockFilter", json!([])).await?;

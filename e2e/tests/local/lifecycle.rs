@@ -7,7 +7,7 @@ use althing_e2e::{Consortium, report_time, repository};
 use crate::room;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sample_starts_restarts_quickly_and_is_removed_cleanly() {
+async fn sample_starts_twice_and_is_removed_cleanly() {
     let _room = room::enter().await;
     let sample = repository().join("deploy").join("samples").join("four-agencies");
     let consortium = Consortium::start_folder(&sample).await.unwrap();

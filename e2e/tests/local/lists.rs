@@ -7,7 +7,7 @@ use althing_e2e::{Consortium, Manifests, until};
 use crate::room;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn blacklisted_peer_is_disconnected_within_five_seconds() {
+async fn peer_is_disconnected_when_it_is_blacklisted() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let nodes = consortium.members().unwrap();

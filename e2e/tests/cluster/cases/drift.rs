@@ -232,16 +232,10 @@ async fn repaired(case: &Case, drift: &Drift) -> anyhow::Result<Duration> {
 pub(crate) async fn drift_is_repaired_soon_and_without_a_restart(case: Case) -> anyhow::Result<()> {
     let running = Running::start(&case, 4).await?;
     let watchdog = Watchdog::start(&running.ledger).await?;
-    let (mut times, mut wrong) = (vec![], vec![]);
+    let mut times = vec![];
     for drift in table() {
         let before = consortium::pods(&case).await?;
-        let took = match repaired(&case, &drift).await {
-            Ok(took) => took,
-            Err(error) => {
-                wrong.push(format!("{error:#}"));
-                continue;
-            }
-        };
+        let took = repaired(&case, &drift).await?;
         eprintln!("    {:>5} ms  {}: {}", took.as_millis(), drift.object, drift.what);
         times.push(took);
         if drift.takes_pod {
@@ -257,7 +251,6 @@ pub(crate) async fn drift_is_repaired_soon_and_without_a_restart(case: Case) -> 
             );
         }
     }
-    ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
     times.sort();
     let p95 = times.get((times.len() * 95).div_ceil(100) - 1).context("no drift")?;
     report_time(&format!("p95 of {} repairs", times.len()), *p95, PROMISED)?;

@@ -121,6 +121,8 @@ impl Park {
                 Ok(())
             })
             .await?;
+        let is_ready = self.pods().await?.get(node).is_some_and(althing_e2e::operator::is_up);
+        ensure!(is_ready, "Kubernetes missed {node} before the operator did");
         // Statuses are written side by side.
         let what = format!("only {node} to be missed");
         self.case()
