@@ -15,6 +15,9 @@ The column *default* has the values that the API server fills in; a description 
 [The specification](../spec/manifests.md) has the rules that involve several manifests.
 ";
 
+/// A table with at most this many fields is repeated for each path that has it, so that a reader finds it under the path they look for.
+const REPEATED_FIELDS_MAX: usize = 4;
+
 /// An object of a schema, with the heading of its table.
 struct Section<'a> {
     title: String,
@@ -44,11 +47,13 @@ pub(crate) fn page() -> String {
     lines.join("\n")
 }
 
-/// Adds the objects in a schema. One that several fields share, such as a condition, gets a single table.
+/// Adds the objects in a schema. A large one that several fields share, such as a condition, gets a single table.
 fn collect<'a>(title: String, schema: &'a Value, sections: &mut Vec<Section<'a>>) {
     if let Some(items) = schema.get("items") {
         collect(format!("{title}[]"), items, sections);
-    } else if schema.get("properties").is_some() && find(schema, sections).is_none() {
+    } else if schema.get("properties").is_some()
+        && (fields(schema).count() <= REPEATED_FIELDS_MAX || find(&title, schema, sections).is_none())
+    {
         sections.push(Section {
             title: title.clone(),
             schema,
@@ -59,11 +64,12 @@ fn collect<'a>(title: String, schema: &'a Value, sections: &mut Vec<Section<'a>>
     }
 }
 
-fn find<'a>(schema: &Value, sections: &'a [Section<'a>]) -> Option<&'a Section<'a>> {
+/// The section of this path, or else one with the same fields.
+fn find<'a>(title: &str, schema: &Value, sections: &'a [Section<'a>]) -> Option<&'a Section<'a>> {
     let keys = ["properties", "required", "x-kubernetes-validations"];
-    sections
-        .iter()
-        .find(|section| keys.iter().all(|key| section.schema[key] == schema[key]))
+    let is_equal = |section: &&Section<'_>| keys.iter().all(|key| section.schema[key] == schema[key]);
+    let own = sections.iter().find(|section| section.title == title);
+    own.or_else(|| sections.iter().find(is_equal))
 }
 
 fn render_table(section: &Section<'_>, sections: &[Section<'_>]) -> String {
@@ -88,7 +94,7 @@ fn render_table(section: &Section<'_>, sections: &[Section<'_>]) -> String {
         }
         let cells = [
             format!("`{name}`"),
-            describe_type(field, sections),
+            describe_type(&format!("{}.{name}", section.title), field, sections),
             default,
             description,
         ];
@@ -105,12 +111,12 @@ fn render_rules(schema: &Value) -> Option<String> {
     (!rules.is_empty()).then(|| format!("Rules:\n\n{}\n", rules.join("\n")))
 }
 
-fn describe_type(schema: &Value, sections: &[Section<'_>]) -> String {
+fn describe_type(title: &str, schema: &Value, sections: &[Section<'_>]) -> String {
     if let Some(items) = schema.get("items") {
-        format!("list of {}", describe_type(items, sections))
+        format!("list of {}", describe_type(&format!("{title}[]"), items, sections))
     } else if let Some(values) = schema.get("additionalProperties") {
-        format!("map of {}", describe_type(values, sections))
-    } else if let Some(section) = find(schema, sections) {
+        format!("map of {}", describe_type(title, values, sections))
+    } else if let Some(section) = find(title, schema, sections) {
         let anchor = section.title.replace(['.', '[', ']'], "").replace(' ', "-");
         format!("[object](#{})", anchor.to_lowercase())
     } else if schema["x-kubernetes-int-or-string"] == true {

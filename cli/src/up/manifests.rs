@@ -33,6 +33,21 @@ pub(crate) fn read(path: &Path) -> anyhow::Result<Manifests> {
     }
 }
 
+/// As [`read`], for `up`, which stops the nodes that its manifests do not declare. One more file, given alone as to `kubectl apply`,
+/// would stop them all.
+pub(super) fn read_whole(path: &Path) -> anyhow::Result<Manifests> {
+    let manifests = read(path)?;
+    if let Some(part) = manifests.namespaces.values().find(|all| all.consortiums.is_empty()) {
+        bail!(
+            "{} declares no Consortium in namespace {}, nothing was done. `up` takes all manifests together, and stops the nodes that they leave \
+             out: put this one into the folder of the others, and give that folder to -f",
+            path.display(),
+            part.namespace
+        );
+    }
+    Ok(manifests)
+}
+
 /// The files of manifests that a path stands for, in the order of their names.
 pub(crate) fn files(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let failed = || format!("read {}", path.display());
@@ -87,6 +102,14 @@ mod tests {
             .map(|file| file.file_name().unwrap().to_owned())
             .collect();
         assert_eq!(names, ["a.yml", "b.yaml", "c.json"]);
+    }
+
+    #[test]
+    fn manifest_is_refused_when_given_without_its_consortium() {
+        let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("../deploy/samples/four-agencies");
+        assert!(read_whole(&sample).is_ok());
+        let refusal = read_whole(&sample.join("groups.yaml")).unwrap_err().to_string();
+        assert!(refusal.contains("no Consortium in namespace trade"), "{refusal}");
     }
 
     #[test]

@@ -20,7 +20,7 @@ use crate::{binary, report, state, status};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
-    /// A folder of manifests, or one file
+    /// All manifests: a folder, or one file
     #[arg(short, long, value_name = "DIR")]
     file: PathBuf,
     /// The node's binary [default: beside this program, else on PATH]
@@ -39,7 +39,7 @@ pub(crate) struct Options {
 
 /// Applies, waits, shows; false when something needs a person.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
-    let manifests = manifests::read(&options.file)?;
+    let manifests = manifests::read_whole(&options.file)?;
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
     let view = LocalView::new(&settings.state);

@@ -74,7 +74,8 @@ pub struct AgencySpec {
     pub template: Option<Template>,
 }
 
-/// The policy for an agency's automatic votes.
+/// The changes that the agency's operator votes for. With `Manifest`, the default, these are all that the agency's manifests declare. With
+/// `Manual`, they are only those that a person has approved by id.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Approval {
     /// Vote for the changes that the agency's manifests declare.

@@ -15,7 +15,7 @@ pub struct Attestation {
     pub signature: String,
 }
 
-/// Whether keys and data are retained or deleted when their manifest is deleted.
+/// Whether keys and data are retained or deleted when their manifest is deleted. Defaults to `Retain`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DeletionPolicy {
     /// Keep keys and data.

@@ -81,7 +81,8 @@ pub struct NodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 512))]
     pub image: Option<String>,
-    /// Resource requests and limits of the node's container. Ignored by `althing up`.
+    /// Resource requests and limits of the node's container. Without this field it requests `100m` and `256Mi`, and is limited to 2 cores and
+    /// `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<ResourceRequirements>,
     /// Metadata and scheduling of the objects created for the node; overrides the Agency's. A change restarts nodes one at a time. Ignored
@@ -138,7 +139,7 @@ impl NodeSpec {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {
-    /// The size of the volume, such as `20Gi`. It can be increased but not decreased.
+    /// The size of the volume, such as `20Gi`; `10Gi` by default. It can be increased but not decreased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
@@ -154,7 +155,7 @@ pub struct NodeStorage {
     pub engine: Option<StorageEngine>,
 }
 
-/// The database in which a node stores its ledgers.
+/// The database in which a node stores its ledgers. Defaults to `RocksDB`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StorageEngine {
     /// RocksDB, one database per group.
@@ -196,7 +197,7 @@ pub struct NodeP2p {
     pub allow: Vec<String>,
 }
 
-/// The type of a Service.
+/// The type of the Service. Defaults to `ClusterIP`, which only the cluster itself can reach.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceType {
     /// Reachable only inside the cluster.
@@ -257,7 +258,7 @@ pub struct NodeLog {
     pub max_file_size_mb: Option<i32>,
 }
 
-/// The minimum severity of logged messages.
+/// The minimum severity of logged messages. Defaults to `Info`.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogLevel {
     /// All messages.
