@@ -84,7 +84,7 @@ pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &Cons
         ));
     }
     let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
-    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to four that is all of them".to_owned())
+    waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to six that is all of them".to_owned())
 }
 
 /// The failed dials that may be the cause of a missing quorum, as clauses to append.

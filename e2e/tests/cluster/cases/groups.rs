@@ -138,13 +138,15 @@ pub(crate) async fn the_hash_of_a_genesis_is_told_and_may_be_pinned_once(case: C
 pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
     let audit = Audit::begin(&case)?;
-    // Four sealers of which one is another agency's: ours are a quorum without it.
+    // Seven sealers, of which one is another agency's: the smallest group that begins without one of its sealers.
+    let own = ["node-0", "node-1", "node-2", "node-3", "node-4", "node-5"];
     let manifests = Manifests {
         groups: vec![],
-        ..Manifests::uniform(3, 1)
+        ..Manifests::uniform(own.len(), 1)
     };
     case.apply(&manifests.render()).await?;
-    let before = converged(&case, 3).await?;
+    let before = converged(&case, own.len()).await?;
+    let sealers = [&own[..], &["node-b"]].concat();
     let agency = chain(&case).await?.agency("agency-b")?;
     let (certificate, id) = agency.node("node-b")?;
     let address = "node-b.agency-b.example:30300";
@@ -160,7 +162,7 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
         }},
         {"kind": "Group", "name": "group-1", "spec": {
             "consortium": "trade", "groupId": 1, "genesis": {
-                "timestamp": "2026-01-01T00:00:00Z", "sealers": ["node-0", "node-1", "node-2", "node-b"],
+                "timestamp": "2026-01-01T00:00:00Z", "sealers": sealers,
             },
         }},
     ]);
@@ -190,10 +192,8 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
     group.change(&json!({"spec": {"genesis": {"hash": hash}}})).await?;
     // Its files reach the running nodes when their kubelet looks again.
     group.is_ready(CONVERGED).await?;
-    Ledger::new(&case, 1, &["node-0", "node-1", "node-2"])
-        .advance(CONVERGED)
-        .await?;
-    for node in ["node-0", "node-1", "node-2"] {
+    Ledger::new(&case, 1, &own).advance(CONVERGED).await?;
+    for node in own {
         let files = config(&case, node).await?;
         let peers = files.get("nodes.json").context("nodes.json")?;
         ensure!(peers.contains(address), "{node} dials {peers}");
