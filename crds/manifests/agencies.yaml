@@ -55,7 +55,9 @@ spec:
             description: "A member organisation: holds an agency certificate, issues its own node and sdk certificates, owns one governance account."
             properties:
               approval:
-                description: The policy for an agency's automatic votes.
+                description: |-
+                  The changes that the agency's operator votes for. With `Manifest`, the default, these are all that the agency's manifests declare. With
+                  `Manual`, they are only those that a person has approved by id.
                 enum:
                 - Manifest
                 - Manual

@@ -408,7 +408,9 @@ spec:
                         maxItems: 4
                         type: array
                       type:
-                        description: The type of a Service.
+                        description: >-
+                          The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
+                          can reach.
                         enum:
                         - ClusterIP
                         - NodePort

@@ -84,7 +84,9 @@ spec:
                     type: integer
                 type: object
               deletionPolicy:
-                description: Whether keys and data are retained or deleted when their manifest is deleted.
+                description: >-
+                  Whether keys and data are retained or deleted when their manifest is deleted.
+                  Defaults to `Retain`.
                 enum:
                 - Retain
                 - Delete
@@ -150,7 +152,7 @@ spec:
                 nullable: true
                 properties:
                   level:
-                    description: The minimum severity of logged messages.
+                    description: The minimum severity of logged messages. Defaults to `Info`.
                     enum:
                     - Trace
                     - Debug
@@ -234,7 +236,9 @@ spec:
                     nullable: true
                     type: integer
                   service:
-                    description: The type of a Service.
+                    description: >-
+                      The type of the Service. Defaults to `ClusterIP`, which only the cluster itself
+                      can reach.
                     enum:
                     - ClusterIP
                     - NodePort
@@ -243,7 +247,9 @@ spec:
                     type: string
                 type: object
               resources:
-                description: Resource requests and limits of the node's container. Ignored by `althing up`.
+                description: |-
+                  Resource requests and limits of the node's container. Without this field it requests `100m` and `256Mi`, and is limited to 2 cores and
+                  `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
                 nullable: true
                 properties:
                   claims:
@@ -395,13 +401,15 @@ spec:
                 nullable: true
                 properties:
                   engine:
-                    description: The database in which a node stores its ledgers.
+                    description: The database in which a node stores its ledgers. Defaults to `RocksDB`.
                     enum:
                     - RocksDB
                     nullable: true
                     type: string
                   size:
-                    description: The size of the volume, such as `20Gi`. It can be increased but not decreased.
+                    description: >-
+                      The size of the volume, such as `20Gi`; `10Gi` by default. It can be increased
+                      but not decreased.
                     maxLength: 32
                     minLength: 1
                     nullable: true
