@@ -39,9 +39,9 @@ pub(crate) struct Options {
 
 /// Applies, waits, shows; false when something needs a person.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
-    let manifests = manifests::read_whole(&options.file)?;
     let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
     settings.port_offset = options.port_offset;
+    let manifests = manifests::read_whole(&options.file)?;
     let view = LocalView::new(&settings.state);
     let timeout = Duration::from_secs(options.timeout);
 
