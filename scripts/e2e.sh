@@ -42,8 +42,9 @@ has_cases() {
   [[ $listed == *': test'* ]]
 }
 
-# Prints the names of a kind's cases in the fast tier. A name that matches no case would drop out of the tier in silence.
-fast_cases() {
+# Prints the options that skip a kind's cases outside the fast tier: the harness of the cluster takes only one name to run, but many to skip.
+# A name that matches no case would drop out of the tier in silence, so it is an error.
+skip_slow_cases() {
   local listed name unknown
   if unknown=$(grep -vE '^(#.*|(local|install|cluster) [a-z0-9_:]+|)$' e2e/fast-tier.txt); then
     say "e2e/fast-tier.txt: expected local, install or cluster and the name of a case, found: $unknown" >&2
@@ -55,7 +56,9 @@ fast_cases() {
       say "e2e/fast-tier.txt names $name, and no $1 case has that name: correct or remove the line" >&2
       exit 1
     fi
-    echo "$name"
+  done
+  for name in $(sed -n 's/: test$//p' <<<"$listed"); do
+    grep -qxF "$1 $name" e2e/fast-tier.txt || echo --skip "$name"
   done
 }
 
@@ -65,11 +68,9 @@ for kind in "${kinds[@]}"; do
   target=$kind
   case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
   if [ -n "$fast" ]; then
-    names=$(fast_cases "$kind")
-    # Without a name, --exact would select every case.
-    [ -n "$names" ] || continue
+    skipped=$(skip_slow_cases "$kind")
     # shellcheck disable=SC2086 # a word each
-    set -- --exact $names
+    set -- --exact $skipped
   fi
   if [ $# -gt 0 ] && ! has_cases "$target" "$@"; then continue; fi
   found=yes
