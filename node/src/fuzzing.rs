@@ -6,8 +6,8 @@ use althing_crypto::Suite;
 use althing_execution::{SenderError, recover};
 use althing_types::{RecoveredTransaction, Transaction};
 
-use crate::gossip;
-use crate::sync::SyncMessage;
+use crate::group::gossip;
+use crate::group::sync::SyncMessage;
 
 /// Statuses, block requests and blocks.
 pub fn sync_message(data: &[u8]) {

@@ -20,7 +20,6 @@ mod durable;
 pub mod files;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;
-mod gossip;
 pub mod group;
 pub mod groups;
 mod halt_reason;
@@ -33,11 +32,9 @@ pub mod reload;
 mod rpc_tls;
 pub mod sampler;
 mod starter;
-pub mod sync;
 pub mod telemetry;
 mod throttle;
 mod token_file;
-pub mod txpool;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

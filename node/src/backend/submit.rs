@@ -5,7 +5,7 @@ use althing_rpc::backend::SubmitError;
 use althing_types::{B256, Bytes};
 
 use crate::group::Group;
-use crate::txpool::{Origin, PoolError};
+use crate::group::txpool::{Origin, PoolError};
 
 /// Returns the results in input order.
 pub(super) fn submit(group: &Group, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {

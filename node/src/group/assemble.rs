@@ -23,8 +23,8 @@ use super::recovery::BlockRecovery;
 use super::time_budget::TimeBudget;
 use super::{ActiveConfig, UsedIds};
 use crate::cpu::CpuTimer;
+use crate::group::txpool::Offer;
 use crate::halt_reason::HaltReason;
-use crate::txpool::Offer;
 
 /// A block with everything that committing it needs.
 #[derive(Debug)]

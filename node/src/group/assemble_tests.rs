@@ -25,7 +25,7 @@ use super::own_account::OwnAccount;
 use super::recovery::recording;
 use super::testing::{self, Edition};
 use super::time_budget::TimeBudget;
-use crate::txpool::{Offer, Origin};
+use crate::group::txpool::{Offer, Origin};
 
 sol! {
     function setValueByKey(string key, string value) returns (int256);

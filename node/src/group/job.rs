@@ -8,7 +8,7 @@ use althing_types::{B256, CommitCertificate, NodeId};
 use parking_lot::Mutex;
 
 use super::recovery::AdoptedRecovery;
-use crate::sync::SyncedBlock;
+use crate::group::sync::SyncedBlock;
 
 /// A request to the executor.
 #[derive(Debug)]
@@ -32,6 +32,8 @@ pub(crate) enum Job {
     },
     /// Verify and write blocks a peer sent; answered by [`super::DriverEvent::Imported`].
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
+    /// The node stops. Sent after the threads that send jobs have ended, so that every decided block is written.
+    Stop,
 }
 
 /// Lets the consensus thread cancel the current execution.

@@ -9,15 +9,14 @@
 use std::sync::Arc;
 
 use althing_consensus::{ConsensusStatus, Settings};
-use althing_crypto::{NodeKey, Suite};
+use althing_crypto::NodeKey;
 use althing_execution::{GOVERNANCE, alive_call, alive_digest, governance};
 use althing_governance::{BlockTime, PROOF_BLOCKS, Role};
-use althing_ledger::Ledger;
-use althing_types::{B256, Bytes, NodeId};
+use althing_types::{B256, Bytes};
 use tracing::{debug, warn};
 
-use super::own_account::OwnAccount;
-use crate::txpool::{Origin, TxPool};
+use super::context::Context;
+use super::txpool::Origin;
 
 /// The normal interval between proofs.
 const PAUSE_MS: u64 = 10_000;
@@ -26,12 +25,8 @@ const PAUSE_MS_MIN: u64 = 1_000;
 
 /// Sends this node's liveness proofs to one group.
 pub(crate) struct Liveness {
-    own: NodeId,
+    context: Arc<Context>,
     key: Arc<dyn NodeKey>,
-    suite: Arc<dyn Suite>,
-    ledger: Ledger,
-    pool: Arc<TxPool>,
-    account: OwnAccount,
     /// The last checked height and its result.
     checked_at: Option<(u64, PendingChange)>,
     sent_ms: Option<u64>,
@@ -58,21 +53,10 @@ enum Submission {
 }
 
 impl Liveness {
-    pub(crate) fn new(
-        own: NodeId,
-        key: Arc<dyn NodeKey>,
-        suite: Arc<dyn Suite>,
-        ledger: Ledger,
-        pool: Arc<TxPool>,
-        account: OwnAccount,
-    ) -> Self {
+    pub(super) fn new(context: Arc<Context>, key: Arc<dyn NodeKey>) -> Self {
         Self {
-            own,
+            context,
             key,
-            suite,
-            ledger,
-            pool,
-            account,
             checked_at: None,
             sent_ms: None,
             pause: Pause::default(),
@@ -96,13 +80,13 @@ impl Liveness {
 
     /// Whether the chain is waiting for a proof from this node; cached per block.
     fn pending_change(&mut self) -> PendingChange {
-        let head = self.ledger.head();
+        let head = self.context.ledger.head();
         if let Some((checked_at, pending_change)) = self.checked_at
             && checked_at == head.height
         {
             return pending_change;
         }
-        let found = governance(&self.ledger.state_latest());
+        let found = governance(&self.context.ledger.state_latest());
         let found = found.inspect_err(|error| warn!("the governance state cannot be read: {error}"));
         let now = BlockTime {
             height: head.height,
@@ -111,10 +95,10 @@ impl Liveness {
         let wanted = found
             .ok()
             .flatten()
-            .filter(|found| found.needs_proofs() && found.role(&self.own) != Role::Free);
+            .filter(|found| found.needs_proofs() && found.role(&self.context.own) != Role::Free);
         let pending_change = match wanted {
             None => PendingChange::Nothing,
-            Some(found) if found.is_proven(&self.own, now) => PendingChange::Proven,
+            Some(found) if found.is_proven(&self.context.own, now) => PendingChange::Proven,
             Some(_) => PendingChange::Unproven,
         };
         self.checked_at = Some((head.height, pending_change));
@@ -122,28 +106,37 @@ impl Liveness {
     }
 
     fn send(&self, submission: Submission) {
-        let address = self.account.address();
-        if self.pool.with(|pool| pool.has_of(&address)) {
+        let address = self.context.account.address();
+        if self.context.pool.with(|pool| pool.has_of(&address)) {
             debug!("the previous liveness transaction is still pending");
             return;
         }
-        let head = self.ledger.head();
+        let head = self.context.ledger.head();
         let (to, input) = match submission {
             Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
             Submission::EmptyTransaction => (address, Bytes::new()),
         };
         // The proof would be too old for any block above this limit.
-        let raw = self.account.call(to, input, &head.hash, head.height + PROOF_BLOCKS);
-        let answers = self.pool.submit(vec![raw], Origin::OWN, &self.ledger);
+        let raw = self
+            .context
+            .account
+            .call(to, input, &head.hash, head.height + PROOF_BLOCKS);
+        let answers = self.context.pool.submit(vec![raw], Origin::OWN, &self.context.ledger);
         for refused in answers.into_iter().filter_map(Result::err) {
             debug!("the pool refused a proof of life: {refused}");
         }
     }
 
     fn proof(&self, height: u64, block: B256) -> Bytes {
-        let genesis = self.ledger.genesis_hash();
-        let digest = alive_digest(self.suite.hash_fn(), &genesis, &self.own, height, &block);
-        alive_call(&self.own, height, block, &self.key.sign(&digest))
+        let genesis = self.context.ledger.genesis_hash();
+        let digest = alive_digest(
+            self.context.suite.hash_fn(),
+            &genesis,
+            &self.context.own,
+            height,
+            &block,
+        );
+        alive_call(&self.context.own, height, block, &self.key.sign(&digest))
     }
 }
 

@@ -12,9 +12,11 @@ mod assemble;
 mod audience;
 mod blocks;
 mod close;
+mod context;
 mod driver;
 mod event;
 mod executor;
+pub(crate) mod gossip;
 mod halt;
 mod handle;
 mod job;
@@ -23,12 +25,16 @@ mod open;
 mod outlet;
 mod own_account;
 mod recovery;
+mod start;
 mod status;
 #[cfg(test)]
 mod submit_tests;
+pub mod sync;
 #[cfg(test)]
 mod testing;
+mod threads;
 mod time_budget;
+pub mod txpool;
 mod used_ids;
 
 // The same tests run in both editions.
@@ -52,6 +58,5 @@ pub use used_ids::UsedIds;
 pub(crate) use audience::Audience;
 pub(crate) use event::DriverEvent;
 pub(crate) use job::Job;
-pub(crate) use liveness::Liveness;
 pub(crate) use open::report_genesis_edits;
 pub(crate) use outlet::Outlet;

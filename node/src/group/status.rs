@@ -6,7 +6,7 @@ use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
 use super::Group;
-use crate::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, Status, SyncView, live};
+use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, Status, SyncView, live};
 
 /// Dial errors in one status; the log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;

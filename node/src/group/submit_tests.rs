@@ -7,8 +7,8 @@ use prometheus_client::registry::Registry;
 use super::standard::{Fixture, call, unsigned_recovery};
 use super::testing::Edition;
 use crate::clock::Clock;
+use crate::group::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
 use crate::metrics::NodeMetrics;
-use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
 
 fn admission(fixture: &Fixture) -> Admission {
     Admission {

@@ -2,7 +2,8 @@
 
 use std::cell::Cell;
 
-use althing_consensus::{BlockDecoder, Input, MessageRefusal, Verified, open_envelope};
+use althing_consensus::{BlockDecoder, Input, Limits, MessageRefusal, Verified, open_envelope};
+use althing_types::codec::BLOCK_ENVELOPE_BYTES;
 use althing_types::{Bytes, NodeId};
 use tracing::warn;
 
@@ -40,7 +41,8 @@ impl Driver {
     fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(Verified, Option<u64>), MessageRefusal> {
         let context = &self.context;
         let (recovery, payload) = open_envelope(payload);
-        let message = context.protocol.read_message(&payload, context.limits)?;
+        let block_bytes = context.ledger.genesis().block_bytes as usize + BLOCK_ENVELOPE_BYTES;
+        let message = context.protocol.read_message(&payload, Limits { block_bytes })?;
         if message.signer().is_some_and(|signer| signer != *peer) {
             return Err(MessageRefusal::Relayed);
         }

@@ -132,7 +132,7 @@ impl Driver {
 
     /// Switches the signing domains so that messages are verified under the same recovery as the consensus uses.
     pub(super) fn set_domains(&mut self, recovered: Option<RecoveredHeight>) {
-        self.domains = Domains::new(self.context.genesis_hash, recovered);
+        self.domains = Domains::new(self.context.ledger.genesis_hash(), recovered);
     }
 
     /// The sealers of the height in flight.

@@ -14,37 +14,26 @@ mod timers;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use althing_consensus::{
-    Consensus, Domains, Head, Input, Limits, Now, Protocol, Record, RecoveredHeight, Start, WorkReason,
-};
-use althing_crypto::Suite;
-use althing_ledger::{Ledger, VoteLog};
+use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, RecoveredHeight, Start, WorkReason};
+use althing_ledger::VoteLog;
 use althing_network::Inbox;
 use althing_types::{B256, NodeId};
-use arc_swap::ArcSwap;
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
+use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::{error, info, warn};
 
 use self::adoption::RecoveryState;
 use self::block_debts::BlockDebts;
 use self::heartbeat::Heartbeat;
 use self::timers::Timers;
-use super::active_config::ActiveConfig;
-use super::blocks::BlockCache;
+use super::context::Context;
 use super::event::DriverEvent;
-use super::halt::Halt;
-use super::job::{Job, RunningExecution};
-use super::outlet::Outlet;
+use super::job::Job;
 use super::recovery::{AdoptedRecovery, RecoveryFile};
-use crate::clock::Clock;
+use super::sync::SyncEvent;
 use crate::halt_reason::HaltReason;
-use crate::metrics::Metrics;
-use crate::sync::SyncEvent;
 use crate::throttle::Throttle;
-use crate::txpool::TxPool;
 
 /// How long the thread waits for an event when no timer runs.
 const IDLE: Duration = Duration::from_secs(3600);
@@ -55,33 +44,10 @@ const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The minimum interval between two log lines about one equivocating sealer.
 const EVIDENCE_LOG_INTERVAL_MS: u64 = 60_000;
 
-/// Dependencies of the consensus thread.
-pub(super) struct DriverContext {
-    pub(super) own: NodeId,
-    pub(super) protocol: &'static dyn Protocol,
-    pub(super) genesis_hash: B256,
-    pub(super) active_config: ActiveConfig,
-    /// The timeout of view 0 that was last passed to the consensus.
-    pub(super) timeout_ms: u64,
-    pub(super) limits: Limits,
-    pub(super) suite: Arc<dyn Suite>,
-    pub(super) ledger: Ledger,
-    pub(super) pool: Arc<TxPool>,
-    pub(super) blocks: Arc<BlockCache>,
-    pub(super) execution: Arc<RunningExecution>,
-    pub(super) jobs: Sender<Job>,
-    pub(super) sync: Sender<SyncEvent>,
-    pub(super) outlet: Outlet,
-    pub(super) status: Arc<ArcSwap<althing_consensus::ConsensusStatus>>,
-    /// Whether this node ever voted in this group; announced to peers.
-    pub(super) voted: Arc<AtomicBool>,
-    pub(super) halt: Arc<Halt>,
-    pub(super) metrics: Metrics,
-    pub(super) clock: Clock,
-}
-
 pub(super) struct Driver {
-    context: DriverContext,
+    context: Arc<Context>,
+    /// The timeout of view 0 that was last passed to the consensus.
+    timeout_ms: u64,
     consensus: Box<dyn Consensus>,
     vote_log: VoteLog,
     /// The signing domains that messages are verified under.
@@ -111,7 +77,7 @@ pub(super) struct Driver {
 
 impl Driver {
     pub(super) fn new(
-        context: DriverContext,
+        context: Arc<Context>,
         consensus: Box<dyn Consensus>,
         vote_log: VoteLog,
         records: Vec<Record>,
@@ -121,7 +87,8 @@ impl Driver {
         let signed = records.iter().filter(|record| record.is_signed());
         let voted_through = signed.map(Record::height).fold(context.ledger.head().height, u64::max);
         Self {
-            domains: context.genesis_hash.into(),
+            domains: context.ledger.genesis_hash().into(),
+            timeout_ms: context.active_config.config().timeout_ms,
             recovery: RecoveryState::new(installed, adopted),
             context,
             consensus,
@@ -151,7 +118,7 @@ impl Driver {
         loop {
             let status = self.consensus.status();
             self.block_debts.set_view(status.view);
-            self.context.status.store(Arc::new(status));
+            self.context.consensus.store(Arc::new(status));
             let event = match self.wait(events, inbox) {
                 Ok(Some(DriverEvent::Stop)) | Err(()) => return,
                 Ok(event) => event,
@@ -303,10 +270,10 @@ impl Driver {
     /// Passes the round timeout to the consensus if a block has changed it.
     fn update_timeout(&mut self) -> Result<(), HaltReason> {
         let timeout_ms = self.context.active_config.config().timeout_ms;
-        if self.context.timeout_ms == timeout_ms {
+        if self.timeout_ms == timeout_ms {
             return Ok(());
         }
-        self.context.timeout_ms = timeout_ms;
+        self.timeout_ms = timeout_ms;
         self.step(Input::Timeout { timeout_ms })
     }
 

@@ -9,8 +9,8 @@ use tracing::{debug, error};
 
 use super::Driver;
 use crate::group::Job;
+use crate::group::sync::SyncEvent;
 use crate::halt_reason::HaltReason;
-use crate::sync::SyncEvent;
 
 /// The height of an abstention record, which is not a vote.
 const ABSTENTION: u64 = u64::MAX;

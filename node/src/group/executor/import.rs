@@ -9,8 +9,8 @@ use tracing::{error, warn};
 use super::{Executor, NOT_CANCELLED};
 use crate::group::DriverEvent;
 use crate::group::blocks::read;
+use crate::group::sync::{SyncEvent, SyncedBlock};
 use crate::halt_reason::HaltReason;
-use crate::sync::{SyncEvent, SyncedBlock};
 
 impl Executor {
     pub(super) fn import(&mut self, peer: NodeId, blocks: Vec<SyncedBlock>) {
@@ -84,7 +84,7 @@ impl Executor {
         );
         let height = block.height();
         let recovered = recovery.map(|digest| RecoveredHeight { height, digest });
-        let domains = Domains::new(self.context.genesis_hash, recovered);
+        let domains = Domains::new(self.context.ledger.genesis_hash(), recovered);
         self.context
             .protocol
             .verify_certificate(certificate, suite.as_ref(), domains, &sealers)

@@ -9,81 +9,53 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
-use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Protocol, Slot};
-use althing_crypto::Suite;
-use althing_ledger::{BlockCommit, Ledger};
+use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Slot};
+use althing_ledger::BlockCommit;
 use althing_rpc::backend::GroupEvent;
-use althing_types::{B256, Block, CommitCertificate, NodeId, RecoveredTransaction};
-use crossbeam_channel::{Receiver, Sender};
-use tokio::sync::broadcast;
+use althing_types::{B256, Block, CommitCertificate, RecoveredTransaction};
+use crossbeam_channel::Receiver;
 use tracing::{debug, info, warn};
 
 use self::progress::{CommitCounts, Progress};
-use super::Audience;
-use super::assemble::{AssembleError, Assembler, Parent, SealedBlock, StageTimes};
-use super::blocks::BlockCache;
+use super::assemble::{AssembleError, Parent, SealedBlock, StageTimes};
+use super::context::Context;
 use super::event::DriverEvent;
-use super::halt::Halt;
-use super::job::{Job, RunningExecution};
-use super::own_account::OwnAccount;
+use super::job::Job;
 use super::recovery::AdoptedRecovery;
-use crate::clock::Clock;
+use super::sync::SyncEvent;
+use super::txpool::{Cost, costs_of, taken_by};
 use crate::cpu::CpuTimer;
 use crate::halt_reason::HaltReason;
-use crate::metrics::Metrics;
-use crate::sync::SyncEvent;
-use crate::txpool::{Cost, TxPool, costs_of, taken_by};
 
 /// Candidates kept at once; consensus discards what it no longer needs.
 const CANDIDATES_MAX: usize = 16;
 /// The flag for certified blocks: cancelling their execution would halt the group.
 static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 
-/// Dependencies of the executor.
-pub(super) struct ExecutorContext {
-    pub(super) own: NodeId,
-    pub(super) protocol: &'static dyn Protocol,
-    pub(super) genesis_hash: B256,
-    pub(super) suite: Arc<dyn Suite>,
-    pub(super) assembler: Arc<Assembler>,
-    pub(super) audience: Audience,
-    pub(super) ledger: Ledger,
-    pub(super) pool: Arc<TxPool>,
-    pub(super) blocks: Arc<BlockCache>,
-    pub(super) execution: Arc<RunningExecution>,
-    pub(super) driver: Sender<DriverEvent>,
-    pub(super) sync: Sender<SyncEvent>,
-    pub(super) events: broadcast::Sender<GroupEvent>,
-    pub(super) halt: Arc<Halt>,
-    pub(super) metrics: Metrics,
-    pub(super) clock: Clock,
-    pub(super) account: OwnAccount,
-    /// The recovery that this node has adopted, according to its vote log.
-    pub(super) adopted: Option<AdoptedRecovery>,
-}
-
 pub(super) struct Executor {
-    context: ExecutorContext,
+    context: Arc<Context>,
+    /// The recovery that this node has adopted, according to its vote log.
+    adopted: Option<AdoptedRecovery>,
     candidates: HashMap<B256, SealedBlock>,
     progress: Progress,
 }
 
 impl Executor {
-    pub(super) fn new(context: ExecutorContext) -> Self {
+    pub(super) fn new(context: Arc<Context>, adopted: Option<AdoptedRecovery>) -> Self {
         Self {
             context,
+            adopted,
             candidates: HashMap::new(),
             progress: Progress::default(),
         }
     }
 
-    /// Works until the job queue is closed or the group halts.
+    /// Works until [`Job::Stop`]. After a halt, jobs are dropped.
     pub(super) fn run(mut self, jobs: &Receiver<Job>) {
         while let Ok(job) = jobs.recv() {
-            if self.context.halt.reason().is_some() {
-                continue;
-            }
             match job {
+                Job::Stop => return,
+                _ if self.context.halt.reason().is_some() => {}
                 Job::Build {
                     slot,
                     parent,
@@ -94,7 +66,7 @@ impl Executor {
                     self.candidates.remove(&hash);
                 }
                 Job::Recover(adopted) => {
-                    self.context.adopted = Some(adopted.clone());
+                    self.adopted = Some(adopted.clone());
                     self.notify(DriverEvent::Recovering(adopted));
                 }
                 Job::Commit { candidate, certificate } => self.commit_decided(&candidate, certificate),
@@ -113,7 +85,7 @@ impl Executor {
     }
 
     fn notify(&self, event: DriverEvent) {
-        // The consensus thread outlives the executor; a closed queue means the group is stopping.
+        // A closed queue means the group is stopping.
         let _ = self.context.driver.send(event);
     }
 
@@ -343,7 +315,7 @@ impl Executor {
         let less_gas = next_config.gas < active_config.config().gas;
         active_config.set(next_config);
         if let Some(members) = next_members {
-            context.audience.set(members);
+            context.outlet.audience().set(members);
         }
         if less_gas {
             context.pool.with(|pool| pool.drop_above_gas(next_config.gas));

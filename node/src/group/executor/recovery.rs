@@ -14,7 +14,7 @@ impl Executor {
     /// The recovery that the next block must contain, if any.
     pub(super) fn required_recovery(&self) -> Option<&AdoptedRecovery> {
         let head = self.context.ledger.head().height;
-        self.context.adopted.as_ref().filter(|adopted| adopted.is_next(head))
+        self.adopted.as_ref().filter(|adopted| adopted.is_next(head))
     }
 
     /// The transaction that records the recovery, if the next block requires one.

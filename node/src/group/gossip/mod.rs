@@ -4,10 +4,9 @@
 mod wire;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use althing_ledger::Ledger;
 use althing_network::{Inbound, Inbox};
 use althing_types::{B256, DecodeError, NodeId, RecoveredTransaction};
 use crossbeam_channel::{Receiver, RecvTimeoutError};
@@ -15,11 +14,10 @@ use tracing::warn;
 
 use self::wire::{ClientBatch, HASHES_MAX, encode_hashes};
 pub(crate) use self::wire::{Purpose, decode, decode_hashes, encode, frames};
-use crate::clock::Clock;
 use crate::group::Outlet;
-use crate::metrics::Metrics;
+use crate::group::context::Context;
+use crate::group::txpool::{Origin, PoolError, TxPool};
 use crate::throttle::Throttle;
-use crate::txpool::{Origin, PoolError, TxPool};
 
 /// The interval between announcements.
 const ANNOUNCE_INTERVAL: Duration = Duration::from_secs(2);
@@ -48,20 +46,15 @@ pub(crate) fn announce(pool: &TxPool, outlet: &Outlet, peers: &[NodeId], is_due:
 }
 
 /// Takes the transactions of members into the pool, and answers their announcements and requests.
-pub(crate) struct GossipReceiver {
-    pub(crate) ledger: Ledger,
-    pub(crate) pool: Arc<TxPool>,
-    pub(crate) outlet: Outlet,
-    pub(crate) metrics: Metrics,
-    pub(crate) clock: Clock,
-    pub(crate) stopping: Arc<AtomicBool>,
+pub(super) struct GossipReceiver {
+    pub(super) context: Arc<Context>,
 }
 
 impl GossipReceiver {
     /// Runs until the group stops. `woken` signals new messages in the inbox.
     pub(crate) fn run(&self, inbox: &Inbox, woken: &Receiver<()>) {
         let mut throttle = Throttle::new(HASHES_PAUSE_MS);
-        while !self.stopping.load(Ordering::Relaxed) {
+        while !self.context.stopping.load(Ordering::Relaxed) {
             if !inbox.serve(|inbound| self.take(&inbound, &mut throttle)) {
                 let _ = woken.recv_timeout(STOP_POLL_INTERVAL);
             }
@@ -72,22 +65,25 @@ impl GossipReceiver {
         let Inbound { peer, payload, .. } = inbound;
         let taken = match Purpose::of(payload) {
             None => self.submit(*peer, payload),
-            Some(purpose) if !throttle.admits((*peer, purpose), self.clock.monotonic_ms()) => Ok(()),
+            Some(purpose) if !throttle.admits((*peer, purpose), self.context.clock.monotonic_ms()) => Ok(()),
             Some(Purpose::Announcement) => self.request_missing(peer, payload).map_err(PoolError::from),
             Some(Purpose::Request) => self.answer(peer, payload).map_err(PoolError::from),
         };
         if let Err(error) = taken {
-            self.metrics.message_refused("malformed");
+            self.context.metrics.message_refused("malformed");
             warn!(peer = %peer.short(), "transactions of a peer are malformed: {error}");
-            self.outlet.punish(peer);
+            self.context.outlet.punish(peer);
         }
     }
 
     fn request_missing(&self, peer: &NodeId, announcement: &[u8]) -> Result<(), DecodeError> {
         let mut hashes: Vec<B256> = decode_hashes(announcement)?;
-        self.pool.with(|pool| hashes.retain(|hash| !pool.contains(hash)));
+        self.context
+            .pool
+            .with(|pool| hashes.retain(|hash| !pool.contains(hash)));
         if !hashes.is_empty() {
-            self.outlet
+            self.context
+                .outlet
                 .transactions_to(peer, encode_hashes(Purpose::Request, &hashes));
         }
         Ok(())
@@ -96,9 +92,9 @@ impl GossipReceiver {
     /// A congested peer gets nothing: the transactions may be in its queue, and are announced again once that is empty.
     fn answer(&self, peer: &NodeId, request: &[u8]) -> Result<(), DecodeError> {
         let hashes = decode_hashes(request)?;
-        if !self.outlet.is_congested(peer) {
-            for frame in frames(self.pool.with(|pool| pool.requested(&hashes, ANSWER_BYTES))) {
-                self.outlet.transactions_to(peer, encode(&frame));
+        if !self.context.outlet.is_congested(peer) {
+            for frame in frames(self.context.pool.with(|pool| pool.requested(&hashes, ANSWER_BYTES))) {
+                self.context.outlet.transactions_to(peer, encode(&frame));
             }
         }
         Ok(())
@@ -112,16 +108,16 @@ impl GossipReceiver {
         } in decode(payload)?
         {
             let origin = Origin::of_peer(peer, client);
-            let room = self.pool.with(|pool| pool.room_for_gossip(origin));
+            let room = self.context.pool.with(|pool| pool.room_for_gossip(origin));
             for _ in transactions.drain(room.min(transactions.len())..) {
-                self.metrics.pool_refused(PoolError::Full.reason());
+                self.context.metrics.pool_refused(PoolError::Full.reason());
             }
-            let answers = self.pool.submit(transactions, origin, &self.ledger);
+            let answers = self.context.pool.submit(transactions, origin, &self.context.ledger);
             for refused in answers.into_iter().filter_map(Result::err) {
                 if matches!(refused, PoolError::Decode(_) | PoolError::Sender(_)) {
                     return Err(refused);
                 }
-                self.metrics.pool_refused(refused.reason());
+                self.context.metrics.pool_refused(refused.reason());
             }
         }
         Ok(())
@@ -129,12 +125,10 @@ impl GossipReceiver {
 }
 
 /// Broadcasts clients' transactions until the group stops.
-pub(crate) fn run(
-    entered: &Receiver<Vec<(Origin, RecoveredTransaction)>>,
-    pool: &Arc<TxPool>,
-    outlet: &Outlet,
-    stopping: &AtomicBool,
-) {
+pub(super) fn run(context: &Context, entered: &Receiver<Vec<(Origin, RecoveredTransaction)>>) {
+    let Context {
+        pool, outlet, stopping, ..
+    } = context;
     let mut announce_at = Instant::now() + ANNOUNCE_INTERVAL;
     while !stopping.load(Ordering::Relaxed) {
         match entered.recv_deadline(announce_at.min(Instant::now() + STOP_POLL_INTERVAL)) {

@@ -2,28 +2,24 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use althing_consensus::{ConsensusStatus, Witnesses};
+use althing_consensus::Witnesses;
 use althing_execution::governance;
-use althing_ledger::Ledger;
 use althing_network::Inbox;
 use althing_types::{NodeId, SealerSet};
-use arc_swap::ArcSwap;
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender};
+use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::{debug, warn};
 
 use super::message::{BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock, one_answer};
 use super::peers::SyncPeers;
 use super::requests::Requests;
 use super::{SyncEvent, SyncView, live};
-use crate::clock::Clock;
-use crate::gossip;
-use crate::group::{DriverEvent, Job, Liveness, Outlet};
-use crate::metrics::Metrics;
+use crate::group::context::Context;
+use crate::group::liveness::Liveness;
+use crate::group::{DriverEvent, Job, gossip};
 use crate::throttle::{Throttle, ThrottledQueue};
-use crate::txpool::TxPool;
 
 /// The interval of status announcements and periodic checks.
 const TICK: Duration = Duration::from_millis(500);
@@ -39,25 +35,9 @@ const POOL_PAUSE_MS: u64 = 5_000;
 /// The time that the consensus gets to commit the next block before sync fetches it.
 const FETCH_DELAY_MS: u64 = 300;
 
-/// Dependencies of the sync thread.
-pub(crate) struct SyncContext {
-    pub(crate) own: NodeId,
-    pub(crate) ledger: Ledger,
-    pub(crate) pool: Arc<TxPool>,
-    pub(crate) outlet: Outlet,
-    pub(crate) driver: Sender<DriverEvent>,
-    pub(crate) jobs: Sender<Job>,
-    pub(crate) view: Arc<ArcSwap<SyncView>>,
-    pub(crate) metrics: Metrics,
-    pub(crate) clock: Clock,
-    pub(crate) liveness: Liveness,
-    pub(crate) consensus: Arc<ArcSwap<ConsensusStatus>>,
-    /// Whether this node ever voted in this group.
-    pub(crate) voted: Arc<AtomicBool>,
-}
-
 pub(crate) struct SyncTask {
-    context: SyncContext,
+    context: Arc<Context>,
+    liveness: Liveness,
     peers: SyncPeers,
     witnesses: Witnesses,
     requests: Requests,
@@ -75,10 +55,11 @@ pub(crate) struct SyncTask {
 }
 
 impl SyncTask {
-    pub(crate) fn new(context: SyncContext, abstention_open: bool) -> Self {
+    pub(in crate::group) fn new(context: Arc<Context>, liveness: Liveness, abstention_open: bool) -> Self {
         let fault_model = context.consensus.load().fault_model;
         Self {
             context,
+            liveness,
             peers: SyncPeers::new(fault_model),
             witnesses: Witnesses::default(),
             requests: Requests::default(),
@@ -125,9 +106,7 @@ impl SyncTask {
                 let _ = self.context.driver.try_send(DriverEvent::Pool);
                 let now_ms = self.context.clock.monotonic_ms();
                 let behind_ms = self.peers.clock_offset_ms(&self.sealers());
-                self.context
-                    .liveness
-                    .tick(&self.context.consensus.load(), behind_ms, now_ms);
+                self.liveness.tick(&self.context.consensus.load(), behind_ms, now_ms);
                 ticks += 1;
                 if ticks.is_multiple_of(EXPIRE_TICKS) {
                     self.expire(now_ms);

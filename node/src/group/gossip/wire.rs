@@ -4,7 +4,7 @@ use alloy_rlp::{Decodable, Header, RlpDecodable, RlpEncodable};
 use althing_types::codec::{TRANSACTION_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, DecodeError, RecoveredTransaction};
 
-use crate::txpool::Origin;
+use crate::group::txpool::Origin;
 
 /// Bytes of transactions in one frame.
 const FRAME_BYTES: usize = 256 * 1024;

@@ -11,6 +11,6 @@ mod view;
 pub(crate) use event::SyncEvent;
 pub use message::{BLOCKS_PER_REQUEST, Request, Status, SyncMessage, SyncedBlock};
 pub use peers::SyncPeers;
-pub(crate) use task::{SyncContext, SyncTask};
+pub(crate) use task::SyncTask;
 pub use view::SyncView;
 pub(crate) use view::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, live};

@@ -508,8 +508,8 @@ fn gossip_frames_decode_when_the_largest_follows_many_small() {
         let all = clients
             .map(|client| (client, small.clone()))
             .chain([(Origin::OWN, largest.clone())]);
-        for frame in crate::gossip::frames(all.collect()) {
-            assert!(crate::gossip::decode(&crate::gossip::encode(&frame)).is_ok());
+        for frame in crate::group::gossip::frames(all.collect()) {
+            assert!(crate::group::gossip::decode(&crate::group::gossip::encode(&frame)).is_ok());
         }
     }
 }
@@ -517,7 +517,8 @@ fn gossip_frames_decode_when_the_largest_follows_many_small() {
 #[test]
 fn gossip_frame_is_refused_when_it_has_too_many_items() {
     let small = (Origin::OWN, transaction(2, 0, 0));
-    let decodes = |count| crate::gossip::decode(&crate::gossip::encode(&vec![small.clone(); count])).is_ok();
+    let decodes =
+        |count| crate::group::gossip::decode(&crate::group::gossip::encode(&vec![small.clone(); count])).is_ok();
     assert!(decodes(256) && !decodes(257));
     let empty_client = [0xc2, 0x01, 0xc0];
     let header = alloy_rlp::Header {
@@ -527,7 +528,7 @@ fn gossip_frame_is_refused_when_it_has_too_many_items() {
     let mut frame = vec![];
     header.encode(&mut frame);
     frame.extend(empty_client.repeat(257));
-    assert!(crate::gossip::decode(&frame).is_err());
+    assert!(crate::group::gossip::decode(&frame).is_err());
 }
 
 #[test]

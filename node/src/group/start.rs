@@ -1,0 +1,254 @@
+//! Connects the parts of an open group and starts its threads.
+
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use althing_consensus::{ConsensusStatus, Head, Record, Settings};
+use althing_crypto::NodeKey;
+use althing_ledger::Ledger;
+use althing_network::NetworkHandle;
+use althing_rpc::backend::GroupEvent;
+use althing_types::{NodeId, RecoveredTransaction};
+use arc_swap::ArcSwap;
+use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use tokio::sync::broadcast;
+
+use super::audience::Audience;
+use super::blocks::BlockCache;
+use super::context::Context;
+use super::driver::Driver;
+use super::event::DriverEvent;
+use super::executor::Executor;
+use super::gossip::{self, GossipReceiver};
+use super::halt::Halt;
+use super::job::{Job, RunningExecution};
+use super::liveness::Liveness;
+use super::open::OpenGroup;
+use super::outlet::{Outlet, module};
+use super::own_account::OwnAccount;
+use super::recovery::AdoptedRecovery;
+use super::sync::{SyncEvent, SyncTask};
+use super::threads::Threads;
+use super::txpool::{Admission, OnEntered, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
+use crate::clock::Clock;
+
+/// The capacity of the event queues, which is allocated in full for each group. Peers' messages wait in the network's own bounded queues.
+const EVENTS_MAX: usize = 1_024;
+/// Group events a slow RPC reader may lag behind before it loses some.
+const GROUP_EVENTS: usize = 4_096;
+/// The file in a group's data folder that holds its pending transactions while it is stopped.
+pub(super) const POOL_FILE: &str = "pool.rlp";
+
+/// The receiving ends of the queues between the threads.
+struct Queues {
+    driver: Receiver<DriverEvent>,
+    jobs: Receiver<Job>,
+    sync: Receiver<SyncEvent>,
+    entered: Receiver<Vec<(Origin, RecoveredTransaction)>>,
+}
+
+pub(super) fn start(
+    open: OpenGroup,
+    key: Arc<dyn NodeKey>,
+    network: &NetworkHandle,
+    clock: Clock,
+) -> io::Result<(Arc<Context>, Threads)> {
+    let (context, queues) = connect(&open, &*key, network, clock)?;
+    let (id, shared) = (open.id(), || Arc::clone(&context));
+    let threads = Threads::new(shared(), open.spec.chain_id);
+    let adopted = AdoptedRecovery::in_log(&open.records, open.ledger.head().height, &*open.suite);
+
+    // First, so that it ends last.
+    let executor = Executor::new(shared(), adopted.clone());
+    threads.spawn("execute", move || executor.run(&queues.jobs))?;
+
+    let settings = Settings {
+        seal_pause_ms: open.spec.config.min_block_generation_ms,
+        ..Settings::with_timeout_ms(context.active_config.config().timeout_ms)
+    };
+    let (hash, genesis) = (open.suite.hash_fn(), open.ledger.genesis_hash());
+    let consensus = open.protocol.create(Arc::clone(&key), hash, genesis, settings);
+    let driver = Driver::new(
+        shared(),
+        consensus,
+        open.vote_log,
+        open.records,
+        open.spec.installed,
+        adopted,
+    );
+    let wake = waker(&context.driver, || DriverEvent::Inbox);
+    let inbox = network.register(
+        id,
+        module::CONSENSUS,
+        context.outlet.members_only(&context.metrics, wake),
+    );
+    let abstain_through = open.abstention_open.then_some(u64::MAX);
+    threads.spawn("consensus", move || driver.run(&queues.driver, &inbox, abstain_through))?;
+
+    let sync = SyncTask::new(shared(), Liveness::new(shared(), key), open.abstention_open);
+    let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Inbox));
+    threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
+
+    let (wakes, woken) = bounded(1);
+    let listener = context.outlet.members_only(&context.metrics, waker(&wakes, || ()));
+    let inbox = network.register(id, module::TRANSACTIONS, listener);
+    let receiver = GossipReceiver { context: shared() };
+    threads.spawn("transactions", move || receiver.run(&inbox, &woken))?;
+    let sender = shared();
+    threads.spawn("gossip", move || gossip::run(&sender, &queues.entered))?;
+
+    Ok((context, threads))
+}
+
+/// The event is dropped if the queue is full: the thread then wakes up anyway.
+fn waker<E>(queue: &Sender<E>, event: fn() -> E) -> impl Fn() + use<E> {
+    let queue = queue.clone();
+    move || drop(queue.try_send(event()))
+}
+
+fn connect(
+    open: &OpenGroup,
+    key: &dyn NodeKey,
+    network: &NetworkHandle,
+    clock: Clock,
+) -> io::Result<(Arc<Context>, Queues)> {
+    let OpenGroup {
+        spec,
+        ledger,
+        suite,
+        metrics,
+        records,
+        ..
+    } = open;
+    let id = open.id();
+    let audience = Audience::of(ledger, spec.own, spec.config.sync.allow_free_node)
+        .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
+    let account = OwnAccount::new(key, &**suite, ledger.genesis())
+        .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
+    let (driver, driver_rx) = bounded(EVENTS_MAX);
+    let (jobs, jobs_rx) = unbounded();
+    let (sync, sync_rx) = bounded(EVENTS_MAX);
+    let (entered, entered_rx) = unbounded();
+    let (events, _) = broadcast::channel(GROUP_EVENTS);
+    let context = Context {
+        own: spec.own,
+        account,
+        protocol: open.protocol,
+        suite: Arc::clone(suite),
+        ledger: ledger.clone(),
+        assembler: Arc::clone(&open.assembler),
+        active_config: open.assembler.active_config().clone(),
+        pool: restored_pool(open, clock, on_entered(driver.clone(), entered, events.clone())),
+        blocks: BlockCache::new(Arc::clone(suite)),
+        execution: RunningExecution::default(),
+        outlet: Outlet::new(network.clone(), id, audience),
+        driver,
+        jobs,
+        sync,
+        events,
+        consensus: ArcSwap::from_pointee(starting_status(ledger, &spec.own, records)),
+        voted: AtomicBool::new(records.iter().any(Record::is_signed)),
+        view: ArcSwap::default(),
+        stopping: AtomicBool::new(false),
+        halt: Halt::new(id, metrics.clone()),
+        metrics: metrics.clone(),
+        clock,
+    };
+    let queues = Queues {
+        driver: driver_rx,
+        jobs: jobs_rx,
+        sync: sync_rx,
+        entered: entered_rx,
+    };
+    Ok((Arc::new(context), queues))
+}
+
+/// The pool, with the transactions that were pending when the group last stopped.
+fn restored_pool(open: &OpenGroup, clock: Clock, on_entered: OnEntered) -> Arc<TxPool> {
+    let (config, assembler) = (&open.spec.config.tx_pool, &open.assembler);
+    let bytes = (config.memory_mb as usize) << 20;
+    let limits = PoolLimits {
+        transactions: config.limit as usize,
+        bytes,
+        senders: bytes / SENDER_BYTES,
+        expiration_ms: u64::from(config.expiration_seconds) * 1000,
+        ..PoolLimits::default()
+    };
+    let admission = Admission {
+        suite: Arc::clone(&open.suite),
+        rules: assembler.rules().clone(),
+        active_config: assembler.active_config().clone(),
+        used: assembler.used().clone(),
+        ids: *assembler.ids(),
+        senders: Senders::default(),
+        allow_unprotected: config.allow_unprotected,
+    };
+    let pool = TxPool::new(admission, limits, clock, open.metrics.clone(), on_entered);
+    pool.restore(&open.spec.folder.join(POOL_FILE), &open.ledger);
+    // A scrape before the first event must find a value.
+    open.metrics.pool(pool.with(|pool| pool.size()));
+    Arc::new(pool)
+}
+
+fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusStatus {
+    // Otherwise a node that is about to abstain would be ready until its consensus has started.
+    let abstention = Record::abstention(log).unwrap_or(u64::MAX);
+    let head = ledger.head();
+    ConsensusStatus {
+        head: Head {
+            height: head.height,
+            hash: head.hash,
+            unix_ms: head.unix_ms(),
+        },
+        height: head.height + 1,
+        view: 0,
+        leader: None,
+        fault_model: ledger.genesis().consensus.kind.fault_model(),
+        sealers: head.next_sealers.clone(),
+        sealing: head.next_sealers.contains(own),
+        connected: Vec::new(),
+        abstaining_through: (abstention > head.height).then_some(abstention),
+        halted: false,
+    }
+}
+
+fn on_entered(
+    driver: Sender<DriverEvent>,
+    entered: Sender<Vec<(Origin, RecoveredTransaction)>>,
+    events: broadcast::Sender<GroupEvent>,
+) -> OnEntered {
+    Box::new(move |transactions, origin| {
+        if events.receiver_count() > 0 {
+            for recovered in transactions {
+                let _ = events.send(GroupEvent::Pending(recovered.transaction.hash()));
+            }
+        }
+        if origin.is_ours() {
+            let _ = entered.send(
+                transactions
+                    .iter()
+                    .map(|recovered| (origin, recovered.clone()))
+                    .collect(),
+            );
+        }
+        // Safe to drop if the queue is full: the pool is checked again after the next commit.
+        let _ = driver.try_send(DriverEvent::Pool);
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::group::standard::Fixture;
+    use crate::group::status::unreadiness;
+
+    #[test]
+    fn sealer_is_not_ready_at_start_when_its_vote_log_is_new() {
+        let fixture = Fixture::new();
+        let own = fixture.ledger.genesis().sealers.as_slice()[0];
+        let is_ready = |log: &[Record]| unreadiness(0, None, &starting_status(&fixture.ledger, &own, log)).is_none();
+        assert!(!is_ready(&[]));
+        assert!(is_ready(&[Record::Abstain { through: 0 }]));
+    }
+}
