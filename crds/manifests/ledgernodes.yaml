@@ -396,6 +396,14 @@ spec:
                     nullable: true
                     type: integer
                 type: object
+              settings:
+                additionalProperties:
+                  type: string
+                description: |-
+                  Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`
+                  and `p2p.max_nodes_limit`. A change restarts the node in its turn.
+                maxProperties: 64
+                type: object
               storage:
                 description: The volume that holds the node's ledgers.
                 nullable: true
@@ -523,8 +531,8 @@ spec:
               rule: self.agency == oldSelf.agency
             - message: "spec.external: a node cannot change between local and external"
               rule: has(self.external) == has(oldSelf.external)
-            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they apply only to a local node"
-              rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))"
+            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"
+              rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
             - message: "spec.storage.engine is immutable: one engine cannot read the files of another"

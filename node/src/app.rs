@@ -235,7 +235,6 @@ fn serve_config(rpc: &RpcConfig, tls: Option<Arc<RpcListenerTls>>, connections: 
         body_bytes: rpc.max_request_bytes,
         batch_length: rpc.max_batch_requests,
         response_bytes: rpc.max_response_bytes,
-        log_range: rpc.max_log_blocks,
         connections,
         subscriptions_per_connection: rpc.max_subscriptions,
         ..RpcLimits::default()

@@ -171,8 +171,7 @@ impl Starter {
             settings_digest: read.settings_digest,
             installed: self.files.recovery(&self.config, id),
             folder: self.data(id),
-            chain_id: self.config.chain.id,
-            cryptography: self.config.chain.cryptography,
+            node: self.config.clone(),
             own: self.own,
         };
         Ok(OpenGroup::open(

@@ -95,7 +95,7 @@ fn explain(reason: &str) -> (&'static str, &'static str) {
         ),
         "limit" => (
             "a limit is reached: peers, or handshakes at once",
-            "if the log names the number of peers and so many are wanted, raise max_nodes_limit; else look at the address that it names",
+            "if the log names the number of peers and so many are wanted, raise p2p.max_nodes_limit in the Node's spec.settings; else look at the address that it names",
         ),
         "penalty" => (
             "the peer sent malformed or false messages, and was kept out for a while",

@@ -1,5 +1,7 @@
 //! Node: one running ledger process with one identity.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::api::core::v1::ResourceRequirements;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::{CustomResource, KubeSchema};
@@ -65,8 +67,8 @@ const ENGINE_IS_IMMUTABLE: &str = "(has(self.storage) && has(self.storage.engine
     validation = Rule::new("self.agency == oldSelf.agency").message("spec.agency is immutable: the node's certificate is the agency's"),
     validation = Rule::new("has(self.external) == has(oldSelf.external)")
         .message("spec.external: a node cannot change between local and external"),
-    validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.deletionPolicy))")
-        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log and deletionPolicy: they apply only to a local node"),
+    validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))")
+        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new(ENGINE_IS_IMMUTABLE).message("spec.storage.engine is immutable: one engine cannot read the files of another"),
     validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
@@ -107,6 +109,11 @@ pub struct NodeSpec {
     /// Logging settings of the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<NodeLog>,
+    /// Limits in `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The keys are `rpc.max_*`, `rpc.cors_origin.N`
+    /// and `p2p.max_nodes_limit`. A change restarts the node in its turn.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 64))]
+    pub settings: BTreeMap<String, String>,
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
@@ -129,6 +136,7 @@ impl NodeSpec {
             channel: None,
             metrics: None,
             log: None,
+            settings: BTreeMap::new(),
             deletion_policy: None,
             external: None,
         }

@@ -71,6 +71,7 @@ fn public_facts_exclude_an_own_nodes_fields() {
         ("/spec/channel", json!({})),
         ("/spec/metrics", json!({})),
         ("/spec/log", json!({})),
+        ("/spec/settings", json!({"rpc.max_connections": "4096"})),
         ("/spec/deletionPolicy", json!("Retain")),
     ];
     for (field, value) in fields {

@@ -183,6 +183,7 @@ values:
     rpc.clientNamespaces: {usual: [shop]}
     rpc.dnsNames: {usual: [ledger.bank.example]}
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
+    settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
     storage.engine: {usual: RocksDB}
     storage.size: {usual: 2Gi, small: "1", large: 999999Ti}
     storage.storageClassName: {wrong: none}

@@ -129,20 +129,6 @@ pub enum LedgerError {
     NoTrie,
 }
 
-/// Why a log query has no answer.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum LogsError {
-    /// More entries match than were asked for at most.
-    #[error("more than {limit} logs match; ask for fewer blocks or filter by address and topics")]
-    TooMany {
-        /// The bound of the query.
-        limit: usize,
-    },
-    /// The ledger could not be read.
-    #[error(transparent)]
-    Ledger(#[from] LedgerError),
-}
-
 impl LedgerError {
     pub(crate) fn corrupt(what: impl Into<String>, why: impl ToString) -> Self {
         Self::Corrupt {

@@ -21,6 +21,8 @@ pub(crate) const HEAD: &[u8] = b"head";
 pub(crate) const STATE_HASH: &[u8] = b"state-hash";
 /// The key prefix of sealer sets.
 pub(crate) const SEALERS: &[u8] = b"sealers/";
+/// The key prefix of the index of logs.
+pub(crate) const LOGS: &[u8] = b"logs/";
 
 /// A block.
 pub(crate) const fn height(height: u64) -> [u8; HEIGHT] {

@@ -21,10 +21,10 @@ pub mod storage;
 mod trie;
 pub mod vote_log;
 
-pub use error::{LedgerError, LogsError, OpenError};
+pub use error::{LedgerError, OpenError};
 pub use ledger::{
-    AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogQuery, OpenOptions, OpenedLedger, PreparedState,
-    SlotProof, StateAt, StoredBlock,
+    AccountProof, BlockCommit, Head, Ledger, LogEntry, LogFilter, LogPage, LogQuery, OpenOptions, OpenedLedger,
+    PageEnd, PreparedState, SlotProof, StateAt, StoredBlock,
 };
 pub use records::{StoredHeader, StoredReceipt};
 pub use state::FULL_STATE_INTERVAL;

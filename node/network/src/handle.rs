@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use althing_types::{GroupId, NodeId};
+use althing_types::{GroupId, NodeId, SealerSet};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
@@ -173,9 +173,10 @@ impl NetworkHandle {
         self.context.routes.register(group, module, Arc::new(listener))
     }
 
-    /// Sets the members of a group, which may evict other peers from a full table; an empty set when this node leaves it.
-    pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
-        self.context.table.set_members(group, members);
+    /// Sets the members of a group, and which of them seal; no members when this node leaves it. In a full table, sealers evict observers,
+    /// and both evict other peers.
+    pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
+        self.context.table.set_members(group, members, sealers);
     }
 
     /// Announces the groups that this node serves, to current and future peers. Beyond [`MAX_GROUPS`] the

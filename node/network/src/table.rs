@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use althing_types::{GroupId, NodeId};
+use althing_types::{GroupId, NodeId, SealerSet};
 use parking_lot::RwLock;
 use tokio::sync::{broadcast, watch};
 
@@ -20,12 +20,23 @@ pub(crate) struct PeerTable {
     own: NodeId,
     max_peers: usize,
     peers: RwLock<HashMap<NodeId, Peer>>,
-    /// The members of this node's groups, which are never evicted.
-    members: RwLock<BTreeMap<GroupId, BTreeSet<NodeId>>>,
+    /// The members of this node's groups.
+    members: RwLock<BTreeMap<GroupId, BTreeMap<NodeId, Rank>>>,
     events: broadcast::Sender<NetworkEvent>,
     /// Ticks on every change, for dialers that wait for one.
     changed: watch::Sender<u64>,
     metrics: Metrics,
+}
+
+/// A peer's claim to a place in a full table, from the weakest. Its highest rank in any group counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    NonMember,
+    Observer,
+    /// In a group that this node only follows.
+    Sealer,
+    /// In a group in which this node seals too: the quorum depends on this connection.
+    FellowSealer,
 }
 
 #[derive(Debug)]
@@ -100,9 +111,13 @@ fn takes_over(existing: Origin, new: Origin, own: &NodeId, peer: &NodeId) -> boo
         && (existing.dialled_by_us == new.dialled_by_us || new.dialled_by_us == (own < peer))
 }
 
-/// The newest peer of the agency with the most. For a member that is whichever agency has any; for others only one with more than their own
-/// would have: an agency cannot evict others by certifying more nodes.
-fn eviction_candidate<'a>(peers: impl Iterator<Item = &'a Peer>, incoming: &IncomingPeer) -> Option<&'a Peer> {
+/// The newest peer of the agency with the most, among `peers`, which are all of `rank`. It yields to a higher rank. Among non-members it
+/// also yields to an agency that would still have fewer: an agency cannot evict others by certifying more nodes.
+fn eviction_candidate<'a>(
+    peers: impl Iterator<Item = &'a Peer>,
+    rank: Rank,
+    incoming: &IncomingPeer,
+) -> Option<&'a Peer> {
     let mut agencies: BTreeMap<Option<[u8; 32]>, Vec<&Peer>> = BTreeMap::new();
     for peer in peers {
         let live = peer.connections().find(|connection| !connection.stop.is_cancelled());
@@ -115,7 +130,7 @@ fn eviction_candidate<'a>(peers: impl Iterator<Item = &'a Peer>, incoming: &Inco
     }
     let of_newcomer = agencies.get(&incoming.agency).map_or(0, Vec::len);
     let largest = agencies.into_values().max_by_key(Vec::len)?;
-    let may_evict = incoming.is_member || largest.len() > of_newcomer + 1;
+    let may_evict = incoming.rank > rank || (rank == Rank::NonMember && largest.len() > of_newcomer + 1);
     largest
         .into_iter()
         .filter(|_| may_evict)
@@ -125,7 +140,7 @@ fn eviction_candidate<'a>(peers: impl Iterator<Item = &'a Peer>, incoming: &Inco
 /// A peer that arrives when the table is full.
 struct IncomingPeer {
     agency: Option<[u8; 32]>,
-    is_member: bool,
+    rank: Rank,
 }
 
 impl PeerTable {
@@ -153,17 +168,30 @@ impl PeerTable {
 
     /// Whether a node is a member of one of this node's groups.
     pub(crate) fn is_member(&self, node: &NodeId) -> bool {
-        self.members.read().values().any(|members| members.contains(node))
+        self.rank(node) > Rank::NonMember
+    }
+
+    fn rank(&self, node: &NodeId) -> Rank {
+        let groups = self.members.read();
+        let ranks = groups.values().filter_map(|members| members.get(node).copied());
+        ranks.max().unwrap_or(Rank::NonMember)
     }
 
     /// Sets the members of a group; none when this node leaves it.
-    pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>) {
-        if self.members.read().get(&group) != Some(members) {
+    pub(crate) fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
+        let sealer = if sealers.contains(&self.own) {
+            Rank::FellowSealer
+        } else {
+            Rank::Sealer
+        };
+        let rank = |node| if sealers.contains(node) { sealer } else { Rank::Observer };
+        let members: BTreeMap<_, _> = members.iter().map(|node| (*node, rank(node))).collect();
+        if self.members.read().get(&group) != Some(&members) {
             let mut groups = self.members.write();
             if members.is_empty() {
                 groups.remove(&group);
             } else {
-                groups.insert(group, members.clone());
+                groups.insert(group, members);
             }
         }
     }
@@ -175,14 +203,21 @@ impl PeerTable {
         if !peers.contains_key(&node_id) && peers.len() >= self.max_peers {
             let incoming = IncomingPeer {
                 agency: connection.peer().identity.agency_key,
-                is_member: self.is_member(&node_id),
+                rank: self.rank(&node_id),
             };
-            let others = peers.iter().filter(|(id, _)| !self.is_member(id)).map(|(_, peer)| peer);
-            let Some(evicted) = eviction_candidate(others, &incoming) else {
+            let ranked: Vec<_> = peers.iter().map(|(id, peer)| (self.rank(id), peer)).collect();
+            let candidate = |rank| {
+                let of_rank = ranked.iter().filter(|(it, _)| *it == rank);
+                eviction_candidate(of_rank.map(|(_, peer)| *peer), rank, &incoming)
+            };
+            let Some(evicted) = [Rank::NonMember, Rank::Observer, Rank::Sealer]
+                .into_iter()
+                .find_map(candidate)
+            else {
                 return Admission::TooManyPeers;
             };
             for connection in evicted.connections() {
-                connection.close("the peer limit is reached: evicted for a member of a group, or for another agency");
+                connection.close("the peer limit is reached: evicted for a sealer, a member or another agency");
             }
         }
         let peer = peers.entry(node_id).or_insert_with(|| Peer::new(hello, unix_ms));

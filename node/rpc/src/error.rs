@@ -97,7 +97,6 @@ impl From<BackendError> for RpcError {
         let code = match &error {
             BackendError::Pruned { .. } | BackendError::UnknownBlock(_) => SERVER,
             BackendError::Unsupported(_) => UNSUPPORTED,
-            BackendError::TooManyResults { .. } => LIMIT_EXCEEDED,
             BackendError::Cancelled | BackendError::NotReady(_) => UNAVAILABLE,
             BackendError::Internal(_) => INTERNAL,
         };

@@ -15,8 +15,8 @@ pub struct Limits {
     pub json_depth: usize,
     /// Values in the parameters of one request. Default 50,000.
     pub json_values: usize,
-    /// Blocks that one `eth_getLogs` may span. Default 100,000.
-    pub log_range: u64,
+    /// Reads of the ledger after which a search for events ends; one counts once more for each KiB. Default 100,000.
+    pub log_work: u64,
     /// Events that one answer may hold; one counts once more for each full KiB of its data. Default 10,000.
     pub log_results: usize,
     /// Addresses and topics that one filter may name. Default 1000.
@@ -80,7 +80,7 @@ impl Default for Limits {
             response_bytes: 32 * 1024 * 1024,
             json_depth: 32,
             json_values: 50_000,
-            log_range: 100_000,
+            log_work: 100_000,
             log_results: 10_000,
             log_values: 1000,
             connections: 1024,

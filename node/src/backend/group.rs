@@ -6,9 +6,8 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
-    LogEntry, LogFilter, MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus,
-    Totals,
+    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView, LogPage,
+    LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus, Totals,
 };
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
@@ -119,15 +118,8 @@ impl GroupBackend for GroupRpc {
         reads::receipt(self.group.ledger(), hash)
     }
 
-    fn logs(
-        &self,
-        from: u64,
-        to: u64,
-        filter: &LogFilter,
-        limit: usize,
-        cancel: &Cancel,
-    ) -> Result<Vec<LogEntry>, BackendError> {
-        reads::logs(self.group.ledger(), from, to, filter, limit, cancel)
+    fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
+        reads::logs(self.group.ledger(), search, cancel)
     }
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {

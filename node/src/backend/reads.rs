@@ -2,16 +2,13 @@
 
 use std::sync::Arc;
 
-use althing_ledger::{Ledger, LedgerError, LogQuery, LogsError};
+use althing_ledger::{Ledger, LedgerError, LogQuery};
 use althing_rpc::backend::{
-    AccountProof, BackendError, BlockView, Cancel, HeaderView, LogEntry, LogFilter, MinedReceipt, MinedTransaction,
-    SlotProof, TransactionLocation,
+    AccountProof, BackendError, BlockView, Cancel, HeaderView, LogEntry, LogPage, LogSearch, MinedReceipt,
+    MinedTransaction, PageEnd, SlotProof, TransactionLocation,
 };
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, Receipt, StateError, StateReader, U256};
-
-/// The number of blocks searched between two checks for cancellation.
-const LOGS_STRIDE: u64 = 1_000;
 
 pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
@@ -78,43 +75,29 @@ pub(super) fn receipt(ledger: &Ledger, hash: &B256) -> Result<Option<MinedReceip
     }))
 }
 
-pub(super) fn logs(
-    ledger: &Ledger,
-    from: u64,
-    to: u64,
-    filter: &LogFilter,
-    limit: usize,
-    cancel: &Cancel,
-) -> Result<Vec<LogEntry>, BackendError> {
-    let filter = althing_ledger::LogFilter {
-        addresses: filter.addresses.clone(),
-        topics: filter.topics.clone(),
+pub(super) fn logs(ledger: &Ledger, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
+    let query = LogQuery {
+        from: search.from,
+        to: search.to,
+        filter: althing_ledger::LogFilter {
+            addresses: search.filter.addresses.clone(),
+            topics: search.filter.topics.clone(),
+        },
+        limit: search.results,
+        work: search.work,
     };
-    let mut found = Vec::new();
-    let (mut start, mut left) = (from, limit);
-    while start <= to {
-        if cancel.is_cancelled() {
-            return Err(BackendError::Cancelled);
-        }
-        let end = to.min(start.saturating_add(LOGS_STRIDE - 1));
-        let query = LogQuery {
-            from: start,
-            to: end,
-            filter: filter.clone(),
-            limit: left,
-        };
-        match ledger.logs(&query) {
-            Ok(entries) => {
-                left -= entries.iter().map(althing_ledger::LogEntry::weight).sum::<usize>();
-                found.extend(entries.into_iter().map(log_entry));
-            }
-            Err(LogsError::TooMany { .. }) => return Err(BackendError::TooManyResults { limit }),
-            Err(LogsError::Ledger(failed)) => return Err(error(failed)),
-        }
-        let Some(next) = end.checked_add(1) else { break };
-        start = next;
+    let page = ledger.logs(&query, || cancel.is_cancelled()).map_err(error)?;
+    if cancel.is_cancelled() {
+        return Err(BackendError::Cancelled);
     }
-    Ok(found)
+    Ok(LogPage {
+        entries: page.entries.into_iter().map(log_entry).collect(),
+        end: match page.end {
+            althing_ledger::PageEnd::Complete => PageEnd::Complete,
+            althing_ledger::PageEnd::Full(height) => PageEnd::Full(height),
+            althing_ledger::PageEnd::Work(height) => PageEnd::Work(height),
+        },
+    })
 }
 
 fn log_entry(entry: althing_ledger::LogEntry) -> LogEntry {

@@ -15,6 +15,7 @@ use tokio::sync::broadcast;
 use super::active_config::ActiveConfig;
 use super::assemble::Assembler;
 use super::blocks::BlockCache;
+use super::conflicts::LocalSettings;
 use super::event::DriverEvent;
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
@@ -34,6 +35,7 @@ pub(super) struct Context {
     pub(super) ledger: Ledger,
     pub(super) assembler: Arc<Assembler>,
     pub(super) active_config: ActiveConfig,
+    pub(super) local_settings: LocalSettings,
     pub(super) pool: Arc<TxPool>,
     pub(super) blocks: BlockCache,
     pub(super) execution: RunningExecution,

@@ -12,6 +12,7 @@ mod assemble;
 mod audience;
 mod blocks;
 mod close;
+mod conflicts;
 mod context;
 mod driver;
 mod event;

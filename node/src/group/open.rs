@@ -8,12 +8,13 @@ use althing_crypto::Suite;
 use althing_execution::{PROTOCOL_VERSION_MAX, UnknownProtocolVersion, genesis_changes};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
-use althing_types::config::GroupConfig;
-use althing_types::genesis::{ConsensusKind, Cryptography, GenesisDifference, genesis_hash};
+use althing_types::config::{GroupConfig, NodeConfig};
+use althing_types::genesis::{ConsensusKind, GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
 use tracing::{error, info, warn};
 
 use super::assemble::Assembler;
+use super::conflicts::LocalSettings;
 use super::recovery::RecoveryFile;
 use crate::halt_reason::cause_of;
 use crate::metrics::Metrics;
@@ -31,10 +32,8 @@ pub struct GroupSpec {
     pub installed: RecoveryFile,
     /// The folder of this group's data.
     pub folder: PathBuf,
-    /// The chain id of `config.ini`.
-    pub chain_id: u64,
-    /// The edition of `config.ini`.
-    pub cryptography: Cryptography,
+    /// From `config.ini`.
+    pub node: NodeConfig,
     /// This node.
     pub own: NodeId,
 }
@@ -54,7 +53,7 @@ pub enum OpenGroupError {
         index: usize,
         why: String,
     },
-    /// The genesis asks for a feature that this program lacks.
+    /// The genesis asks for a feature that this program lacks, or does not suit the node's settings.
     #[error("group {group}: {what}")]
     Unsupported {
         group: GroupId,
@@ -101,6 +100,10 @@ impl OpenGroup {
         let engine = engines.select(&spec.config);
         info!(group = %spec.genesis.group_id, "the ledger is opened with a shared cache of {} MiB", engine.cache_bytes() >> 20);
         let folder = spec.folder.join("block");
+        // Before block 0 is written, so that the genesis can still be corrected.
+        if !folder.exists() {
+            refuse_conflicts(&spec, &spec.genesis)?;
+        }
         let opened = Ledger::open_or_create(&folder, &spec.genesis, &changes, spec.own, Arc::clone(&suite), engine)?;
         let ledger = opened.ledger;
         report_genesis_edits(spec.genesis.group_id, &opened.genesis_differences, &metrics);
@@ -111,6 +114,7 @@ impl OpenGroup {
         }
         // Block 0 wins over an edited file.
         let protocol = protocol(ledger.genesis())?;
+        refuse_conflicts(&spec, ledger.genesis())?;
         let records = decode_records(&file, &votes.records, protocol)?;
         // A new log is indistinguishable from a lost one, and the node may have crashed before the peers' statuses resolved that.
         let abstention_open = Record::abstention(&records).is_none_or(|through| through == u64::MAX);
@@ -182,6 +186,16 @@ fn protocol(genesis: &Genesis) -> Result<&'static dyn Protocol, OpenGroupError> 
     })
 }
 
+fn refuse_conflicts(spec: &GroupSpec, genesis: &Genesis) -> Result<(), OpenGroupError> {
+    let settings = LocalSettings::new(spec.own, &spec.node, &spec.config);
+    settings.conflicts(&genesis.into()).next().map_or(Ok(()), |conflict| {
+        Err(OpenGroupError::Unsupported {
+            group: genesis.group_id,
+            what: conflict.to_string(),
+        })
+    })
+}
+
 fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
     let genesis = &spec.genesis;
     let refuse = |what: String| {
@@ -194,19 +208,19 @@ fn supported(spec: &GroupSpec) -> Result<(), OpenGroupError> {
     if genesis.protocol_version > PROTOCOL_VERSION_MAX {
         return refuse(UnknownProtocolVersion(genesis.protocol_version).to_string());
     }
-    if genesis.chain_id != spec.chain_id {
+    if genesis.chain_id != spec.node.chain.id {
         return refuse(format!(
             "group.{}.genesis is of chain {}, config.ini [chain] id is {}; use the files of one chain. A genesis of FISCO names no chain: add [chain] id to it on every node",
-            genesis.group_id, genesis.chain_id, spec.chain_id
+            genesis.group_id, genesis.chain_id, spec.node.chain.id
         ));
     }
     protocol(genesis)?;
-    if genesis.cryptography != spec.cryptography {
+    if genesis.cryptography != spec.node.chain.cryptography {
         return refuse(format!(
             "group.{}.genesis has [chain] sm_crypto={}, config.ini has sm_crypto={}; use the files of one chain. A genesis of FISCO names no edition: add [chain] sm_crypto to it on every node",
             genesis.group_id,
             genesis.cryptography.sm_crypto(),
-            spec.cryptography.sm_crypto()
+            spec.node.chain.cryptography.sm_crypto()
         ));
     }
     Ok(())

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_network::{Lane, Listener, NetworkHandle};
-use althing_types::{Bytes, GroupId, NodeId};
+use althing_types::{Bytes, GroupId, NodeId, SealerSet};
 
 use super::Audience;
 use crate::metrics::Metrics;
@@ -74,14 +74,15 @@ impl Outlet {
         self.network.queued_bytes(peer, Lane::Bulk) > CONGESTED_BYTES
     }
 
-    /// Reserves connection slots for the current members.
-    pub(crate) fn reserve_connections(&self) {
-        self.network.set_members(self.group, &self.audience.members());
+    /// Reserves connection slots for the current members, of which `sealers` have precedence.
+    pub(crate) fn reserve_connections(&self, sealers: &SealerSet) {
+        self.network.set_members(self.group, &self.audience.members(), sealers);
     }
 
     /// Releases the reserved slots.
     pub(crate) fn release_connections(&self) {
-        self.network.set_members(self.group, &BTreeSet::new());
+        self.network
+            .set_members(self.group, &BTreeSet::new(), &SealerSet::new(Vec::new()));
     }
 
     /// Not on the bulk lane: a status that waits behind blocks makes its sender look down, and its clock slow.

@@ -16,6 +16,7 @@ use tokio::sync::broadcast;
 
 use super::audience::Audience;
 use super::blocks::BlockCache;
+use super::conflicts::LocalSettings;
 use super::context::Context;
 use super::driver::Driver;
 use super::event::DriverEvent;
@@ -56,7 +57,7 @@ pub(super) fn start(
 ) -> io::Result<(Arc<Context>, Threads)> {
     let (context, queues) = connect(&open, &*key, network, clock)?;
     let (id, shared) = (open.id(), || Arc::clone(&context));
-    let threads = Threads::new(shared(), open.spec.chain_id);
+    let threads = Threads::new(shared(), open.spec.node.chain.id);
     let adopted = AdoptedRecovery::in_log(&open.records, open.ledger.head().height, &*open.suite);
 
     // First, so that it ends last.
@@ -139,6 +140,7 @@ fn connect(
         ledger: ledger.clone(),
         assembler: Arc::clone(&open.assembler),
         active_config: open.assembler.active_config().clone(),
+        local_settings: LocalSettings::new(spec.own, &spec.node, &spec.config),
         pool: restored_pool(open, clock, on_entered(driver.clone(), entered, events.clone())),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
@@ -155,6 +157,7 @@ fn connect(
         metrics: metrics.clone(),
         clock,
     };
+    context.local_settings.warn_of_votes(ledger, &context.active_config);
     let queues = Queues {
         driver: driver_rx,
         jobs: jobs_rx,

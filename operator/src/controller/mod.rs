@@ -13,6 +13,7 @@ pub mod edition;
 pub mod group;
 pub mod key;
 pub mod node;
+mod settings;
 pub mod template;
 
 use jiff::Timestamp;

@@ -12,9 +12,6 @@ use serde_json::{Value, json};
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
 
-/// The range that a node allows for one `eth_getLogs` by default.
-const LOG_BLOCKS: u64 = 10_000;
-
 /// Asks what holds after the newest block.
 pub fn state_request() -> Value {
     batch(&[
@@ -61,7 +58,7 @@ pub fn removals_request(height: u64) -> Value {
     let filter = json!({
         "address": abi::ADDRESS,
         "topics": [hashes().map(removal_topics).concat()],
-        "fromBlock": U64::from(height.saturating_sub(LOG_BLOCKS - 1)),
+        "fromBlock": "earliest",
         "toBlock": U64::from(height),
     });
     batch(&[("eth_getLogs", json!([filter]))])

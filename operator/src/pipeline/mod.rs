@@ -3,7 +3,7 @@
 //! | step | result |
 //! | --- | --- |
 //! | `accepted` | the manifests in force: a spec that does not work is replaced by the accepted one |
-//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it |
+//! | `outcomes` | the outcome of every object; `membership` derives the groups of a node from it, and `conflicts` holds those whose settings cannot work together |
 //! | `signing` | the public facts that are signed for other agencies |
 //! | `cut_off` | the revoked identities that nodes refuse |
 //! | `runtimes` | the files, groups and peers of each own node |
@@ -13,6 +13,7 @@
 //! | `report` | the statuses |
 
 mod accepted;
+mod conflicts;
 mod cut_off;
 mod desired;
 mod membership;

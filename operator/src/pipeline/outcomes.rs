@@ -50,7 +50,7 @@ impl Outcomes {
         let groups = each(&manifests.groups, |name, object| {
             group::plan(ctx, group::validate(ctx, name, object)?, &known)
         });
-        Self {
+        let mut outcomes = Self {
             chains,
             agencies,
             accounts,
@@ -58,7 +58,9 @@ impl Outcomes {
             node_ids: index.ids,
             nodes,
             groups,
-        }
+        };
+        outcomes.refuse_conflicts(ctx);
+        outcomes
     }
 }
 

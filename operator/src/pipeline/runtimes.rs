@@ -32,7 +32,7 @@ pub(crate) struct NodeRuntime {
     pub(crate) files: NodeFiles,
     pub(crate) process: Process,
     pub(crate) network: NodeNetwork,
-    /// Descriptions of the settings in the node's or its groups' manifests that are not in force. The node runs without them.
+    /// Descriptions of the settings in the node's or its groups' manifests that are not in force, or that conflict since a vote. The node runs all the same.
     pub(crate) notes: Vec<String>,
 }
 
@@ -116,6 +116,9 @@ impl Outcomes {
         let (groups, mut notes) = self.groups_to_run(ctx, name)?;
         if !ctx.observed.keeps_group_files {
             notes.extend(groups_to_leave(ctx, name)?);
+        }
+        for group in &groups {
+            notes.extend(self.conflicts_since_votes(ctx, group, &own.spec.config, &facts.node_id));
         }
         let peers = self.peers(ctx, name, agency);
         let cut_off = cut_offs.get(&agency.consortium).cloned().unwrap_or_default();

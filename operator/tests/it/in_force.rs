@@ -77,6 +77,73 @@ fn last_good_spec_stays_in_force_when_manifest_turns_invalid() {
     });
 }
 
+fn set_limit(namespace: &mut NamespaceManifests, key: &str, value: &str) {
+    let settings = &mut namespace.nodes.get_mut("node-0").unwrap().spec.settings;
+    settings.insert(key.to_owned(), value.to_owned());
+}
+
+#[test]
+fn nothing_restarts_when_settings_are_foreign_or_in_conflict() {
+    let (all, mut edge) = running_in_cluster();
+    for (key, value) in [
+        ("p2p.listen_port", "1"),
+        ("p2p.max_nodes_limit", "2"),
+        ("rpc.max_response_bytes", "8388608"),
+    ] {
+        assert_stays_in_force(&all, &mut edge, "Node/node-0", |namespace| {
+            set_limit(namespace, key, value)
+        });
+    }
+    assert_stays_in_force(&all, &mut edge, "Group/group-1", |namespace| {
+        let local = &mut namespace.groups.get_mut("group-1").unwrap().spec.local;
+        let settings = &mut local.get_or_insert_default().settings;
+        settings.insert("consensus.min_block_generation_time".to_owned(), "3000".to_owned());
+    });
+}
+
+#[test]
+fn limit_reaches_the_file_and_restarts_only_its_node() {
+    let (all, mut edge) = running_in_cluster();
+    let raised = changed(&all, "trade", |namespace| {
+        set_limit(namespace, "rpc.max_connections", "4096")
+    });
+    let plan = edge.plan(&raised, "trade", now());
+    let has_it =
+        |file: &&File| matches!(&file.content, FileContent::Text(text) if text.contains("max_connections=4096"));
+    let files: Vec<_> = plan
+        .desired
+        .files
+        .iter()
+        .filter(has_it)
+        .map(|file| file.at.node.clone())
+        .collect();
+    assert_eq!(files, [node("node-0")]);
+    let restarted: Vec<_> = plan.disruptions.iter().map(|it| it.node.clone()).collect();
+    assert_eq!(restarted, [node("node-0")]);
+}
+
+#[test]
+fn new_group_is_refused_when_it_outgrows_a_members_limit() {
+    let (all, mut edge) = running();
+    let all = changed(&all, "trade", |namespace| {
+        set_limit(namespace, "rpc.max_response_bytes", "10000000")
+    });
+    let (_, before) = edge.converge(&all, "trade", now());
+    let larger = changed(&all, "trade", |namespace| {
+        let mut group = namespace.groups["group-1"].clone();
+        group.metadata.name = Some("group-8".to_owned());
+        (group.spec.group_id, group.spec.genesis.block_bytes) = (8, 6 << 20);
+        namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
+    });
+    let plan = edge.plan(&larger, "trade", now());
+    assert_eq!(kept(&plan), kept(&before));
+    let stalled = status(&plan, "Group/group-8")
+        .condition(ConditionType::Stalled)
+        .unwrap();
+    let words = "Node node-0: rpc.max_response_bytes is 10000000 and the group's blockBytes 6291456";
+    assert!(stalled.message.contains(words), "{}", stalled.message);
+}
+
 #[test]
 fn running_nodes_omit_new_group_when_it_is_incomplete() {
     let (all, mut edge) = running();

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use althing_types::{Address, B256, Block, CommitCertificate, Receipt, SealerSet};
 
 use super::recent::RecentBlock;
-use super::{Head, Inner, Ledger, PreparedState, StoredBlock};
+use super::{Head, Inner, Ledger, PreparedState, StoredBlock, log_index};
 use crate::error::StorageResultExt;
 use crate::records::{BodyRecord, HeadRecord, StoredHeader, StoredReceipt, encode_sealers};
 use crate::storage::{Batch, Column};
@@ -110,6 +110,7 @@ pub(super) fn write_block(
     batch.put(Column::Headers, keys::height(head.height), alloy_rlp::encode(header));
     batch.put(Column::Bodies, keys::height(head.height), body);
     batch.put(Column::BlockHashes, head.hash.as_slice(), keys::height(head.height));
+    log_index::write(batch, head.height, &receipts);
     let mut first_log_index = 0;
     let mut stored = Vec::with_capacity(receipts.len());
     for (index, (receipt, transaction)) in receipts.into_iter().zip(&block.transactions).enumerate() {

@@ -1,13 +1,13 @@
 //! Searching logs by block range, address and topics, with the semantics of `eth_getLogs`.
 
-use alloy_primitives::BloomInput;
-use althing_types::{Address, B256, Bloom, Log};
+use althing_types::{Address, B256, Log};
 
+use super::log_index::{IndexSearch, Step};
 use super::{Inner, Ledger};
 use crate::error::StorageResultExt;
-use crate::records::{StoredHeader, StoredReceipt};
+use crate::records::StoredReceipt;
 use crate::storage::Column;
-use crate::{LedgerError, LogsError, keys};
+use crate::{LedgerError, keys};
 
 /// Which logs are wanted. The default wants all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,6 +30,25 @@ pub struct LogQuery {
     pub filter: LogFilter,
     /// How many entries are answered at most, each counted by its [`LogEntry::weight`].
     pub limit: usize,
+    /// The work after which no further block is begun. A read counts as one, and as one more for each KiB.
+    pub work: u64,
+}
+
+/// The wanted logs of whole blocks, in the order of the chain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogPage {
+    pub entries: Vec<LogEntry>,
+    pub end: PageEnd,
+}
+
+/// Why a page ends. A height is that of the first block which the page lacks; the same query for the blocks below it is complete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PageEnd {
+    Complete,
+    /// This block's logs exceed [`LogQuery::limit`]. It may be the query's first.
+    Full(u64),
+    /// [`LogQuery::work`] is used up, or the search was cancelled.
+    Work(u64),
 }
 
 /// A log with its place.
@@ -68,91 +87,84 @@ impl LogFilter {
                 .zip(topics)
                 .all(|(wanted, topic)| wanted.is_empty() || wanted.contains(topic))
     }
-
-    /// The filter's blooms, hashed once for many tests.
-    fn blooms(&self) -> FilterBlooms {
-        let of = |item: &[u8]| Bloom::from(BloomInput::Raw(item));
-        let mut positions = vec![self.addresses.iter().map(|address| of(address.as_slice())).collect()];
-        positions.extend(
-            self.topics
-                .iter()
-                .map(|wanted| wanted.iter().map(|topic| of(topic.as_slice())).collect()),
-        );
-        FilterBlooms { positions }
-    }
-}
-
-/// For each position of a filter that names anything, the blooms of what it names.
-struct FilterBlooms {
-    positions: Vec<Vec<Bloom>>,
-}
-
-impl FilterBlooms {
-    /// Whether a block or receipt with this bloom may hold a wanted log; false is certain.
-    fn may_match(&self, bloom: &Bloom) -> bool {
-        self.positions
-            .iter()
-            .all(|wanted| wanted.is_empty() || wanted.iter().any(|item| bloom.contains(item)))
-    }
 }
 
 impl Ledger {
-    /// The wanted logs in the order of the chain. Only blocks and receipts whose bloom may match are decoded.
-    pub fn logs(&self, query: &LogQuery) -> Result<Vec<LogEntry>, LogsError> {
-        let (mut found, mut left) = (Vec::new(), query.limit);
-        let blooms = query.filter.blooms();
-        let last = query.to.min(self.head().height);
-        let headers = self.inner.storage.iterate(Column::Headers, &keys::height(query.from));
-        for (height, entry) in (query.from..=last).zip(headers) {
-            let (key, value) = entry.during("read headers")?;
-            if key[..] != keys::height(height) {
-                return Err(LedgerError::corrupt(format!("header of block {height}"), "it is missing").into());
+    /// Reads only the receipts that the index names, so the length of the range costs nothing.
+    pub fn logs(&self, query: &LogQuery, is_cancelled: impl Fn() -> bool) -> Result<LogPage, LedgerError> {
+        let LogFilter { addresses, topics } = &query.filter;
+        let mut index = IndexSearch::new(self.inner.storage.as_ref(), addresses, topics);
+        let (mut height, last) = (query.from, query.to.min(self.head().height));
+        let (mut entries, mut room, mut work) = (Vec::new(), query.limit, 0);
+        let end = loop {
+            if height > last {
+                break PageEnd::Complete;
             }
-            let header = StoredHeader::read(height, &value)?;
-            if header.transactions > 0 && blooms.may_match(&header.header.logs_bloom) {
-                self.inner.block_logs(&header, query, &blooms, &mut found, &mut left)?;
+            // Only between steps, each of which gains height: a client that goes on from a page's end always gets further.
+            if work > query.work || is_cancelled() {
+                break PageEnd::Work(height);
             }
-        }
-        Ok(found)
+            match index.step(height, &mut work)? {
+                Step::End => break PageEnd::Complete,
+                Step::SkipTo(next) => height = next,
+                Step::Candidates(indexes) => {
+                    let Some(found) = self
+                        .inner
+                        .block_logs(height, &indexes, &query.filter, room, &mut work)?
+                    else {
+                        break PageEnd::Full(height);
+                    };
+                    room -= found.iter().map(LogEntry::weight).sum::<usize>();
+                    entries.extend(found);
+                    height += 1;
+                }
+            }
+        };
+        Ok(LogPage { entries, end })
     }
 }
 
 impl Inner {
+    /// The wanted logs of some transactions of a block; none if they weigh more than `room`.
     fn block_logs(
         &self,
-        header: &StoredHeader,
-        query: &LogQuery,
-        blooms: &FilterBlooms,
-        found: &mut Vec<LogEntry>,
-        left: &mut usize,
-    ) -> Result<(), LogsError> {
-        let height = header.header.number;
-        for (index, stored) in (0u32..).zip(self.read_receipts(height, header.transactions)?) {
-            let StoredReceipt {
-                transaction_hash,
-                first_log_index,
-                receipt,
-            } = stored;
-            if !blooms.may_match(&receipt.logs_bloom) {
-                continue;
-            }
-            let numbered = (first_log_index..).zip(receipt.logs);
-            for (log_index, log) in numbered.filter(|(_, log)| query.filter.matches(log)) {
+        height: u64,
+        indexes: &[u32],
+        filter: &LogFilter,
+        mut room: usize,
+        work: &mut u64,
+    ) -> Result<Option<Vec<LogEntry>>, LedgerError> {
+        let mut found = Vec::new();
+        if indexes.is_empty() {
+            return Ok(Some(found));
+        }
+        let missing = |what: String| LedgerError::corrupt(format!("{what} of block {height}"), "it is missing");
+        let header = self.header_record(height)?.ok_or_else(|| missing("header".into()))?;
+        *work += 1;
+        for &index in indexes {
+            let bytes = self.storage.get(Column::Receipts, &keys::position(height, index));
+            let bytes = bytes.during("read a receipt")?;
+            let bytes = bytes.ok_or_else(|| missing(format!("receipt {index}")))?;
+            *work += 1 + bytes.len() as u64 / 1024;
+            let stored = StoredReceipt::read(height, index, &bytes)?;
+            let numbered = (stored.first_log_index..).zip(stored.receipt.logs);
+            for (log_index, log) in numbered.filter(|(_, log)| filter.matches(log)) {
                 let entry = LogEntry {
                     log,
                     height,
                     block_hash: header.hash,
                     timestamp: header.header.timestamp,
-                    transaction_hash,
+                    transaction_hash: stored.transaction_hash,
                     transaction_index: index,
                     log_index,
                 };
-                *left = left
-                    .checked_sub(entry.weight())
-                    .ok_or(LogsError::TooMany { limit: query.limit })?;
+                let Some(left) = room.checked_sub(entry.weight()) else {
+                    return Ok(None);
+                };
+                room = left;
                 found.push(entry);
             }
         }
-        Ok(())
+        Ok(Some(found))
     }
 }

@@ -2,6 +2,7 @@
 
 mod commit;
 mod genesis_block;
+mod log_index;
 mod logs;
 mod net_changes;
 mod open;
@@ -23,7 +24,7 @@ use crate::storage::Storage;
 use recent::RecentBlocks;
 
 pub use commit::BlockCommit;
-pub use logs::{LogEntry, LogFilter, LogQuery};
+pub use logs::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd};
 pub use open::{OpenOptions, OpenedLedger};
 pub use prepare::PreparedState;
 pub use proof::{AccountProof, SlotProof};

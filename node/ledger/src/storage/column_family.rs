@@ -3,7 +3,7 @@
 /// A column: an ordered key space of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Column {
-    /// Format, identity, genesis document, head, sealer sets.
+    /// Format, identity, genesis document, head, sealer sets, and the index of logs.
     Meta,
     /// Height to header and section.
     Headers,

@@ -77,6 +77,35 @@ impl LogFilter {
     }
 }
 
+/// A search in the blocks `from..=to`.
+#[derive(Clone, Copy, Debug)]
+pub struct LogSearch<'a> {
+    pub from: u64,
+    pub to: u64,
+    pub filter: &'a LogFilter,
+    /// Events at most; one counts once more for each full KiB of its data.
+    pub results: usize,
+    /// The reads after which no further block is begun; one counts once more for each KiB.
+    pub work: u64,
+}
+
+/// The events of a search's first blocks, or of all.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogPage {
+    pub entries: Vec<LogEntry>,
+    pub end: PageEnd,
+}
+
+/// Why a page ends. A height is that of the first block which the page lacks; the same search in the blocks below it is complete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PageEnd {
+    Complete,
+    /// This block's events exceed [`LogSearch::results`]. It may be the search's first.
+    Full(u64),
+    /// [`LogSearch::work`] is used up, after at least one block.
+    Work(u64),
+}
+
 /// An event with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {

@@ -9,7 +9,6 @@ mod call;
 mod chain;
 mod lifecycle;
 mod pool;
-mod scan;
 mod status;
 
 use std::sync::Arc;
@@ -24,12 +23,11 @@ pub use call::{
     EstimateOutcome, StateOverrides,
 };
 pub use chain::{
-    AccountProof, BlockView, Head, HeaderView, LogEntry, LogFilter, MinedReceipt, MinedTransaction, SlotProof,
-    TransactionLocation,
+    AccountProof, BlockView, Head, HeaderView, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction,
+    PageEnd, SlotProof, TransactionLocation,
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{PoolContent, PoolStatus, SubmitError};
-use scan::scan_logs;
 pub use status::{
     CertificateStatus, ClientVersion, ConsensusStatus, GroupEvent, GroupInfo, GroupRole, GroupStatus, NodeStatus,
     PeerHead, PeerInfo, SyncStatus, Totals,
@@ -52,12 +50,6 @@ pub enum BackendError {
     /// This group cannot answer that question at all, for instance a proof where the state is no trie.
     #[error("{0}")]
     Unsupported(String),
-    /// More results than asked for at most.
-    #[error("query returned more than {limit} results")]
-    TooManyResults {
-        /// The limit that was passed in.
-        limit: usize,
-    },
     /// The caller gave up (see [`Cancel`]).
     #[error("the request was cancelled")]
     Cancelled,
@@ -133,18 +125,8 @@ pub trait GroupBackend: Send + Sync {
     fn transaction(&self, hash: &B256) -> Result<Option<MinedTransaction>, BackendError>;
     /// A mined transaction and its receipt.
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError>;
-    /// The events of `from..=to` that pass, in order; [`BackendError::TooManyResults`] beyond `limit`, never fewer than
-    /// there are. The default looks at header blooms, then at receipts; a backend with an index answers better.
-    fn logs(
-        &self,
-        from: u64,
-        to: u64,
-        filter: &LogFilter,
-        limit: usize,
-        cancel: &Cancel,
-    ) -> Result<Vec<LogEntry>, BackendError> {
-        scan_logs(self, from, to, filter, limit, cancel)
-    }
+    /// The events that pass, in order, of as many whole blocks as the search's limits allow.
+    fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError>;
 
     /// An account; none when it does not exist. Cheap.
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError>;

@@ -1,11 +1,14 @@
 //! Events.
 
-use crate::backend::{Cancel, GroupBackend, LogEntry, LogFilter};
+use crate::backend::{Cancel, GroupBackend, LogEntry, LogFilter, LogSearch, PageEnd};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
 use crate::limits::Limits;
 use crate::session::{Answer, Call};
 use crate::types::{LogQuery, RangeQuery};
+
+/// An upper bound on the JSON of an event with less than a KiB of data, and of each further KiB.
+const RESULT_BYTES: usize = 3 << 10;
 
 /// `eth_getLogs`.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
@@ -14,13 +17,41 @@ pub(super) fn logs(call: &Call<'_>) -> Answer {
     search(call, &*call.group()?, &range, &filter)
 }
 
-/// The events of a range as JSON; too many are an error, never cut.
+/// The events of a range as JSON. A part of them is never answered: the error names the range of that part.
 pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQuery, filter: &LogFilter) -> Answer {
-    let (from, to) = range.resolve(group, call.limits())?;
-    objects(
-        call,
-        &group.logs(from, to, filter, call.limits().log_results, &call.cancel)?,
-    )
+    let (from, to) = range.resolve(group)?;
+    let search = within(call.limits(), from, to, filter);
+    let page = group.logs(&search, &call.cancel)?;
+    let (why, next) = match page.end {
+        PageEnd::Complete => return objects(call, &page.entries),
+        PageEnd::Full(next) if next == from => return Err(crowded_block(&search)),
+        PageEnd::Full(next) => (format!("query returned more than {} results", search.results), next),
+        PageEnd::Work(next) => (format!("query needs more than {} reads", search.work), next),
+    };
+    // Indexers find the range by these words, which hosted Ethereum nodes use.
+    let last = next.saturating_sub(1);
+    Err(RpcError::limit(format!(
+        "{why}. Try with this block range [{from:#x}, {last:#x}]"
+    )))
+}
+
+/// A page must fit into an answer, or a filter would never get past it.
+fn within<'a>(limits: &Limits, from: u64, to: u64, filter: &'a LogFilter) -> LogSearch<'a> {
+    let fitting = limits.response_bytes as usize / RESULT_BYTES;
+    LogSearch {
+        from,
+        to,
+        filter,
+        results: limits.log_results.min(fitting.max(1)),
+        work: limits.log_work,
+    }
+}
+
+fn crowded_block(search: &LogSearch<'_>) -> RpcError {
+    RpcError::limit(format!(
+        "query returned more than {} results in block {:#x} alone; name addresses or topics, or read the block's receipts",
+        search.results, search.from
+    ))
 }
 
 /// Events as JSON.
@@ -28,8 +59,7 @@ pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
     call.answer(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
 }
 
-/// The events from one height on that one answer can hold, and the height up to which they reach. Never skips a block:
-/// where a range holds too many, a shorter one is searched.
+/// The events from one height on that one answer can hold, and the height up to which they reach. Never skips a block.
 pub(super) fn next_logs(
     group: &dyn GroupBackend,
     from: u64,
@@ -38,12 +68,11 @@ pub(super) fn next_logs(
     limits: &Limits,
     cancel: &Cancel,
 ) -> Result<(Vec<LogEntry>, u64), RpcError> {
-    let mut to = head.min(from.saturating_add(limits.log_range.max(1) - 1));
-    loop {
-        match group.logs(from, to, filter, limits.log_results, cancel) {
-            Err(crate::backend::BackendError::TooManyResults { .. }) if to > from => to = from + (to - from) / 2,
-            Ok(entries) => return Ok((entries, to)),
-            Err(error) => return Err(error.into()),
-        }
+    let search = within(limits, from, head, filter);
+    let page = group.logs(&search, cancel)?;
+    match page.end {
+        PageEnd::Complete => Ok((page.entries, head)),
+        PageEnd::Full(next) if next == from => Err(crowded_block(&search)),
+        PageEnd::Full(next) | PageEnd::Work(next) => Ok((page.entries, next.saturating_sub(1))),
     }
 }

@@ -87,8 +87,8 @@ impl LogQuery {
 }
 
 impl RangeQuery {
-    /// The first and last height; reversed, future and too long ranges are errors.
-    pub(crate) fn resolve(&self, group: &dyn GroupBackend, limits: &Limits) -> Result<(u64, u64), RpcError> {
+    /// The first and last height; reversed and future ranges are errors.
+    pub(crate) fn resolve(&self, group: &dyn GroupBackend) -> Result<(u64, u64), RpcError> {
         let head = group.head().height;
         let height = |selector: &Option<BlockSelector>| match selector.unwrap_or_default() {
             BlockSelector::Height(height) => Ok(height),
@@ -111,13 +111,6 @@ impl RangeQuery {
         if to > head {
             return Err(RpcError::invalid(format!(
                 "block range extends beyond current head block: to {to}, head {head}"
-            )));
-        }
-        let blocks = to - from + 1;
-        if blocks > limits.log_range {
-            let limit = limits.log_range;
-            return Err(RpcError::limit(format!(
-                "query spans {blocks} blocks, at most {limit} are searched"
             )));
         }
         Ok((from, to))

@@ -316,6 +316,7 @@ impl Executor {
         active_config.set(next_config);
         if let Some(members) = next_members {
             context.outlet.audience().set(members);
+            context.local_settings.warn_of_votes(&context.ledger, active_config);
         }
         if less_gas {
             context.pool.with(|pool| pool.drop_above_gas(next_config.gas));

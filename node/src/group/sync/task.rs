@@ -96,7 +96,9 @@ impl SyncTask {
             self.answer_due_request();
             if Instant::now() >= tick {
                 tick = Instant::now() + TICK;
-                self.context.outlet.reserve_connections();
+                self.context
+                    .outlet
+                    .reserve_connections(&self.context.ledger.head().next_sealers);
                 self.forget_absent();
                 self.announce_pool();
                 self.announce();

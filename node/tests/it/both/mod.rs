@@ -18,6 +18,7 @@ mod groups;
 mod hostile;
 mod idle;
 pub(crate) mod lifecycle;
+mod limits;
 mod mount;
 mod pool;
 mod rights;

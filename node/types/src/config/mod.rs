@@ -5,6 +5,7 @@
 //! and not kept; anything else unknown is an error.
 
 mod address;
+mod conflicts;
 mod group;
 mod group_file;
 mod node;
@@ -14,6 +15,7 @@ mod ports;
 mod table;
 
 pub use address::{PeerAddress, PeerAddressError};
+pub use conflicts::{ChainSettings, Conflict};
 pub use group::{GroupConfig, StorageEngine, SyncConfig, TxPoolConfig};
 pub use group_file::{group_settings, parse_group_config, render_group_config};
 pub use node::{

@@ -57,8 +57,6 @@ pub struct RpcConfig {
     pub max_batch_requests: u32,
     /// `max_subscriptions` of one WebSocket connection.
     pub max_subscriptions: u32,
-    /// `max_log_blocks`: blocks one `eth_getLogs` may search.
-    pub max_log_blocks: u64,
     /// `disable_dynamic_group`.
     pub disable_dynamic_group: bool,
 }
@@ -78,7 +76,6 @@ impl Default for RpcConfig {
             max_response_bytes: 32 * 1024 * 1024,
             max_batch_requests: 1000,
             max_subscriptions: 128,
-            max_log_blocks: 10_000,
             disable_dynamic_group: false,
         }
     }

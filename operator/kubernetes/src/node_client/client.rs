@@ -126,7 +126,7 @@ pub async fn fetch_chain(
     limits::check(view.governance.memory_bytes(), address.response_bytes_max).map(|()| view)
 }
 
-/// Reads the removals in a node's newest blocks.
+/// Reads the removals in a node's blocks.
 pub async fn fetch_removals(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,

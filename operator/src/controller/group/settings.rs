@@ -4,13 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use althing_types::config::{GroupConfig, group_settings, parse_group_config};
-use althing_types::ini_file::IniWriter;
 
+use crate::controller::settings::ini_text;
 use crate::controller::{Hold, Outcome};
 use crate::status::Reason;
-
-/// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
-const KEY_CHARACTERS_MAX: usize = 64;
 
 /// The settings as the node will understand them: written as a file by the typed writer and read by the node's own reader.
 pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<GroupConfig> {
@@ -20,31 +17,13 @@ pub(super) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
         sections.dedup();
         sections
     });
-    let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
-    for (name, value) in settings {
-        let field = format!("spec.local.settings[{name:?}]");
+    const FIELD: &str = "spec.local.settings";
+    let section_of = |section: &str, _: &str| SECTIONS.iter().copied().find(|known| *known == section);
+    let refuse = |field: &str| {
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
-        let wrong = || Hold::field(&field, "no key of group.N.ini", &accepted);
-        let (section, key) = name.split_once('.').ok_or_else(wrong)?;
-        let mut known = SECTIONS.iter().copied();
-        let section = known.find(|known| *known == section).ok_or_else(wrong)?;
-        let is_key = key.len() <= KEY_CHARACTERS_MAX
-            && key.starts_with(|c: char| c.is_ascii_alphabetic())
-            && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.');
-        if !is_key {
-            return Err(wrong());
-        }
-        sections.entry(section).or_default().push((key, value));
-    }
-    let mut ini = IniWriter::default();
-    for (section, entries) in sections {
-        ini.section(section);
-        for (key, value) in entries {
-            ini.text(key, value)
-                .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.local.settings: {error}")))?;
-        }
-    }
-    parse_group_config("spec.local.settings", &ini.finish())
+        Hold::field(field, "no key of group.N.ini", &accepted)
+    };
+    parse_group_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?)
         .map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))
 }
 

@@ -7,11 +7,12 @@ use althing_crds::v1alpha1::{LogLevel as SpecLogLevel, NodeSpec};
 use althing_types::NodeId;
 use althing_types::config::{LogLevel, NodeConfig, StorageEngine};
 
+use super::settings::node_config;
 use crate::controller::{Hold, Outcome};
 
 /// The node's defaults, overridden by the manifest.
 pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
-    let mut config = NodeConfig::default();
+    let mut config = node_config(&spec.settings)?;
     if let Some(p2p) = &spec.p2p {
         config.blacklist.node_ids = node_ids("spec.p2p.deny", &p2p.deny)?;
         config.whitelist = node_ids("spec.p2p.allow", &p2p.allow)?;

@@ -3,6 +3,7 @@
 mod config;
 pub mod external;
 pub mod plan;
+mod settings;
 pub mod validate;
 
 pub use external::{Acceptance, accept};

@@ -1,5 +1,6 @@
 //! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (spec/governance.md 1).
 
+mod conflicts;
 mod removed;
 
 use std::collections::BTreeMap;

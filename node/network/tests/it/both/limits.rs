@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use althing_network::{Lane, RefusalReason, SendOutcome};
+use althing_types::SealerSet;
 use bytes::Bytes;
 
 use super::pki::{Authority, NodeFiles, chain};
@@ -211,7 +212,7 @@ async fn a_member_of_a_group_finds_a_place_whoever_else_is_connected() {
     small.limits.peers = 2;
     let hub = start_with(small, settings(&crowd.node("node-0"), &root, &[])).await;
     let (sealer, free) = (crowd.node("node-1"), [crowd.node("node-2"), other.node("node-3")]);
-    hub.set_members(group(1), &BTreeSet::from([sealer.node_id]));
+    hub.set_members(group(1), &BTreeSet::from([sealer.node_id]), &SealerSet::new(vec![]));
     let mut running = vec![];
     for files in &free {
         let node = start(files, &root, &[&hub]).await;
@@ -225,6 +226,45 @@ async fn a_member_of_a_group_finds_a_place_whoever_else_is_connected() {
         node.shutdown().await;
     }
     assert_eq!(member.lanes_to(&hub.node_id()), 2);
+}
+
+#[tokio::test]
+async fn full_table_evicts_its_lowest_rank_for_a_higher_one() {
+    let root = chain("trade");
+    let agency = root.agency("agency-a");
+    let [own, outsider, observer, followed, fellow, other_fellow] =
+        [0, 1, 2, 3, 4, 5].map(|number| agency.node(&format!("node-{number}")));
+    let mut small = config();
+    small.limits.peers = 2;
+    let hub = start_with(small, settings(&own, &root, &[])).await;
+    let ids = |nodes: &[&NodeFiles]| nodes.iter().map(|node| node.node_id).collect::<BTreeSet<_>>();
+    let set = |id, sealers: &[&NodeFiles], observers: &[&NodeFiles]| {
+        let members = &ids(sealers) | &ids(observers);
+        hub.set_members(group(id), &members, &SealerSet::new(ids(sealers).into_iter().collect()));
+    };
+    set(1, &[&own, &fellow, &other_fellow], &[&observer]);
+    set(2, &[&followed], &[&own, &fellow]);
+    let mut running = vec![];
+    for (arriving, connected) in [
+        (&outsider, ids(&[&outsider])),
+        (&observer, ids(&[&outsider, &observer])),
+        (&followed, ids(&[&observer, &followed])),
+        (&fellow, ids(&[&followed, &fellow])),
+        (&other_fellow, ids(&[&fellow, &other_fellow])),
+    ] {
+        running.push(start(arriving, &root, &[&hub]).await);
+        until("the highest ranks have the places", || {
+            hub.peers().len() == connected.len() && connected.iter().all(|node| hub.lanes_to(node) == 2)
+        })
+        .await;
+    }
+    // The evicted ones keep dialling.
+    let is_refused = |node| hub.refusals().iter().any(|it| it.refusal.node_id == Some(node));
+    until("they stay out", || {
+        ids(&[&outsider, &observer, &followed]).into_iter().all(is_refused)
+    })
+    .await;
+    assert_eq!([&fellow, &other_fellow].map(|node| hub.lanes_to(&node.node_id)), [2, 2]);
 }
 
 #[tokio::test]

@@ -248,6 +248,10 @@ impl GroupBackend for MemoryGroup {
         Ok(self.read(|chain| place(chain, hash).map(|(height, index)| mined(&chain.blocks[height], index))))
     }
 
+    fn logs(&self, search: &LogSearch<'_>, _: &Cancel) -> Result<LogPage, BackendError> {
+        Ok(super::scan::scan(self, search))
+    }
+
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
         Ok(self.read(|chain| {
             let (height, index) = place(chain, hash)?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use althing_rpc::Limits;
 use serde_json::{Value, json};
 
-use super::chain::{LARGE, NEVER_ENDS, RICH, TOKEN, TRANSFER, legacy};
+use super::chain::{LARGE, NEVER_ENDS, RICH, TOKEN, TRANSFER, access_list, legacy};
 use super::server::{PATIENCE, soon, start};
 
 #[tokio::test]
@@ -79,21 +79,64 @@ async fn deep_json_is_refused_and_never_recursed_into() {
 }
 
 #[tokio::test]
-async fn log_query_is_refused_when_over_block_or_event_limit() {
+async fn log_query_over_a_limit_names_a_range_that_works() {
+    let usual = Limits::default;
+    for (limits, why) in [
+        (Limits { log_work: 1, ..usual() }, "query needs more than 1 reads"),
+        (
+            Limits {
+                log_results: 2,
+                ..usual()
+            },
+            "query returned more than 2 results",
+        ),
+        (
+            Limits {
+                response_bytes: 7_000,
+                ..usual()
+            },
+            "query returned more than 2 results",
+        ),
+    ] {
+        let server = start(limits).await;
+        let polled = server.result("eth_newFilter", json!([{"fromBlock": "0x3"}])).await;
+        for nonce in 30..35 {
+            server.group.commit(vec![access_list(nonce)]);
+        }
+        for (method, asked) in [
+            ("eth_getLogs", json!({"fromBlock": "0x3"})),
+            ("eth_getFilterLogs", polled.clone()),
+        ] {
+            let (code, message, _) = server.error(method, json!([asked])).await;
+            assert_eq!(
+                (code, message),
+                (-32005, format!("{why}. Try with this block range [0x3, 0x4]"))
+            );
+        }
+        let named = json!([{"fromBlock": "0x3", "toBlock": "0x4"}]);
+        let named = server.result("eth_getLogs", named).await;
+        assert_eq!(named.as_array().unwrap().len(), 2);
+        assert_eq!(server.result("eth_getFilterChanges", json!([polled])).await, named);
+        let next = server.result("eth_getFilterChanges", json!([polled])).await;
+        assert_eq!(next[0]["blockNumber"], "0x5");
+    }
+}
+
+#[tokio::test]
+async fn log_query_is_refused_when_one_block_or_its_filter_is_large() {
     let server = start(Limits {
-        log_range: 2,
         log_results: 1,
         log_values: 2,
         ..Limits::default()
     })
     .await;
-    let (code, message, _) = server.error("eth_getLogs", json!([{"fromBlock": "0x0"}])).await;
-    assert_eq!(
-        (code, message.as_str()),
-        (-32005, "query spans 3 blocks, at most 2 are searched")
+    server.group.commit(vec![access_list(30), access_list(31)]);
+    let (code, message, _) = server.error("eth_getLogs", json!([{"fromBlock": "0x3"}])).await;
+    assert_eq!(code, -32005);
+    assert!(
+        message.contains("in block 0x3 alone; name addresses or topics"),
+        "{message}"
     );
-    let (code, message, _) = server.error("eth_getLogs", json!([{"fromBlock": "0x1"}])).await;
-    assert_eq!((code, message.as_str()), (-32005, "query returned more than 1 results"));
     let (code, _, _) = server
         .error("eth_getLogs", json!([{"topics": [[TRANSFER, TRANSFER], TRANSFER]}]))
         .await;

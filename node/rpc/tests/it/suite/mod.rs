@@ -11,6 +11,7 @@ mod hostile;
 mod limits;
 mod node;
 mod receipts;
+mod scan;
 pub(crate) mod server;
 pub(crate) mod transactions;
 mod transport;

@@ -1,0 +1,48 @@
+//! The search for events of the chain in memory. Each block costs one read.
+
+use alloy_primitives::{B256, Log};
+use althing_rpc::backend::{GroupBackend, LogEntry, LogFilter, LogPage, LogSearch, PageEnd, TransactionLocation};
+
+pub(crate) fn scan(group: &dyn GroupBackend, search: &LogSearch<'_>) -> LogPage {
+    let mut entries = Vec::new();
+    for height in search.from..=search.to {
+        let found = block_logs(group, height, search.filter);
+        let end = if height - search.from > search.work {
+            PageEnd::Work(height)
+        } else if entries.len() + found.len() > search.results {
+            PageEnd::Full(height)
+        } else {
+            entries.extend(found);
+            continue;
+        };
+        return LogPage { entries, end };
+    }
+    let end = PageEnd::Complete;
+    LogPage { entries, end }
+}
+
+fn block_logs(group: &dyn GroupBackend, height: u64, filter: &LogFilter) -> Vec<LogEntry> {
+    let view = group.block(height).unwrap().unwrap();
+    let receipts = group.receipts(height).unwrap().unwrap();
+    let logs = receipts.iter().enumerate();
+    let logs = logs.flat_map(|(index, receipt)| receipt.logs.iter().map(move |log| (index, log)));
+    let entries = logs.zip(0..).map(|((index, log), log_index)| LogEntry {
+        log: log.clone(),
+        transaction: view.block.transactions[index].hash(),
+        location: TransactionLocation {
+            height,
+            block_hash: view.hash,
+            timestamp: view.block.header.timestamp,
+            index: index as u64,
+        },
+        log_index,
+    });
+    entries.filter(|entry| passes(filter, &entry.log)).collect()
+}
+
+fn passes(filter: &LogFilter, log: &Log) -> bool {
+    let has = |(any, topic): (&Vec<B256>, &B256)| any.is_empty() || any.contains(topic);
+    (filter.addresses.is_empty() || filter.addresses.contains(&log.address))
+        && filter.topics.len() <= log.topics().len()
+        && filter.topics.iter().zip(log.topics()).all(has)
+}

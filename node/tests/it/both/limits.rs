@@ -1,0 +1,86 @@
+//! Settings that conflict, and searches for events that reach a limit.
+
+use alloy_primitives::{Address, TxKind, hex};
+use serde_json::json;
+
+use super::account::Account;
+use super::folder::{Folder, genesis};
+use super::running::Running;
+use super::voted::{number, receipt, set_value, start};
+
+#[test]
+fn group_does_not_start_when_settings_conflict_with_genesis() {
+    for (file, from, to, words) in [
+        (
+            "conf/group.1.ini",
+            "=100",
+            "=3000",
+            ["min_block_generation_time is 3000 ms", "timeout 3000 ms"],
+        ),
+        (
+            "config.ini",
+            "[p2p]",
+            "[p2p]\nmax_nodes_limit=1",
+            ["max_nodes_limit is 1", "2 other sealers"],
+        ),
+    ] {
+        let folder = Folder::new();
+        let others = [folder.beside(), folder.beside()];
+        let sealers = [&folder, &others[0], &others[1]].map(|it| it.node_id.as_str());
+        folder.write("conf/group.1.genesis", genesis(&sealers, 1));
+        folder.replace(file, from, to);
+        let said = folder.start();
+        for word in words.into_iter().chain(["group 1 does not start"]) {
+            assert!(said.line.contains(word), "no {word:?} in: {}", said.line);
+        }
+        assert!(!folder.file("data/group1").exists());
+    }
+}
+
+#[test]
+fn node_warns_and_still_starts_when_a_vote_causes_a_conflict() {
+    const WARNING: &str = "since a vote, two settings conflict: tx_pool.txs_expiration_time is 60 s";
+    let one = Folder::new();
+    let other = one.beside();
+    one.write("conf/group.1.ini", "[tx_pool]\ntxs_expiration_time=60\n");
+    for (folder, peer) in [(&one, &other), (&other, &one)] {
+        folder.write("conf/group.1.genesis", genesis(&[&one.node_id, &other.node_id], 1));
+        folder.write(
+            "nodes.json",
+            format!("{{\"nodes\": [\"127.0.0.1:{}\"]}}", peer.ports.p2p),
+        );
+    }
+    let _other = Running::start(&other.file("config.ini"), other.ports);
+    let mut running = start(&one);
+    set_value(&mut Account::new(&running, 1), "consensus_timeout", "60");
+    running.until_said(WARNING);
+    drop(running);
+    start(&one).until_said(WARNING);
+}
+
+#[test]
+fn events_come_from_the_ledger_up_to_the_block_that_is_named() {
+    let folder = Folder::new();
+    let running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    // A call of this contract emits 6,000 events.
+    let code = hex!("71 611770 5b 5f5fa0 60019003 80 600357 00 0000 5f52 6012 600e f3");
+    let deployed = account.send_to(TxKind::Create, code.to_vec(), 500_000).unwrap();
+    let emitter: Address = serde_json::from_value(receipt(&running, &deployed)["contractAddress"].clone()).unwrap();
+    let [_, second] = [(); 2].map(|()| {
+        let hash = account.send(emitter, vec![], 10_000_000).unwrap();
+        number(&receipt(&running, &hash)["blockNumber"])
+    });
+    let last = format!("{:#x}", second - 1);
+    let ask = |to: &str| {
+        running.ask(
+            "eth_getLogs",
+            json!([{"address": emitter, "fromBlock": "0x0", "toBlock": to}]),
+        )
+    };
+    assert_eq!(
+        ask("latest")["error"]["message"],
+        format!("query returned more than 10000 results. Try with this block range [0x0, {last}]")
+    );
+    assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 6_000);
+}

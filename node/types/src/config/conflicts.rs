@@ -1,0 +1,155 @@
+//! Settings that are each valid and cannot work together. The operator and the node both ask here.
+
+use super::{GroupConfig, NodeConfig};
+use crate::{Genesis, NodeId, SealerSet};
+
+/// The values of a chain that a node's settings must suit: those of its genesis, or those that were voted since.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChainSettings {
+    pub timeout_ms: u64,
+    pub block_bytes: u64,
+    pub sealers: SealerSet,
+}
+
+/// Two settings, the reason, and the remedy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Conflict {
+    #[error(
+        "consensus.min_block_generation_time is {pause_ms} ms and the group's consensus timeout {timeout_ms} ms, so the other sealers \
+         replace a leader that is still pausing; set the pause below the timeout"
+    )]
+    PauseOutlastsRound { pause_ms: u64, timeout_ms: u64 },
+    #[error(
+        "tx_pool.txs_expiration_time is {seconds} s and consensus.min_block_generation_time {pause_ms} ms, so transactions expire between \
+         two blocks; set the expiration above the pause"
+    )]
+    ExpiryWithinPause { seconds: u32, pause_ms: u64 },
+    #[error(
+        "tx_pool.txs_expiration_time is {seconds} s and the group's consensus timeout {timeout_ms} ms, so transactions expire before a \
+         silent leader is replaced; set the expiration above the timeout"
+    )]
+    ExpiryWithinRound { seconds: u32, timeout_ms: u64 },
+    #[error(
+        "p2p.max_nodes_limit is {places} and the group has {others} other sealers, each of which this sealer must reach; set the limit to \
+         {others} or more"
+    )]
+    TooFewPlaces { places: u32, others: usize },
+    #[error(
+        "rpc.max_response_bytes is {response_bytes} and the group's blockBytes {block_bytes}, so no answer holds a full block in \
+         hexadecimal; set the limit above {}", 2 * block_bytes
+    )]
+    BlockExceedsAnswer { response_bytes: u32, block_bytes: u64 },
+}
+
+impl From<&Genesis> for ChainSettings {
+    fn from(genesis: &Genesis) -> Self {
+        Self {
+            timeout_ms: genesis.consensus.timeout_ms,
+            block_bytes: genesis.block_bytes,
+            sealers: genesis.sealers.clone(),
+        }
+    }
+}
+
+impl ChainSettings {
+    /// The first conflict of a `group.N.ini`, in itself or with the chain.
+    pub fn check_group(&self, config: &GroupConfig) -> Result<(), Conflict> {
+        let (pause_ms, timeout_ms) = (config.min_block_generation_ms, self.timeout_ms);
+        let seconds = config.tx_pool.expiration_seconds;
+        let expiration_ms = u64::from(seconds) * 1000;
+        // A single sealer waits for no other leader.
+        let has_rounds = self.sealers.len() > 1;
+        if has_rounds && pause_ms >= timeout_ms {
+            Err(Conflict::PauseOutlastsRound { pause_ms, timeout_ms })
+        } else if has_rounds && expiration_ms <= timeout_ms {
+            Err(Conflict::ExpiryWithinRound { seconds, timeout_ms })
+        } else if expiration_ms <= pause_ms {
+            Err(Conflict::ExpiryWithinPause { seconds, pause_ms })
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The first conflict of the member `own`'s `config.ini` with the chain.
+    pub fn check_node(&self, config: &NodeConfig, own: &NodeId) -> Result<(), Conflict> {
+        let (places, others) = (config.p2p.max_nodes, self.sealers.len().saturating_sub(1));
+        let (response_bytes, block_bytes) = (config.rpc.max_response_bytes, self.block_bytes);
+        if (places as usize) < others && self.sealers.contains(own) {
+            Err(Conflict::TooFewPlaces { places, others })
+        } else if u64::from(response_bytes) <= 2 * block_bytes {
+            Err(Conflict::BlockExceedsAnswer {
+                response_bytes,
+                block_bytes,
+            })
+        } else {
+            Ok(())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chain(sealers: u8) -> ChainSettings {
+        ChainSettings {
+            timeout_ms: 3_000,
+            block_bytes: 4 << 20,
+            sealers: SealerSet::new((0..sealers).map(|byte| NodeId::new([byte; 64])).collect()),
+        }
+    }
+
+    #[test]
+    fn pause_timeout_and_expiration_must_ascend() {
+        let timeout_ms = 3_000;
+        for (sealers, pause_ms, seconds, expected) in [
+            (4, 2_999, 4, None),
+            (
+                4,
+                3_000,
+                4,
+                Some(Conflict::PauseOutlastsRound {
+                    pause_ms: 3_000,
+                    timeout_ms,
+                }),
+            ),
+            (4, 100, 3, Some(Conflict::ExpiryWithinRound { seconds: 3, timeout_ms })),
+            (1, 100, 1, None),
+            (1, 4_999, 5, None),
+            (
+                1,
+                5_000,
+                5,
+                Some(Conflict::ExpiryWithinPause {
+                    seconds: 5,
+                    pause_ms: 5_000,
+                }),
+            ),
+        ] {
+            let mut config = GroupConfig::default();
+            (config.min_block_generation_ms, config.tx_pool.expiration_seconds) = (pause_ms, seconds);
+            assert_eq!(chain(sealers).check_group(&config).err(), expected);
+        }
+    }
+
+    #[test]
+    fn node_needs_places_for_its_fellows_and_room_for_a_block() {
+        let [sealer, observer] = [0, 200].map(|byte| NodeId::new([byte; 64]));
+        let mut config = NodeConfig::default();
+        assert_eq!(chain(101).check_node(&config, &sealer), Ok(()));
+        assert_eq!(chain(102).check_node(&config, &observer), Ok(()));
+        let (places, others) = (100, 101);
+        assert_eq!(
+            chain(102).check_node(&config, &sealer),
+            Err(Conflict::TooFewPlaces { places, others })
+        );
+        let largest = ChainSettings {
+            block_bytes: crate::codec::BLOCK_CONTENT_BYTES_MAX as u64,
+            ..chain(4)
+        };
+        assert_eq!(largest.check_node(&config, &observer), Ok(()));
+        config.rpc.max_response_bytes = 8 << 20;
+        let refused = chain(4).check_node(&config, &observer).unwrap_err().to_string();
+        assert!(refused.ends_with("set the limit above 8388608"), "{refused}");
+    }
+}

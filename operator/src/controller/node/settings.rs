@@ -1,0 +1,116 @@
+//! `spec.settings` → the limits in `config.ini`.
+
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
+use althing_types::config::{NodeConfig, Setting, node_settings, parse_node_config};
+
+use crate::controller::settings::ini_text;
+use crate::controller::{Hold, Outcome};
+use crate::status::Reason;
+
+const FIELD: &str = "spec.settings";
+
+/// The keys that a manifest may set. Addresses, ports, files and peers are the operator's.
+static KEYS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
+    let is_limit = |key: &str| key.starts_with("max_") || key == "cors_origin.N";
+    let all = node_settings().into_iter();
+    all.filter(|it| ["rpc", "p2p"].contains(&it.section) && is_limit(&it.key))
+        .collect()
+});
+
+/// The node's defaults with these settings, as the node's own reader understands them.
+pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeConfig> {
+    if settings.is_empty() {
+        return Ok(NodeConfig::default());
+    }
+    let section_of = |section: &str, key: &str| {
+        let is_named = |known: &str| {
+            known
+                .strip_suffix('N')
+                .map_or(known == key, |list| key.starts_with(list))
+        };
+        let found = KEYS.iter().find(|it| it.section == section && is_named(&it.key));
+        found.map(|it| it.section)
+    };
+    let refuse = |field: &str| {
+        let keys: Vec<_> = KEYS.iter().map(|it| format!("{}.{}", it.section, it.key)).collect();
+        let accepted = format!(
+            "{}; ports, addresses and the log have fields of their own",
+            keys.join(", ")
+        );
+        Hold::field(field, "no key that a manifest may set", &accepted)
+    };
+    let config = parse_node_config(FIELD, &ini_text(FIELD, settings, section_of, refuse)?)
+        .map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))?;
+    check_manageable(&config)?;
+    Ok(config)
+}
+
+/// The operator is a client too. Without its reports it permits no restart, not even the one that would correct the limit.
+fn check_manageable(config: &NodeConfig) -> Outcome<()> {
+    let rpc = &config.rpc;
+    for (key, found, least) in [
+        ("max_connections", rpc.max_connections, 16),
+        ("max_request_bytes", rpc.max_request_bytes, 256 << 10),
+        ("max_response_bytes", rpc.max_response_bytes, 1 << 20),
+        ("max_batch_requests", rpc.max_batch_requests, 100),
+    ] {
+        if found < least {
+            let accepted = format!("at least {least}, which the operator's own requests need");
+            return Err(Hold::field(&format!("{FIELD}[\"rpc.{key}\"]"), found, &accepted));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(entries: &[(&str, &str)]) -> Outcome<NodeConfig> {
+        let entries = entries
+            .iter()
+            .map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
+        node_config(&entries.collect())
+    }
+
+    #[test]
+    fn settings_change_their_keys_and_nothing_else() {
+        let mut expected = NodeConfig::default();
+        (expected.rpc.max_connections, expected.p2p.max_nodes) = (4096, 300);
+        expected.rpc.cors_origins = vec!["https://shop.example".to_owned()];
+        let found = config(&[
+            ("rpc.max_connections", "4096"),
+            ("rpc.cors_origin.0", "https://shop.example"),
+            ("p2p.max_nodes_limit", "300"),
+        ]);
+        assert_eq!(found, Ok(expected));
+    }
+
+    #[test]
+    fn refusal_names_the_key_and_the_accepted_values() {
+        for (key, value, words) in [
+            (
+                "rpc.jsonrpc_listen_port",
+                "1",
+                "accepted: rpc.cors_origin.N, rpc.max_connections",
+            ),
+            ("rpc.tls_client_ca", "other.crt", "no key that a manifest may set"),
+            ("p2p.node.0", "elsewhere:30300", "no key that a manifest may set"),
+            ("log.max_log_files", "1", "no key that a manifest may set"),
+            ("rpc.max_connections", "many", "from 1 to 100000"),
+            ("rpc.max_batch_requests", "1", "at least 100"),
+            ("rpc.cors_origin.0", "*\ntls_key=other.key", "spec.settings"),
+        ] {
+            let Err(Hold::Stalled(refused)) = config(&[(key, value)]) else {
+                panic!("{key} is accepted")
+            };
+            let (_, key) = key.split_once('.').unwrap();
+            assert!(
+                refused.message.contains(key) && refused.message.contains(words),
+                "{refused:?}"
+            );
+        }
+    }
+}

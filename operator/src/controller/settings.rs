@@ -1,0 +1,43 @@
+//! A manifest's map of `section.key: value` → an INI text for the node's own reader.
+
+use std::collections::BTreeMap;
+
+use althing_types::ini_file::IniWriter;
+
+use crate::controller::{Hold, Outcome};
+use crate::status::Reason;
+
+/// Characters of a key: FISCO's longest has 36, list entries have a number behind a dot.
+const KEY_CHARACTERS_MAX: usize = 64;
+
+/// Writes the map in `field` with the typed writer. `section_of` returns the section of a `(section, key)` that may be set, and `refuse`
+/// the error for any other entry's field.
+pub(super) fn ini_text(
+    field: &str,
+    settings: &BTreeMap<String, String>,
+    section_of: impl Fn(&str, &str) -> Option<&'static str>,
+    refuse: impl Fn(&str) -> Hold,
+) -> Outcome<String> {
+    let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
+    for (name, value) in settings {
+        let found = name.split_once('.').filter(|(_, key)| is_key(key));
+        let found = found.and_then(|(section, key)| Some((section_of(section, key)?, key)));
+        let (section, key) = found.ok_or_else(|| refuse(&format!("{field}[{name:?}]")))?;
+        sections.entry(section).or_default().push((key, value));
+    }
+    let mut ini = IniWriter::default();
+    for (section, entries) in sections {
+        ini.section(section);
+        for (key, value) in entries {
+            ini.text(key, value)
+                .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("{field}: {error}")))?;
+        }
+    }
+    Ok(ini.finish())
+}
+
+fn is_key(key: &str) -> bool {
+    key.len() <= KEY_CHARACTERS_MAX
+        && key.starts_with(|c: char| c.is_ascii_alphabetic())
+        && key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '.')
+}

@@ -1,0 +1,124 @@
+//! Applies the node's own check of settings that cannot work together, before a node is restarted with them.
+//!
+//! A conflict with a genesis is always refused, as the node would. One with voted values is refused only in an edit of the settings: a
+//! vote of other agencies must not hold an object here, so it gives a note.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{GroupSpec, NodeSpec};
+use althing_governance::SystemConfig;
+use althing_types::NodeId;
+use althing_types::config::{ChainSettings, NodeConfig};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::controller::group::GroupFacts;
+use crate::controller::node::NodeForm;
+use crate::controller::{Context, Hold};
+use crate::manifest::read_spec;
+use crate::name::{GroupName, NodeName};
+use crate::pipeline::outcomes::Outcomes;
+use crate::status::{ObjectRef, Reason};
+
+impl Outcomes {
+    /// Holds the object that has brought each conflict about, so that its accepted spec stays in force.
+    pub(super) fn refuse_conflicts(&mut self, ctx: &Context<'_>) {
+        let (mut nodes, mut groups) = (BTreeMap::new(), BTreeMap::new());
+        for (name, facts) in self
+            .groups
+            .iter()
+            .filter_map(|(name, it)| Some((name, it.as_ref().ok()?)))
+        {
+            let (genesis, voted) = (
+                ChainSettings::from(&facts.genesis.genesis),
+                self.voted_settings(ctx, facts),
+            );
+            let config = &facts.group.config;
+            let since_vote = voted.as_ref().and_then(|voted| voted.check_group(config).err());
+            let since_vote = since_vote.filter(|_| has_edited_group_settings(ctx, name));
+            if let Some(conflict) = genesis.check_group(config).err().or(since_vote) {
+                groups.insert(name.clone(), format!("spec.local.settings: {conflict}"));
+            }
+            for (node, id, config) in self.own_configs() {
+                let at_genesis = genesis.check_node(config, id).err();
+                let since_vote = || voted.as_ref()?.check_node(config, id).err();
+                let Some(conflict) = at_genesis.or_else(since_vote) else {
+                    continue;
+                };
+                let object = ctx.manifests.groups.get(name);
+                if !object.is_some_and(|object| self.node_takes_part(ctx, node, name, object)) {
+                    continue;
+                }
+                match (has_edited_node_settings(ctx, node), at_genesis) {
+                    (Some(true), _) | (None, Some(_)) => {
+                        nodes.insert(node.clone(), format!("spec.settings, with Group {name}: {conflict}"));
+                    }
+                    (Some(false), Some(_)) => {
+                        groups.insert(
+                            name.clone(),
+                            format!("spec.settings of its member, Node {node}: {conflict}"),
+                        );
+                    }
+                    (Some(false) | None, None) => {}
+                }
+            }
+        }
+        let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
+        self.nodes
+            .extend(nodes.into_iter().map(|(name, text)| (name, Err(hold(text)))));
+        self.groups
+            .extend(groups.into_iter().map(|(name, text)| (name, Err(hold(text)))));
+    }
+
+    /// Notes on a member's settings that conflict with the values that its group has voted.
+    pub(super) fn conflicts_since_votes(
+        &self,
+        ctx: &Context<'_>,
+        facts: &GroupFacts,
+        config: &NodeConfig,
+        id: &NodeId,
+    ) -> Vec<String> {
+        let voted = self.voted_settings(ctx, facts);
+        let checks = voted
+            .iter()
+            .flat_map(|voted| [voted.check_group(&facts.group.config), voted.check_node(config, id)]);
+        let note = |conflict| format!("since a vote in Group {}, {conflict}", facts.group.name);
+        checks.filter_map(Result::err).map(note).collect()
+    }
+
+    fn voted_settings(&self, ctx: &Context<'_>, facts: &GroupFacts) -> Option<ChainSettings> {
+        let (genesis, governance) = (
+            &facts.genesis.genesis,
+            &self.chain_view(ctx, &facts.group.name)?.governance,
+        );
+        Some(ChainSettings {
+            timeout_ms: governance.system_config(&SystemConfig::from(genesis)).timeout_ms,
+            block_bytes: genesis.block_bytes,
+            sealers: governance.sealers(),
+        })
+    }
+
+    fn own_configs(&self) -> impl Iterator<Item = (&NodeName, &NodeId, &NodeConfig)> {
+        self.validated_nodes.iter().filter_map(|(name, node)| match &node.form {
+            NodeForm::Own(spec) => Some((name, self.node_ids.get(name)?, &spec.config)),
+            NodeForm::External { .. } | NodeForm::Unreadable(_) => None,
+        })
+    }
+}
+
+/// `None` for a Node that was never accepted.
+fn has_edited_node_settings(ctx: &Context<'_>, name: &NodeName) -> Option<bool> {
+    let before: NodeSpec = accepted_spec(ctx, &ObjectRef::Node(name.clone()))?;
+    Some(before.settings != ctx.manifests.nodes.get(name)?.spec.settings)
+}
+
+fn has_edited_group_settings(ctx: &Context<'_>, name: &GroupName) -> bool {
+    let settings = |spec: &GroupSpec| spec.local.clone().unwrap_or_default().settings;
+    let before: Option<GroupSpec> = accepted_spec(ctx, &ObjectRef::Group(name.clone()));
+    let both = before.zip(ctx.manifests.groups.get(name));
+    both.is_some_and(|(before, now)| settings(&before) != settings(&now.spec))
+}
+
+fn accepted_spec<T: Serialize + DeserializeOwned>(ctx: &Context<'_>, object: &ObjectRef) -> Option<T> {
+    read_spec(object.kind(), ctx.observed.accepted.get(object)?)
+}
