@@ -1,7 +1,6 @@
 //! The event loop, which passes inputs to the cores and their outputs to the simulated environment.
 
 use alloy_primitives::B256;
-use althing_consensus::pbft::Pbft;
 use althing_consensus::{Input, Limits, Now, Settings};
 use althing_crypto::{HashFn, Suite};
 
@@ -195,10 +194,8 @@ impl Cluster {
 fn new_node(identity: usize, plan: &Plan, random: &mut Random, options: &Options, genesis: B256) -> Option<Node> {
     let hash = options.crypto.suite.hash_fn();
     let key = options.crypto.keys.get(identity)?.clone();
-    let core = match options.planted {
-        Some(_) => Box::new(Pbft::new(key, hash, genesis, Settings::default()).with_faults(options.faults())),
-        None => plan.protocol.create(key, hash, genesis, Settings::default()),
-    };
+    let core = plan.protocol.create(key.clone(), hash, genesis, Settings::default());
+    let core = crate::planted::plant(options.planted, core, key, hash, genesis);
     let mut node = Node::new(identity, core, hash);
     node.log.forgets_locks = options.planted == Some(PlantedBug::LockNotPersisted);
     match plan.faults.get(identity) {

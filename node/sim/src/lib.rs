@@ -26,6 +26,7 @@ mod options;
 pub mod oracle;
 mod outputs;
 pub mod plan;
+mod planted;
 pub mod random;
 mod shell;
 pub mod suite;

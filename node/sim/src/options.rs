@@ -1,7 +1,7 @@
 //! The options of a run.
 
 use althing_consensus::Protocol;
-use althing_consensus::pbft::{Faults, PbftProtocol};
+use althing_consensus::pbft::PbftProtocol;
 
 use crate::suite::Crypto;
 
@@ -14,7 +14,7 @@ pub enum PlantedBug {
     LockNotPersisted,
     /// Every signature is accepted.
     SignatureUnchecked,
-    /// Messages of abandoned views are processed.
+    /// Proposals of abandoned views get a vote.
     StaleView,
     /// A new view needs no justification.
     UnjustifiedView,
@@ -56,14 +56,6 @@ impl Options {
             planted: None,
             trace: false,
             clock_off_ms: None,
-        }
-    }
-
-    pub(crate) fn faults(&self) -> Faults {
-        Faults {
-            quorum_too_small: self.planted == Some(PlantedBug::QuorumTooSmall),
-            stale_view: self.planted == Some(PlantedBug::StaleView),
-            unjustified_view: self.planted == Some(PlantedBug::UnjustifiedView),
         }
     }
 }

@@ -7,7 +7,6 @@ use alloy_primitives::B256;
 use althing_crypto::{HashFn, NodeKey};
 use althing_types::{NodeId, SealerSet};
 
-use super::faults::Faults;
 use super::future::FutureMessages;
 use super::reasons::WorkReasons;
 use super::round::{Round, SentMessage, SentRoundChange};
@@ -36,7 +35,6 @@ pub struct Pbft {
     pub(super) hash: HashFn,
     pub(super) domains: Domains,
     pub(super) settings: Settings,
-    pub(super) faults: Faults,
 
     pub(super) now: Now,
     pub(super) started: bool,
@@ -77,7 +75,6 @@ impl Pbft {
             hash,
             domains: genesis.into(),
             settings,
-            faults: Faults::default(),
             now: Now::default(),
             started: false,
             halted: false,
@@ -99,14 +96,6 @@ impl Pbft {
             timers: Timers::default(),
             out: Vec::new(),
         }
-    }
-
-    /// Injects bugs, for the simulator.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_faults(mut self, faults: Faults) -> Self {
-        self.faults = faults;
-        self
     }
 
     pub(super) fn on_input(&mut self, input: Input) {
@@ -178,7 +167,7 @@ impl Pbft {
     // Queries shared by the rules.
 
     pub(super) fn quorum(&self) -> usize {
-        FAULT_MODEL.quorum(self.sealers.len()) - usize::from(self.faults.quorum_too_small)
+        FAULT_MODEL.quorum(self.sealers.len())
     }
 
     /// f + 1: enough that one of them is honest.

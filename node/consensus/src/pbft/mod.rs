@@ -17,7 +17,6 @@ mod candidates;
 mod certificate;
 mod commit;
 mod core;
-mod faults;
 mod future;
 mod message;
 mod proposal;
@@ -37,15 +36,13 @@ mod wire;
 
 pub use self::core::Pbft;
 pub use certificate::{VoteCertificate, verify_certificate};
-#[doc(hidden)]
-pub use faults::Faults;
 pub use future::{FUTURE_HEIGHTS, FUTURE_MESSAGES_MAX};
 pub use message::{Committed, Message, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Vote};
 pub use protocol::PbftProtocol;
 pub use reasons::{TIMEOUTS_MAX, WAITING_MAX};
 pub use record::{RecordError, SignedRecord};
 pub use tag::{Phase, Tag};
-pub use verify::{VerifyError, verify_message};
+pub use verify::{VerifyError, message_in, verify_message};
 pub use wire::{WireError, decode_message, encode_message, message_bytes_max};
 
 const FAULT_MODEL: althing_types::FaultModel = althing_types::genesis::ConsensusKind::Pbft.fault_model();

@@ -144,7 +144,7 @@ impl Pbft {
         if self.sealers.leader(height, view) != Some(&sender) {
             return self.refuse(sender, Refusal::NotTheLeader);
         }
-        if view < self.round.slot.view && !self.faults.stale_view {
+        if view < self.round.slot.view {
             return;
         }
         if self.is_known(&proposal) {
@@ -168,7 +168,7 @@ impl Pbft {
             return self.abandon_view();
         }
         // After a restart the vote log may already bind this node to a block of this view.
-        if self.round.accepted.is_some() && !self.faults.stale_view {
+        if self.round.accepted.is_some() {
             return;
         }
         self.hold(&proposal.candidate, view);
@@ -215,9 +215,6 @@ impl Pbft {
         } = *proposal;
         if view == 0 {
             return round_changes.is_empty() && certificate.is_none();
-        }
-        if self.faults.unjustified_view {
-            return true;
         }
         let from_sealers = round_changes
             .iter()

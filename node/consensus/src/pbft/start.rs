@@ -18,11 +18,10 @@ impl Pbft {
             hash,
             domains,
             settings,
-            faults,
             now,
             ..
         } = self;
-        let initial = Self::new(key.clone(), *hash, B256::ZERO, *settings).with_faults(*faults);
+        let initial = Self::new(key.clone(), *hash, B256::ZERO, *settings);
         let domains = domains.with(start.recovered);
         let now = *now;
         // The shell may still hold deadlines of the replaced state.

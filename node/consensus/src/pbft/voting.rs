@@ -16,7 +16,7 @@ impl Pbft {
         if !self.sealers.contains(&vote.by.sealer) {
             return self.refuse(vote.by.sealer, Refusal::NotASealer);
         }
-        let left = view < self.round.slot.view && !self.faults.stale_view;
+        let left = view < self.round.slot.view;
         let added = match vote.phase {
             // This node sends no COMMIT in an abandoned view, so it does not need that view's PREPAREs.
             Phase::Prepare if left => return,
@@ -49,25 +49,17 @@ impl Pbft {
         if !self.may_vote() || !matches!(self.round.candidates.state(&block), Some(State::Valid(_))) {
             return false;
         }
-        if !self.has_voted(Phase::Prepare, view) {
+        if !self.round.has_signed(Phase::Prepare, view) {
             self.cast_prepare(view, block);
             return true;
         }
         // Two quorums share an honest sealer, which prepares once per view, so at most one block is prepared in a view.
         let prepared = self.round.prepares.count(view, block) >= self.quorum();
-        if prepared && !self.has_voted(Phase::Commit, view) {
+        if prepared && !self.round.has_signed(Phase::Commit, view) {
             self.cast_commit(view, block);
             return true;
         }
         false
-    }
-
-    /// A node signs once per height, view and phase, and never below a view it has voted in.
-    fn has_voted(&self, phase: Phase, view: u64) -> bool {
-        if self.faults.stale_view {
-            return self.round.own.get(&phase).is_some_and(|own| own.view == view);
-        }
-        self.round.has_signed(phase, view)
     }
 
     fn vote(&self, phase: Phase, view: u64, block: B256) -> Vote {
