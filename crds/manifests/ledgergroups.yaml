@@ -428,7 +428,7 @@ spec:
               recovery:
                 description: |-
                   The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
-                  Nodes apply it if it names their latest block. It can be removed once it is on the chain.
+                  Nodes apply it if it names their latest block. Keep the newest one: a node that fetches the ledger needs it.
                 maxLength: 131072
                 minLength: 1
                 nullable: true

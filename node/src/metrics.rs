@@ -173,7 +173,7 @@ impl Families {
         );
         r.register(
             "recovery_refused",
-            "1 when group.N.recovery is refused",
+            "1 when group.N.recovery is refused, or a peer offers a recovery that is not installed",
             self.recovery_refused.clone(),
         );
         r.register(
@@ -365,7 +365,7 @@ impl Metrics {
             .set(i64::from(differs));
     }
 
-    /// Whether `group.N.recovery` is refused.
+    /// Whether `group.N.recovery`, or the recovery in a peer's next block, is refused.
     pub fn recovery_refused(&self, refused: bool) {
         self.families
             .recovery_refused

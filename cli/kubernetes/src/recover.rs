@@ -4,9 +4,11 @@ use althing_cli::output::Format;
 use althing_cli::recover::{self, GroupHealth, RecoverArgs, RecoveryBackend, Survivor};
 use althing_operator::governance::rpc;
 use althing_operator::group_id;
-use althing_operator::name::{AgencyName, GroupName};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
+use althing_types::GroupId;
 use anyhow::{Context, bail};
+use serde_json::Value;
 
 use crate::backend::ClusterBackend;
 use crate::reports::GroupReport;
@@ -39,6 +41,10 @@ impl RecoveryBackend for ClusterBackend {
             }
         }
         Ok(survivors.into_iter().max_by_key(|(_, state, _)| state.now.height))
+    }
+
+    async fn ask(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+        self.post_group(node, group, request).await
     }
 
     async fn health(&self, group: u32) -> anyhow::Result<GroupHealth> {

@@ -207,6 +207,12 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
         Some(hash) => report.add_fact("genesis", hash),
         None => report.add_problem("spec.genesis.hash is not given: nothing pins the genesis"),
     }
+    if spec.recovery.is_some() {
+        report.add_fact(
+            "recovery",
+            "nodes will follow spec.recovery; confirm it with another agency",
+        );
+    }
     if spec.local.is_some() {
         report.add_problem("spec.local applies to one namespace and must not be in a bundle");
     }

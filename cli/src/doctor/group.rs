@@ -8,7 +8,7 @@ use super::{genesis, log, undeclared};
 use crate::metrics::{HALTED, Sample, named};
 use crate::report::{GroupReport, MachineReport, MemberReport};
 
-/// Set while the node refuses `group.N.recovery`.
+/// Set while the node refuses `group.N.recovery`, or the recovery in a peer's next block.
 const RECOVERY_REFUSED: &str = "althing_recovery_refused";
 /// How far the median of all clocks in a group is ahead of the node's, milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
@@ -167,12 +167,13 @@ fn recovery_refused(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         let why = last_alarm(snapshot, "recovery_refused", group);
         Finding::problem(
             format!("{}, group {group}", snapshot.name()),
-            "the group does not follow the recovery in the node's folder",
+            "the node does not follow a recovery of the group",
             why,
             format!(
-                "check the document with althing recover GROUP --document FILE; put the right one into spec.recovery of the Group, or take it \
-                 out. Where the other nodes went on by it and this one did not, stop this node and move data/group{group} away: the node \
-                 fetches the ledger again"
+                "ask the other agencies which recovery the group went on by, if any: althing recover GROUP --recorded prints it there. Put that \
+                 document into spec.recovery of the Group, and remove any other, from conf/group.{group}.recovery too. Where this node has \
+                 gone on without it, stop the node and move data/group{group} away: it fetches the ledger again. Before the group has \
+                 gone on, check the document with althing recover GROUP --document FILE"
             ),
         )
     });

@@ -3,7 +3,9 @@
 use althing_operator::edge::local::LocalView;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
+use althing_types::GroupId;
 use clap::Args;
+use serde_json::Value;
 
 use super::{GroupHealth, RecoverArgs, RecoveryBackend, Survivor};
 use crate::args::GlobalArgs;
@@ -37,6 +39,10 @@ impl RecoveryBackend for LocalBackend {
 
     async fn newest_survivor(&self, group: &GroupName, _is_forced: bool) -> anyhow::Result<Option<Survivor>> {
         chain::newest_survivor(&self.local, &self.namespace, group).await
+    }
+
+    async fn ask(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value> {
+        chain::ask(&self.local, &self.namespace, node, group, request).await
     }
 
     async fn health(&self, id: u32) -> anyhow::Result<GroupHealth> {

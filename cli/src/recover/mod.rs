@@ -9,16 +9,17 @@ use std::path::{Path, PathBuf};
 
 use althing_governance::Governance;
 use althing_operator::genesis::GenesisDocument;
-use althing_operator::governance::ChainView;
+use althing_operator::governance::{ChainView, rpc};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
-use althing_types::{Address, B256, FaultModel, NodeId, Recovery, SealerSet};
+use althing_types::{Address, B256, FaultModel, GroupId, NodeId, Recovery, SealerSet};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde::Serialize;
+use serde_json::Value;
 
 use crate::output::{self, Format};
 use crate::vote::{self, NamespaceIndex};
@@ -36,7 +37,7 @@ pub struct RecoverArgs {
         long,
         value_name = "NODES",
         value_delimiter = ',',
-        required_unless_present = "documents"
+        required_unless_present_any = ["documents", "recorded"]
     )]
     sealers: Vec<String>,
     /// An existing recovery document to check, and to sign with --as; if given several times, the signatures are merged
@@ -48,6 +49,9 @@ pub struct RecoverArgs {
     /// The digest of an earlier, failed recovery from the same block
     #[arg(long, value_name = "DIGEST")]
     replaces: Option<B256>,
+    /// Print the newest document that the group's chain has recorded, which new nodes need
+    #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
+    recorded: bool,
     /// Continue even if the group seems healthy, a member does not respond, or the named sealers seem unable to vote
     #[arg(long)]
     force: bool,
@@ -74,6 +78,9 @@ pub trait RecoveryBackend: vote::VoteBackend {
     /// The own node with the most blocks of a group; none when no node answers. Unless `is_forced`, a silent member may be an error.
     async fn newest_survivor(&self, group: &GroupName, is_forced: bool) -> anyhow::Result<Option<Survivor>>;
 
+    /// Sends a JSON-RPC request to a group of an own node.
+    async fn ask(&self, node: &NodeName, group: GroupId, request: &Value) -> anyhow::Result<Value>;
+
     /// Asks the own nodes about a group.
     async fn health(&self, group: u32) -> anyhow::Result<GroupHealth>;
 
@@ -97,6 +104,14 @@ pub async fn run(
     format: Format,
 ) -> anyhow::Result<bool> {
     let context = RecoveryContext::fetch(backend, index, options).await?;
+    if options.recorded {
+        let document = render_recovery(&context.recorded(backend).await?);
+        match format {
+            Format::Json => output::json(&serde_json::json!({"document": document}))?,
+            Format::Table => output::text(&document)?,
+        }
+        return Ok(true);
+    }
     let mut document = if options.documents.is_empty() {
         context.create(options)?
     } else {
@@ -181,6 +196,20 @@ impl RecoveryContext {
         })
     }
 
+    /// The newest document in the chain, from the first transaction of its block.
+    async fn recorded(&self, backend: &impl RecoveryBackend) -> anyhow::Result<Recovery> {
+        let (node, view, _) = &self.survivor;
+        let newest = view.governance.recoveries().last().with_context(|| {
+            format!(
+                "the {} blocks of group {} on Node {node} record no recovery; ask an agency whose nodes have more",
+                view.now.height, self.group
+            )
+        })?;
+        let request = rpc::recovery_request(newest.height);
+        let answer = backend.ask(node, self.genesis.genesis.group_id, &request).await?;
+        rpc::parse_recovery(&answer).with_context(|| format!("read block {} of Node {node}", newest.height))
+    }
+
     /// A document about the newest block that survived here.
     fn create(&self, options: &RecoverArgs) -> anyhow::Result<Recovery> {
         let named: Vec<NodeId> = options
@@ -197,6 +226,7 @@ impl RecoveryContext {
             height: view.now.height,
             block: *block,
             replaces: options.replaces,
+            earlier: view.governance.recoveries().to_vec(),
             sealers,
             signatures: vec![],
         })
@@ -391,6 +421,7 @@ mod tests {
             height: 7,
             block: B256::repeat_byte(8),
             replaces: None,
+            earlier: vec![],
             sealers: SealerSet::new(vec![NodeId::new([1; 64]), NodeId::new([2; 64])]),
             signatures: vec![],
         };

@@ -77,7 +77,7 @@ pub struct GroupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed: Option<Agreed>,
     /// The recovery document of a group that has permanently lost its quorum, created by `althing recover` and signed by the committee.
-    /// Nodes apply it if it names their latest block. It can be removed once it is on the chain.
+    /// Nodes apply it if it names their latest block. Keep the newest one: a node that fetches the ledger needs it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 131_072))]
     pub recovery: Option<String>,

@@ -206,11 +206,18 @@ async fn a_group_that_lost_its_quorum_goes_on_by_its_committees_word() {
     assert_eq!(scene.sealers(1).await, 2);
     scene.commits(1).await;
 
-    // The lost node returns with its old disk and without the document: it follows but does not vote.
+    // The lost node returns with its old disk and without the document: the group might have abandoned that, so the node waits.
     let mut back = scene.start_again(3).await;
+    scene.refused(3, 1.0).await;
+    assert_eq!(scene.rpc(3).height().await.unwrap(), height);
+    let told = scene.nodes[3].log();
+    assert!(told.contains("which is not installed on this node"), "{told}");
+    // The chain has the document. With it the node follows, but does not vote.
+    scene.install(&scene.recover("recorded", &["--recorded"]).await, &[3]);
+    scene.refused(3, 0.0).await;
     scene.become_equal(&[0, 1, 3]).await;
     assert_eq!(scene.sealers(3).await, 2);
-    // A restarted node has no use for the file any more.
+    // A node that has the block needs the file no more.
     scene.nodes[0].kill().await.unwrap();
     std::fs::remove_file(scene.nodes[0].folder.join("conf").join("group.1.recovery")).unwrap();
     let mut again = scene.start_again(0).await;
@@ -266,7 +273,17 @@ async fn failed_recovery_is_superseded_by_its_replacement() {
     scene.commits(0).await;
     assert_eq!(scene.sealers(0).await, 1);
 
-    // The lost node returns with its old disk and follows.
+    // After one more recovery, the newest document alone leads a lost node across both.
+    let third = scene
+        .recover("third", &[&sealers("node-0")[..], &["--force"]].concat())
+        .await;
+    let before = scene.rpc(0).height().await.unwrap();
+    scene.install(&third, &[0, 1]);
+    until("the block of the third document", PATIENCE, || async {
+        scene.rpc(0).height().await.is_ok_and(|height| height > before)
+    })
+    .await
+    .unwrap();
     let mut back = scene.start_again(1).await;
     scene.become_equal(&[0, 1]).await;
     assert_eq!(scene.sealers(1).await, 1);

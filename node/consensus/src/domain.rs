@@ -6,6 +6,7 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_crypto::HashFn;
+use althing_types::recovery::RecoveredHeight;
 
 /// Keeps the domain of a recovered height apart from any genesis hash.
 const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
@@ -13,13 +14,6 @@ const DOMAIN: &[u8] = b"althing/recovery-domain/v1";
 const ENVELOPE: u8 = 0x10;
 /// Bytes of an envelope: its kind and the digest.
 const ENVELOPE_BYTES: usize = 33;
-
-/// A height that is decided under a recovery.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RecoveredHeight {
-    pub height: u64,
-    pub digest: B256,
-}
 
 /// The signing domains of a ledger. One recovered height is enough, because messages concern only the height in flight and the last decided
 /// one.

@@ -23,18 +23,21 @@ mod output;
 pub mod pbft;
 mod protocol;
 mod record;
+mod recovery;
 mod settings;
 mod status;
 
 pub use abstention::{Standing, Witnesses};
 use althing_types::genesis::ConsensusKind;
+pub use althing_types::recovery::RecoveredHeight;
 pub use candidate::{BlockDecoder, BlockSummary, Candidate};
-pub use domain::{Domains, RecoveredHeight, open_envelope};
+pub use domain::{Domains, open_envelope};
 pub use input::{BuiltBlock, Head, Input, Now, Outcome, PersistId, Slot, Start, Timer, WorkReason};
 pub use message::{BlockRole, Limits, MessageRefusal, Unverified, Verified};
 pub use output::{Evidence, Output, Refusal, SignedTag, To};
 pub use protocol::{CertificateError, Consensus, Protocol};
 pub use record::Record;
+pub use recovery::{Adoption, OtherBranch, RecoveryFacts};
 pub use settings::Settings;
 pub use status::ConsensusStatus;
 

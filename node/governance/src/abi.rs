@@ -2,7 +2,7 @@
 
 use alloy_primitives::Bytes;
 use alloy_sol_types::{SolCall, sol};
-use althing_types::NodeId;
+use althing_types::{NodeId, Recovery};
 
 use crate::{Ballot, ChangeId, ChangeRequest, LeaseRequest, Subject};
 
@@ -43,7 +43,7 @@ sol! {
         /// Proves that a node lives and holds a block.
         function alive(string node, uint64 height, bytes32 blockHash, bytes signature) returns (int256 code, string reason);
         /// Asks to disturb a node until then, milliseconds since 1970. `askedIn` is the height of the block in which the lease that is there
-        /// was asked for, which only its holder may ask for anew; 0 where there is none.
+        /// was asked for, which only its holder may ask for anew; 0 for a new one. While it is another account's turn, the caller takes a place in line.
         function askLease(string node, string reason, uint64 untilMs, bool pause, uint64 askedIn) returns (int256 code, string reason);
         /// Gives that right back: the one that was asked for in the block of this height, and no other.
         function returnLease(string node, uint64 askedIn) returns (int256 code, string reason);
@@ -167,6 +167,12 @@ pub fn return_lease(node: &NodeId, asked_in: u64) -> Bytes {
         askedIn: asked_in,
     };
     call.abi_encode().into()
+}
+
+/// The document in a call of `recover`, with the selector of either edition.
+pub fn decode_recover(input: &[u8]) -> Option<Recovery> {
+    let call = recoverCall::abi_decode_raw(input.get(4..)?).ok()?;
+    Recovery::decode(&call.document).ok()
 }
 
 /// Encodes the query for the whole governance state.

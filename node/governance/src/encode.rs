@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
-use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Vote};
+use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, Place, Vote};
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The first byte; another layout has another one.
@@ -51,6 +52,16 @@ struct Document {
     epoch_since: u64,
     /// Absent for Byzantine faults, 1 for crashes.
     fault_model: Option<u8>,
+    /// Absent while empty, as is the next.
+    line: Option<Vec<PlaceRow>>,
+    recoveries: Option<Vec<RecoveredHeight>>,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct PlaceRow {
+    account: Address,
+    /// 0 before its turn.
+    turn_since_ms: u64,
 }
 
 /// The result of votes on an account's operator or frozen status.
@@ -175,6 +186,8 @@ impl Governance {
             lease: self.lease.iter().map(lease_row).collect(),
             sealers_changed_at: self.sealers_changed_at.unwrap_or(0),
             epoch_since: self.epoch_since.unwrap_or(0),
+            line: (!self.line.is_empty()).then(|| self.line.iter().map(place_row).collect()),
+            recoveries: (!self.recoveries.is_empty()).then(|| self.recoveries.clone()),
         };
         let mut bytes = vec![LAYOUT];
         document.encode(&mut bytes);
@@ -277,6 +290,8 @@ impl Document {
             lapsed: self.lapsed.into_iter().map(lapsed).collect::<Result<_, _>>()?,
             proofs,
             lease: self.lease.into_iter().next().map(lease),
+            line: self.line.into_iter().flatten().map(place).collect(),
+            recoveries: self.recoveries.unwrap_or_default(),
             operators,
             frozen,
             sealers_changed_at: Some(self.sealers_changed_at).filter(|height| *height != 0),
@@ -458,5 +473,19 @@ fn lease(row: LeaseRow) -> Lease {
             height: row.height,
             unix_ms: row.unix_ms,
         },
+    }
+}
+
+fn place_row(place: &Place) -> PlaceRow {
+    PlaceRow {
+        account: place.account,
+        turn_since_ms: place.turn_since_ms.unwrap_or(0),
+    }
+}
+
+fn place(row: PlaceRow) -> Place {
+    Place {
+        account: row.account,
+        turn_since_ms: Some(row.turn_since_ms).filter(|ms| *ms != 0),
     }
 }

@@ -1,13 +1,19 @@
 //! Disruption leases: one node of a group at a time is disturbed on purpose, and only while the others form a quorum (spec/governance.md 2).
+//!
+//! The chain does not know whose node a lease is for, so no seat may keep one from others: accounts that wait form a line, and an approved
+//! change goes before a lease on a node that it needs (ADR 0056).
 
 use althing_types::{Address, NodeId};
 
+use crate::records::Place;
 use crate::{
     BlockTime, Event, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Lease, Role, WAIT_MS_MAX,
 };
 
 /// For how long at most a node may be disturbed, milliseconds of block time.
 pub const LEASE_MS_MAX: u64 = 3_600_000;
+/// For how long a free lease is kept for the first account in line, milliseconds of block time.
+pub const TURN_MS: u64 = 60_000;
 
 /// A request for a lease to disrupt a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,11 +30,12 @@ pub struct LeaseRequest {
 }
 
 impl Governance {
-    /// Requests a lease to disrupt a node. It is granted as soon as the liveness proofs allow, possibly at once.
+    /// Requests a lease to disrupt a node. It is granted as soon as the liveness proofs allow, possibly at once. While it is the turn of
+    /// another account, the holder only takes a place in line, and asks again at its own turn.
     ///
     /// # Errors
-    /// The holder has no seat, the node is not a member, the lease differs from the one seen, a bound is exceeded, or the group tolerates
-    /// no fault and no pause is announced.
+    /// The holder has no seat, the node is not a member, the lease differs from the one seen, a bound is exceeded, the group tolerates
+    /// no fault and no pause is announced, or an account or a change waits for the lease to end.
     pub fn ask_lease(
         &mut self,
         now: BlockTime,
@@ -58,20 +65,28 @@ impl Governance {
                 accepted: GovernanceLimits::REASON_BYTES,
             });
         }
-        if let Some(held) = self
-            .lease
-            .as_ref()
-            .filter(|held| held.node != node || held.holder != holder)
-        {
-            return Err(GovernanceRefusal::LeaseHeld {
-                node: held.node,
-                until_ms: held.until_ms,
-            });
+        // A late call about an earlier lease takes no place.
+        let must_wait = request.asked_in == 0 && self.is_turn_of_another(&holder);
+        if !must_wait {
+            self.check_held(holder, request)?;
         }
-        self.check_lease_version(request.asked_in)?;
         if role == Role::Sealer && self.faults_tolerated() == 0 && !pause {
             return Err(GovernanceRefusal::PauseRequired(node));
         }
+        let own = self.lease.as_ref().filter(|_| !must_wait);
+        // A lease that does not get longer may always be asked for again: that is how it is marked for return (ADR 0015).
+        if own.is_none_or(|own| until_ms > own.until_ms) {
+            if self.is_needed_by_a_change(now, &node) {
+                return Err(GovernanceRefusal::NodeNeeded(node));
+            }
+            if own.is_some() && !self.line.is_empty() {
+                return Err(GovernanceRefusal::LeaseAwaited);
+            }
+        }
+        if must_wait {
+            return self.join_line(holder);
+        }
+        self.line.retain(|place| place.account != holder);
         // A renewal stays granted: the node may be down already.
         let granted = self.lease.as_ref().is_some_and(|held| held.granted);
         self.lease = Some(Lease {
@@ -88,6 +103,48 @@ impl Governance {
             Ok(GovernanceOutcome::Passed)
         } else {
             Ok(GovernanceOutcome::Recorded)
+        }
+    }
+
+    /// Whether another account has the lease, or is the first in line for it.
+    pub fn is_turn_of_another(&self, account: &Address) -> bool {
+        let holder = self.lease.as_ref().map(|lease| lease.holder);
+        holder
+            .or_else(|| self.line().next())
+            .is_some_and(|first| first != *account)
+    }
+
+    /// The accounts that wait for the lease, in the order of their turns.
+    pub fn line(&self) -> impl Iterator<Item = Address> {
+        self.line.iter().map(|place| place.account)
+    }
+
+    /// An account has one place, so it waits for at most one lease of each other account.
+    fn join_line(&mut self, account: Address) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        if !self.line().any(|waiting| waiting == account) {
+            if self.line.len() >= GovernanceLimits::SEATS {
+                return Err(GovernanceRefusal::Full {
+                    what: "accounts in line for the lease",
+                    found: self.line.len(),
+                    accepted: GovernanceLimits::SEATS,
+                });
+            }
+            self.line.push_back(Place {
+                account,
+                turn_since_ms: None,
+            });
+        }
+        Ok(GovernanceOutcome::Recorded)
+    }
+
+    /// Checks that a request replaces nothing but the holder's own lease on the same node, as it was seen.
+    fn check_held(&self, holder: Address, request: &LeaseRequest) -> Result<(), GovernanceRefusal> {
+        match &self.lease {
+            Some(held) if held.node != request.node || held.holder != holder => Err(GovernanceRefusal::LeaseHeld {
+                node: held.node,
+                until_ms: held.until_ms,
+            }),
+            _ => self.check_lease_version(request.asked_in),
         }
     }
 
@@ -140,7 +197,7 @@ impl Governance {
         }
         let has_quorum =
             live.iter().filter(|live| sealers.contains(live)).count() >= self.fault_model.quorum(sealers.len());
-        if has_quorum || !sealers.contains(&node) {
+        if (has_quorum || !sealers.contains(&node)) && !self.is_needed_by_a_change(now, &node) {
             if let Some(lease) = &mut self.lease {
                 lease.granted = true;
             }
@@ -148,7 +205,7 @@ impl Governance {
         }
     }
 
-    /// Ends a lease at its deadline. A request ends sooner, because it blocks all other requests while it waits.
+    /// Ends a lease at its deadline. A request ends sooner, because it blocks all other requests while it waits. So does an unused turn.
     pub(crate) fn expire_lease(&mut self, now: BlockTime) {
         let is_over = |lease: &Lease| {
             now.unix_ms >= lease.until_ms
@@ -156,6 +213,16 @@ impl Governance {
         };
         if self.lease.as_ref().is_some_and(is_over) {
             self.end_lease();
+        }
+        // A turn counts from the first call that finds the lease free, so that it cannot pass while the group makes no blocks.
+        while self.lease.is_none()
+            && let Some(first) = self.line.front_mut()
+            && now
+                .unix_ms
+                .saturating_sub(*first.turn_since_ms.get_or_insert(now.unix_ms))
+                >= TURN_MS
+        {
+            self.line.pop_front();
         }
     }
 

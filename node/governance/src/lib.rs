@@ -3,7 +3,7 @@
 //! ```text
 //! vote ─▶ tally ─▶ Change approved ─▶ its next Step ─┬─ quorum lives without and with it ─▶ members, config, committee
 //! alive ─▶ Proofs ───────────────────────────────────┘                                  └─▶ sealers of the next block
-//! lease ─▶ asked ─▶ granted to one node at a time ─▶ returned, or expired
+//! lease ─▶ in line ─▶ asked ─▶ granted to one node at a time ─▶ returned, or expired
 //! ```
 //!
 //! [`Governance`] is a value: a system contract call either updates it or is refused and leaves it unchanged. It accesses no storage,
@@ -32,11 +32,11 @@ pub use change::{Change, ChangeId, ChangeRequest, Subject, Value};
 pub use config::{SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;
 pub use event::{Event, GovernanceOutcome, LapseReason};
-pub use lease::{LEASE_MS_MAX, LeaseRequest};
+pub use lease::{LEASE_MS_MAX, LeaseRequest, TURN_MS};
 pub use membership::PendingChange;
 pub use proof::{PROOF_AGE_MS_MAX, PROOF_BLOCKS, Proof};
 pub use records::{Ballot, BlockedReason, Lease, Setting, Vote};
 pub use refusal::{GovernanceRefusal, RecoveryRefusal};
 pub use role::Role;
 pub use state::{Governance, GovernanceLimits};
-pub use time::{BlockTime, VOTE_BLOCKS, VOTE_MS, WAIT_MS_MAX};
+pub use time::{BlockTime, VOTE_MS, WAIT_MS_MAX};

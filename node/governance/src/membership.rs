@@ -1,6 +1,8 @@
 //! How an approved change of a role is carried out: step by step, one at a time, and only while a quorum is proven to live
 //! (spec/ledger.md 4).
 
+use std::collections::BTreeSet;
+
 use althing_types::{Address, NodeId, SealerSet};
 
 use crate::records::{ApprovedChange, LapsedChange};
@@ -110,17 +112,36 @@ impl Governance {
         now.unix_ms.saturating_sub(since) < WAIT_MS_MAX
     }
 
+    /// Whether the next step of an approved change, deferred or not, is possible with this node and impossible without it.
+    pub(crate) fn is_needed_by_a_change(&self, now: BlockTime, node: &NodeId) -> bool {
+        // Its own proof is not asked for: the holder of a lease on it can discard that by returning the lease.
+        let (mut with, mut without) = (self.live(now), self.live(now));
+        with.insert(*node);
+        without.remove(node);
+        let needs = |change| self.step_with(change, &with).is_ok() && self.step_with(change, &without).is_err();
+        self.approved.iter().any(needs)
+    }
+
+    /// A step between free and observer leaves the quorum as it is.
+    fn step_changes_sealers(&self, change: &ApprovedChange) -> bool {
+        let from = self.role(&change.node);
+        from == Role::Sealer || from.towards(change.to) == Role::Sealer
+    }
+
     /// The role that a change's next step gives, unless the step is blocked.
     fn next_step(&self, now: BlockTime, change: &ApprovedChange) -> Result<Role, BlockedReason> {
-        let from = self.role(&change.node);
-        let next = from.towards(change.to);
-        // A step between free and observer leaves the quorum as it is.
-        if next != Role::Sealer && from != Role::Sealer {
-            return Ok(next);
-        }
         // Before `force`: the sealers of consecutive blocks differ by one node at most, even in an emergency.
-        if self.sealers_changed_at == Some(now.height) {
+        if self.step_changes_sealers(change) && self.sealers_changed_at == Some(now.height) {
             return Err(BlockedReason::SealersAlreadyChanged);
+        }
+        self.step_with(change, &self.live(now))
+    }
+
+    /// The same in a block that may change the sealers, if these nodes live.
+    fn step_with(&self, change: &ApprovedChange, live: &BTreeSet<NodeId>) -> Result<Role, BlockedReason> {
+        let next = self.role(&change.node).towards(change.to);
+        if !self.step_changes_sealers(change) {
+            return Ok(next);
         }
         let mut sealers = self.sealers().as_slice().to_vec();
         match next {
@@ -135,7 +156,6 @@ impl Governance {
         if change.force {
             return Ok(next);
         }
-        let live = self.live(now);
         if next == Role::Sealer && !live.contains(&change.node) {
             return Err(BlockedReason::NotLive(change.node));
         }

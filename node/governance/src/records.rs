@@ -88,6 +88,14 @@ pub struct Lease {
     pub asked: BlockTime,
 }
 
+/// An account in line for the lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Place {
+    pub(crate) account: Address,
+    /// Since when the lease is kept for it, milliseconds since 1970.
+    pub(crate) turn_since_ms: Option<u64>,
+}
+
 /// A value that was voted on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, NodeId, Recovery};
 
 use crate::{BlockTime, Event, Governance, GovernanceOutcome, GovernanceRefusal, LapseReason, RecoveryRefusal, Role};
@@ -35,6 +36,10 @@ impl Governance {
                 hash,
             });
         }
+        // A node that syncs later crosses exactly the listed ones.
+        if recovery.earlier != self.recoveries {
+            return Err(RecoveryRefusal::Earlier);
+        }
         // Without seats the required weight is 0, so an unsigned recovery would pass.
         if self.seats.is_empty() {
             return Err(RecoveryRefusal::NoCommittee);
@@ -49,6 +54,11 @@ impl Governance {
         } else {
             Err(RecoveryRefusal::Weight { found, needed })
         }
+    }
+
+    /// The recoveries that the chain has recorded, oldest first.
+    pub fn recoveries(&self) -> &[RecoveredHeight] {
+        &self.recoveries
     }
 
     /// The weight of the seats of these accounts.
@@ -70,6 +80,7 @@ impl Governance {
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.expire(now);
         self.end_lease();
+        self.line.clear();
         self.proofs.clear();
         self.begin_epoch(now);
         // Otherwise operators would vote again for changes from before the recovery (ADR 0021).
@@ -79,6 +90,10 @@ impl Governance {
             why: LapseReason::Recovered,
         });
         self.events.extend(lapsed);
+        self.recoveries.push(RecoveredHeight {
+            height: recovery.recovered_height(),
+            digest: id,
+        });
         let height = recovery.height;
         self.events.push(Event::Recovered { id, height });
         for (node, from, to) in role_changes(&self.members, recovery) {

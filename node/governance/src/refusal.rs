@@ -110,6 +110,12 @@ pub enum GovernanceRefusal {
         /// Until when at most, milliseconds since 1970.
         until_ms: u64,
     },
+    /// A lease cannot get longer while others are in line.
+    #[error("another account waits for the lease, so it cannot be extended; return it and ask again")]
+    LeaseAwaited,
+    /// The lease would block an approved change.
+    #[error("an approved change of the sealers needs node {} and goes first; a seat resumes a deferred one with advance", .0.short())]
+    NodeNeeded(NodeId),
     /// The group stands still without the node, and no pause is announced.
     #[error("the group tolerates no fault: without node {} it stands still, which only an announced pause allows", .0.short())]
     PauseRequired(NodeId),
@@ -152,6 +158,8 @@ impl GovernanceRefusal {
             | Self::ProofHeight { .. }
             | Self::NotAMember(_)
             | Self::LeaseHeld { .. }
+            | Self::LeaseAwaited
+            | Self::NodeNeeded(_)
             | Self::PauseRequired(_)
             | Self::SeatCannotBeFrozen(_)
             | Self::Recovery(_) => -50_000,
@@ -187,6 +195,9 @@ pub enum RecoveryRefusal {
         height: u64,
         hash: B256,
     },
+    /// Its list of earlier recoveries is not the chain's.
+    #[error("its section [earlier] differs from the recoveries on this chain; create it again with althing recover")]
+    Earlier,
     /// The group has no committee to sign a recovery.
     #[error("this group was made without a committee, so no account can sign a recovery; rebuild it from its data")]
     NoCommittee,

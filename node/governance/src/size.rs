@@ -11,6 +11,7 @@ impl Governance {
         let counts = [
             (self.members.len(), GovernanceLimits::MEMBERS),
             (self.seats.len(), GovernanceLimits::SEATS),
+            (self.line.len(), GovernanceLimits::SEATS),
             (self.approved.len(), GovernanceLimits::APPROVED),
         ];
         let voters = self.votes.values().map(|votes| (votes.len(), GovernanceLimits::SEATS));
@@ -40,7 +41,8 @@ impl Governance {
             + map_bytes(&self.ended)
             + map_bytes(&self.lapsed)
             + map_bytes(&self.operators);
-        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 64 * self.frozen.len() + rows
+        let short = self.frozen.len() + self.line.len() + self.recoveries.len();
+        768 * (self.votes.len() + self.approved.len()) + 256 * votes + 64 * short + rows
     }
 }
 

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
-use crate::records::{ApprovedChange, LapsedChange, Lease, Vote};
+use crate::records::{ApprovedChange, LapsedChange, Lease, Place, Vote};
 use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
 
 /// Bounds on the state, so that no account can make the state large.
@@ -55,6 +56,10 @@ pub struct Governance {
     /// The time of the newest block that each node has shown to hold, milliseconds since 1970.
     pub(crate) proofs: BTreeMap<NodeId, u64>,
     pub(crate) lease: Option<Lease>,
+    /// The accounts that wait for the lease.
+    pub(crate) line: VecDeque<Place>,
+    /// Every recovery of the chain, oldest first.
+    pub(crate) recoveries: Vec<RecoveredHeight>,
     /// The operators, with the first block in which they are.
     pub(crate) operators: BTreeMap<Address, u64>,
     pub(crate) frozen: BTreeSet<Address>,
@@ -85,6 +90,8 @@ impl Governance {
             lapsed: BTreeMap::new(),
             proofs: BTreeMap::new(),
             lease: None,
+            line: VecDeque::new(),
+            recoveries: vec![],
             operators: BTreeMap::new(),
             frozen: BTreeSet::new(),
             sealers_changed_at: None,
@@ -215,7 +222,8 @@ impl Governance {
 
     /// Whether members should prove that they live: something waits for it.
     pub fn needs_proofs(&self) -> bool {
-        !self.approved.is_empty() || self.lease.is_some()
+        // The blocks of the proofs also move the time that ends an unused turn.
+        !self.approved.is_empty() || self.lease.is_some() || !self.line.is_empty()
     }
 
     /// A subject's target value: the latest approved one if it is still pending, otherwise the current one.

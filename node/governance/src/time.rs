@@ -1,8 +1,6 @@
 //! Block time, and the ages at which records expire.
 
-/// Blocks after which a vote, or an approval that is not carried out, is too old.
-pub const VOTE_BLOCKS: u64 = 10_000;
-/// The same bound in milliseconds of block time: seven days.
+/// The age at which a vote, or an approval that is not carried out, expires, in milliseconds of block time: seven days.
 pub const VOTE_MS: u64 = 7 * 24 * 3_600 * 1_000;
 /// How long a blocked step or a requested lease waits for proofs of life, in milliseconds of block time.
 pub const WAIT_MS_MAX: u64 = 600_000;
@@ -18,7 +16,7 @@ pub struct BlockTime {
 impl BlockTime {
     /// Whether a vote or an approval of this block is too old at `now`.
     pub(crate) const fn is_expired(self, now: Self) -> bool {
-        // An idle group makes no blocks, so a count of blocks alone would keep a vote open indefinitely.
-        now.height.saturating_sub(self.height) >= VOTE_BLOCKS || now.unix_ms.saturating_sub(self.unix_ms) >= VOTE_MS
+        // Not by blocks, as in FISCO: a busy group makes its 10,000 in 17 minutes, and people take days.
+        now.unix_ms.saturating_sub(self.unix_ms) >= VOTE_MS
     }
 }

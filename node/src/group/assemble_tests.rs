@@ -290,6 +290,7 @@ pub(super) fn unsigned_recovery(fixture: &Fixture) -> RecoveredTransaction {
         height: head.height,
         block: head.hash,
         replaces: None,
+        earlier: vec![],
         sealers: SealerSet::new(vec![sealer()]),
         signatures: vec![],
     };
@@ -315,6 +316,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
         height: head.height,
         block: head.hash,
         replaces: None,
+        earlier: vec![],
         sealers: SealerSet::new(vec![sealer()]),
         signatures: vec![],
     };

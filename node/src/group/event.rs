@@ -1,6 +1,6 @@
 //! Input events of a group's consensus thread.
 
-use althing_consensus::{BuiltBlock, Head, Outcome, Slot};
+use althing_consensus::{BuiltBlock, Head, Outcome, RecoveredHeight, Slot};
 use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
 
 use super::recovery::{AdoptedRecovery, RecoveryFile};
@@ -36,6 +36,8 @@ pub(crate) enum DriverEvent {
     Install(RecoveryFile),
     /// The executor now requires this recovery at the next height.
     Recovering(AdoptedRecovery),
+    /// A peer has sent a next block whose recovery is not installed here.
+    RecoveryOffered { peer: NodeId, offered: RecoveredHeight },
     /// The group has halted.
     Halted,
     /// The node stops.

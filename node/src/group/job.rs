@@ -7,7 +7,7 @@ use althing_consensus::{Candidate, Head, Slot};
 use althing_types::{B256, CommitCertificate, NodeId};
 use parking_lot::Mutex;
 
-use super::recovery::AdoptedRecovery;
+use super::recovery::{AdoptedRecovery, RecoveryFile};
 use crate::group::sync::SyncedBlock;
 
 /// A request to the executor.
@@ -23,6 +23,8 @@ pub(crate) enum Job {
     Execute { parent: B256, candidate: Candidate },
     /// Drop a candidate's execution result.
     Discard(B256),
+    /// The recovery file has changed.
+    Install(RecoveryFile),
     /// Build and accept only blocks that carry this recovery, at its height; answered by [`super::DriverEvent::Recovering`].
     Recover(AdoptedRecovery),
     /// Write a decided block.

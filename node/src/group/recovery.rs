@@ -6,13 +6,14 @@
 //!                                                      └────▶ consensus of H+1: new sealers and domain, after the vote log
 //! ```
 //!
-//! H is the last block that the recovery names. Heights above H+1 are decided as usual.
+//! H is the last block that the recovery names. Heights above H+1 are decided as usual. The rules are those of [`RecoveryFacts`].
 
 use std::sync::Arc;
 
-use althing_consensus::{Record, RecoveredHeight};
+use althing_consensus::{Adoption, Record, RecoveredHeight, RecoveryFacts};
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, carried_recovery, check_recovery, governance, recover_call};
+use althing_governance::RecoveryRefusal;
 use althing_ledger::Ledger;
 use althing_types::{self as types, B256, Recovery, SealerSet, Transaction};
 
@@ -28,6 +29,26 @@ pub enum RecoveryFile {
     /// The file cannot be read or parsed.
     Unusable(String),
     Document(Arc<Recovery>),
+}
+
+impl RecoveryFile {
+    /// The document, or the reason why it cannot concern this ledger.
+    fn document(&self, ledger: &Ledger) -> Result<Option<&Arc<Recovery>>, String> {
+        let (group, genesis) = (ledger.genesis().group_id, ledger.genesis_hash());
+        match self {
+            Self::None => Ok(None),
+            Self::Unusable(why) => Err(why.clone()),
+            Self::Document(found) if found.group != group => {
+                Err(format!("it is for group {}, this is group {group}", found.group))
+            }
+            Self::Document(found) if found.genesis != genesis => Err(RecoveryRefusal::Genesis {
+                found: found.genesis,
+                accepted: genesis,
+            }
+            .to_string()),
+            Self::Document(found) => Ok(Some(found)),
+        }
+    }
 }
 
 /// A recovery that decides the height above the newest block.
@@ -82,7 +103,40 @@ pub(super) enum RecoveryStatus {
     Refused(String),
 }
 
-/// Evaluates an installed recovery against this ledger. `adopted` is the recovery that this node has adopted for the next height.
+/// The facts at the ledger's newest block. `adopted` is the last recovery that this node has adopted.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub(super) fn facts<'a>(
+    installed: &'a RecoveryFile,
+    adopted: Option<&AdoptedRecovery>,
+    ledger: &Ledger,
+) -> Result<RecoveryFacts<'a>, HaltReason> {
+    let head = ledger.head();
+    let installed = installed.document(ledger).ok().flatten().map(Arc::as_ref);
+    let fault = match installed.filter(|recovery| recovery.height == head.height) {
+        None => None,
+        Some(recovery) => {
+            let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
+            let state = state.ok_or(RecoveryRefusal::NoCommittee);
+            let newest = (head.height, head.hash);
+            state
+                .and_then(|state| check_recovery(&state, recovery, newest, ledger.suite().as_ref()))
+                .err()
+        }
+    };
+    Ok(RecoveryFacts {
+        head: head.height,
+        installed,
+        fault: fault.map(|fault| fault.to_string()),
+        adopted: adopted
+            .filter(|adopted| adopted.is_next(head.height))
+            .map(|adopted| adopted.digest),
+        hash: ledger.suite().hash_fn(),
+    })
+}
+
+/// Evaluates an installed recovery against this ledger.
 ///
 /// # Errors
 /// Fails if the ledger cannot be read.
@@ -92,41 +146,19 @@ pub(super) fn evaluate(
     ledger: &Ledger,
     suite: &dyn Suite,
 ) -> Result<RecoveryStatus, HaltReason> {
-    let recovery = match installed {
-        RecoveryFile::None => return Ok(RecoveryStatus::Absent),
-        RecoveryFile::Unusable(why) => return Ok(RecoveryStatus::Refused(why.clone())),
-        RecoveryFile::Document(recovery) => recovery,
+    let found = match installed.document(ledger) {
+        Ok(Some(recovery)) => AdoptedRecovery::new(Arc::clone(recovery), suite),
+        Ok(None) => return Ok(RecoveryStatus::Absent),
+        Err(why) => return Ok(RecoveryStatus::Refused(why)),
     };
-    let (head, group) = (ledger.head(), ledger.genesis().group_id);
-    if recovery.group != group {
-        let why = format!("it is for group {}, this is group {group}", recovery.group);
-        return Ok(RecoveryStatus::Refused(why));
-    }
-    let found = AdoptedRecovery::new(Arc::clone(recovery), suite);
-    if head.height < recovery.height {
-        return Ok(RecoveryStatus::Pending);
-    }
-    if head.height > recovery.height {
-        return evaluate_past(&found, ledger);
-    }
-    match adopted {
-        Some(adopted) if adopted.digest == found.digest => return Ok(RecoveryStatus::Adopted),
-        Some(adopted) if recovery.replaces != Some(adopted.digest) => {
-            return Ok(RecoveryStatus::Refused(format!(
-                "this node follows recovery {} from the same block already, and follows another one only when that names it in [recovery] replaces",
-                adopted.digest
-            )));
-        }
-        _ => {}
-    }
-    let state = governance(&ledger.state_latest()).map_err(HaltReason::storage)?;
-    let Some(state) = state else {
-        return Ok(RecoveryStatus::Refused("this group has no committee".to_owned()));
-    };
-    match check_recovery(&state, recovery, (head.height, head.hash), suite) {
-        Ok(()) => Ok(RecoveryStatus::Due(found)),
-        Err(fault) => Ok(RecoveryStatus::Refused(fault.to_string())),
-    }
+    Ok(match facts(installed, adopted, ledger)?.adoption() {
+        Adoption::Absent => RecoveryStatus::Absent,
+        Adoption::Pending => RecoveryStatus::Pending,
+        Adoption::Due => RecoveryStatus::Due(found),
+        Adoption::Adopted => RecoveryStatus::Adopted,
+        Adoption::Past => evaluate_past(&found, ledger)?,
+        Adoption::Refused(why) => RecoveryStatus::Refused(why),
+    })
 }
 
 /// Checks whether the chain continued with this recovery or without it.

@@ -61,7 +61,7 @@ pub(super) fn start(
     let adopted = AdoptedRecovery::in_log(&open.records, open.ledger.head().height, &*open.suite);
 
     // First, so that it ends last.
-    let executor = Executor::new(shared(), adopted.clone());
+    let executor = Executor::new(shared(), open.spec.installed.clone(), adopted.clone());
     threads.spawn("execute", move || executor.run(&queues.jobs))?;
 
     let settings = Settings {

@@ -66,6 +66,14 @@ impl fmt::Debug for AccountSignatureBytes {
     }
 }
 
+/// A height that is decided under a recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+pub struct RecoveredHeight {
+    pub height: u64,
+    /// The digest of the recovery.
+    pub digest: B256,
+}
+
 /// A recovery as a committee signs it. Execution verifies the signatures, and governance their weight.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovery {
@@ -79,6 +87,8 @@ pub struct Recovery {
     pub block: B256,
     /// The digest of an earlier recovery from the same block that produced no block, and that this one replaces.
     pub replaces: Option<B256>,
+    /// The recoveries that the chain has recorded up to that block, oldest first. Installing this document vouches for them too.
+    pub earlier: Vec<RecoveredHeight>,
     /// The sealers from the next height on.
     pub sealers: SealerSet,
     /// The signatures of accounts over [`Recovery::digest`].
@@ -111,6 +121,7 @@ struct SigningPayload<'a> {
     height: u64,
     block: B256,
     replaces: Bytes,
+    earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
 }
 
@@ -121,6 +132,7 @@ struct Wire {
     height: u64,
     block: B256,
     replaces: Bytes,
+    earlier: Vec<RecoveredHeight>,
     sealers: Vec<Bytes>,
     signatures: Vec<Bytes>,
 }
@@ -135,6 +147,7 @@ impl Recovery {
             height: self.height,
             block: self.block,
             replaces: self.replaces_bytes(),
+            earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
         }))
     }
@@ -169,6 +182,7 @@ impl Recovery {
             height: self.height,
             block: self.block,
             replaces: self.replaces_bytes(),
+            earlier: self.earlier.clone(),
             sealers: self.sealer_bytes(),
             signatures: signatures.map(|signature| signature.0.clone()).collect(),
         })
@@ -198,6 +212,7 @@ impl Recovery {
             height: wire.height,
             block: wire.block,
             replaces,
+            earlier: wire.earlier,
             sealers: ascending(sealers.map_err(|_| bad("a sealer is no nodeID"))?)
                 .ok_or_else(|| bad("its sealers must ascend, be 1 to 256, and none twice"))?,
             signatures: signatures?,
@@ -243,6 +258,13 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
     let block = block.ok_or_else(|| section.missing("block", a_hash))?;
     let replaces = section.optional(&["replaces"], a_hash, hash)?;
     section.finish()?;
+    let mut section = file.section(&["earlier"])?;
+    let earlier = section.list("recovery", "a height, a colon, 0x and 64 hex digits", |text| {
+        let (height, digest) = text.split_once(':')?;
+        let (height, digest) = (height.parse().ok()?, hash(digest)?);
+        Some(RecoveredHeight { height, digest })
+    })?;
+    section.finish()?;
     let mut section = file.section(&["sealers"])?;
     let sealers: Vec<NodeId> = section.list("node", "a nodeID of 128 hex digits", |text| text.parse().ok())?;
     section.finish()?;
@@ -272,6 +294,7 @@ pub fn parse_recovery(file_name: &str, text: &str) -> Result<Recovery, RecoveryE
         height,
         block,
         replaces,
+        earlier,
         sealers,
         signatures,
     })
@@ -293,6 +316,12 @@ pub fn render_recovery(recovery: &Recovery) -> String {
         .plain("block", recovery.block);
     if let Some(replaces) = recovery.replaces {
         ini.plain("replaces", replaces);
+    }
+    if !recovery.earlier.is_empty() {
+        ini.section("earlier");
+    }
+    for (index, RecoveredHeight { height, digest }) in recovery.earlier.iter().enumerate() {
+        ini.plain(&format!("recovery.{index}"), format_args!("{height}:{digest}"));
     }
     ini.section("sealers");
     for (index, node) in recovery.sealers.as_slice().iter().enumerate() {

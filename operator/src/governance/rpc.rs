@@ -5,12 +5,15 @@ use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{BlockTime, abi};
 use althing_types::genesis::Cryptography;
 use althing_types::transaction::DUPLICATE;
-use althing_types::{B256, HashFn};
+use althing_types::{B256, HashFn, Recovery};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::{ChainView, ResponseError};
 use crate::transaction::SignedTransaction;
+
+/// The latest blocks, whose votes must do if a node refuses to search all.
+const LOG_BLOCKS: u64 = 10_000;
 
 /// Asks what holds after the newest block.
 pub fn state_request() -> Value {
@@ -53,21 +56,46 @@ pub fn parse_hash(response: &Value) -> Result<B256, ResponseError> {
     })
 }
 
-/// Asks for the votes and removals of the blocks up to a height.
+/// Asks for the votes and removals of the blocks up to a height. A vote lasts a week, which can be millions of blocks.
 pub fn removals_request(height: u64) -> Value {
-    let filter = json!({
-        "address": abi::ADDRESS,
-        "topics": [hashes().map(removal_topics).concat()],
-        "fromBlock": "earliest",
-        "toBlock": U64::from(height),
-    });
-    batch(&[("eth_getLogs", json!([filter]))])
+    let logs = |from: u64| {
+        let filter = json!({
+            "address": abi::ADDRESS,
+            "topics": [hashes().map(removal_topics).concat()],
+            "fromBlock": U64::from(from),
+            "toBlock": U64::from(height),
+        });
+        ("eth_getLogs", json!([filter]))
+    };
+    let mut calls = vec![logs(0)];
+    calls.extend(height.checked_sub(LOG_BLOCKS).map(|before| logs(before + 1)));
+    batch(&calls)
 }
 
 /// Reads the answer to [`removals_request`].
 pub fn parse_removals(response: &Value) -> Result<Removals, ResponseError> {
-    let logs: Vec<LogData> = parse_result(response, 0)?;
+    let logs: Vec<LogData> = parse_result(response, 0).or_else(|error| parse_result(response, 1).or(Err(error)))?;
     Ok(hashes().into_iter().flat_map(|hash| removals(&logs, hash)).collect())
+}
+
+/// Asks for the transaction that records a recovery in the block of this height.
+pub fn recovery_request(height: u64) -> Value {
+    batch(&[(
+        "eth_getTransactionByBlockNumberAndIndex",
+        json!([U64::from(height), "0x0"]),
+    )])
+}
+
+/// Reads the answer to [`recovery_request`].
+pub fn parse_recovery(response: &Value) -> Result<Recovery, ResponseError> {
+    let transaction: Value = parse_result(response, 0)?;
+    let input = transaction
+        .get("input")
+        .and_then(|input| input.as_str()?.parse::<Bytes>().ok());
+    let recovery = input.and_then(|input| abi::decode_recover(&input));
+    recovery.ok_or_else(|| ResponseError::Other {
+        found: "a transaction that records no recovery".to_owned(),
+    })
 }
 
 /// A group's topics are made by one of these.
@@ -153,6 +181,17 @@ mod tests {
             let error = parse_state(&response).unwrap_err().to_string();
             assert!(error.contains(says), "{error}");
         }
+    }
+
+    #[test]
+    fn removals_are_sought_in_all_blocks_or_else_the_latest() {
+        let request = removals_request(LOG_BLOCKS + 4);
+        assert_eq!(request[0]["params"][0]["fromBlock"], "0x0");
+        assert_eq!(request[1]["params"][0]["fromBlock"], "0x5");
+        let refused = json!({"id": 0, "error": {"message": "too much work"}});
+        assert!(parse_removals(&json!([refused, {"id": 1, "result": []}])).is_ok());
+        let error = parse_removals(&json!([refused])).unwrap_err();
+        assert!(error.to_string().contains("too much work"), "{error}");
     }
 
     #[test]

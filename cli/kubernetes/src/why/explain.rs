@@ -184,9 +184,7 @@ impl EvidenceContext<'_> {
         self.reports.iter().filter_map(move |(node, report)| {
             let group = report.as_ref().ok()?.groups.get(&id?.get())?;
             group.is_recovery_refused.then(|| {
-                format!(
-                    "{node} has refused spec.recovery; for the cause: kubectl logs {node}-0 | grep recovery_refused"
-                )
+                format!("{node} has refused a recovery; for the cause: kubectl logs {node}-0 | grep recovery_refused")
             })
         })
     }
@@ -544,7 +542,7 @@ mod tests {
             .evidence
             .try_into()
             .unwrap();
-        assert!(line.starts_with("node-2 has refused spec.recovery"), "{line}");
+        assert!(line.starts_with("node-2 has refused a recovery"), "{line}");
     }
 
     #[test]

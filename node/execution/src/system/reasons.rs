@@ -23,6 +23,8 @@ pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
         Refusal::ProofHeight { accepted, .. } => format!("WrongProofHeight limit={accepted}"),
         Refusal::NotAMember(_) => "NotAMember".into(),
         Refusal::LeaseHeld { until_ms, .. } => format!("LeaseHeld untilMs={until_ms}"),
+        Refusal::LeaseAwaited => "LeaseAwaited".into(),
+        Refusal::NodeNeeded(_) => "NodeNeeded".into(),
         Refusal::PauseRequired(_) => "PauseRequired".into(),
         Refusal::SeatCannotBeOperator(_) | Refusal::SeatCannotBeFrozen(_) => "HasSeat".into(),
         Refusal::OperatorCannotHaveSeat(_) => "IsOperator".into(),
@@ -34,7 +36,7 @@ pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
 fn of_recovery(refusal: &RecoveryRefusal) -> String {
     match refusal {
         RecoveryRefusal::NotFirstCall => "NotFirstCall".into(),
-        RecoveryRefusal::Document(_) => "InvalidDocument".into(),
+        RecoveryRefusal::Document(_) | RecoveryRefusal::Earlier => "InvalidDocument".into(),
         RecoveryRefusal::Genesis { .. } => "WrongGenesis".into(),
         RecoveryRefusal::Block { .. } => "WrongBlock".into(),
         RecoveryRefusal::NoCommittee => "NoCommittee".into(),

@@ -28,7 +28,7 @@ fn a_state_with_everything_in_it_comes_back_as_it_was() {
         .withdraw(fixture.now, account(3), &Subject::Threshold, voted_in)
         .unwrap();
     let request = LeaseRequest {
-        node: node(2),
+        node: node(4),
         reason: "upgrade".to_owned(),
         until_ms: fixture.now.unix_ms + MINUTE,
         pause: false,

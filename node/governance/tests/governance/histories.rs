@@ -149,7 +149,12 @@ impl Model {
                     reason: "x".to_owned(),
                     until_ms: now.unix_ms + 300_000,
                     pause: *pause,
-                    asked_in: asked_in(group),
+                    // Asking over the lease of another seat takes a place in line.
+                    asked_in: if group.is_turn_of_another(&account(*seat)) {
+                        0
+                    } else {
+                        asked_in(group)
+                    },
                 };
                 drop(group.ask_lease(now, account(*seat), &request));
             }
@@ -181,10 +186,7 @@ impl Model {
 /// The seats that voted for it, by weight, must be above the threshold: looked up in the value before the act.
 fn majority_of(before: &Governance, seat: Address, request: &ChangeRequest, force: bool, now: BlockTime) -> bool {
     let votes = before.votes().get(&request.subject()).cloned().unwrap_or_default();
-    let is_old = |at: BlockTime| {
-        now.height - at.height >= althing_governance::VOTE_BLOCKS
-            || now.unix_ms - at.unix_ms >= althing_governance::VOTE_MS
-    };
+    let is_old = |at: BlockTime| now.unix_ms - at.unix_ms >= althing_governance::VOTE_MS;
     let mut agreed: BTreeSet<Address> = votes
         .into_iter()
         .filter(|(_, vote)| vote.to == request.to() && vote.force == force && !is_old(vote.at))

@@ -1,7 +1,8 @@
 //! spec/governance.md 2.
 
 use althing_governance::{
-    BlockedReason, ChangeRequest, GovernanceOutcome, GovernanceRefusal, LEASE_MS_MAX, LeaseRequest, Role, WAIT_MS_MAX,
+    BlockedReason, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, LEASE_MS_MAX, LeaseRequest, Role,
+    TURN_MS, WAIT_MS_MAX,
 };
 
 use crate::fixture::{Fixture, MINUTE, SECOND, account, node};
@@ -205,4 +206,147 @@ fn renewed_lease_is_not_replaced_or_returned_by_stale_call() {
     assert_eq!(returned, Ok(GovernanceOutcome::Passed));
     let late = fixture.group.ask_lease(fixture.now, account(1), &anew);
     assert_eq!(late, changed(seen, 0));
+}
+
+/// Asks as a seat that has no lease, for as long as the chain allows.
+fn ask_anew(fixture: &mut Fixture, seat: u8, number: u8) -> Result<GovernanceOutcome, GovernanceRefusal> {
+    let request = LeaseRequest {
+        asked_in: 0,
+        ..request(fixture, number, LEASE_MS_MAX)
+    };
+    fixture.group.ask_lease(fixture.now, account(seat), &request)
+}
+
+fn holds(fixture: &Fixture, seat: u8) -> bool {
+    is_granted(fixture) && fixture.group.lease().unwrap().holder == account(seat)
+}
+
+/// Seats that act first in every block, to keep the lease on a node among them.
+#[derive(Clone, Copy, Debug)]
+enum Greed {
+    Renews,
+    ReturnsAndAsksAgain,
+    TwoSeatsAlternate,
+}
+
+impl Greed {
+    const ALL: [Self; 3] = [Self::Renews, Self::ReturnsAndAsksAgain, Self::TwoSeatsAlternate];
+
+    fn act(self, fixture: &mut Fixture, number: u8) {
+        let seats: &[u8] = match self {
+            Self::TwoSeatsAlternate => &[3, 4],
+            Self::Renews | Self::ReturnsAndAsksAgain => &[4],
+        };
+        for seat in seats {
+            let renewal = request(fixture, number, LEASE_MS_MAX);
+            let (now, group) = (fixture.now, &mut fixture.group);
+            drop(match self {
+                Self::Renews => group.ask_lease(now, account(*seat), &renewal),
+                _ => group.return_lease(now, account(*seat), node(number), renewal.asked_in),
+            });
+            drop(ask_anew(fixture, *seat, number));
+        }
+    }
+}
+
+#[test]
+fn seat_gets_its_turn_when_others_try_to_keep_the_lease() {
+    // Node 4 is the greedy seat's own, node 1 is not.
+    for (greed, number) in Greed::ALL.into_iter().flat_map(|greed| [(greed, 1), (greed, 4)]) {
+        let mut fixture = Fixture::new(4, 4);
+        let end = fixture.now.unix_ms + LEASE_MS_MAX + MINUTE;
+        while !holds(&fixture, 2) {
+            assert!(fixture.now.unix_ms < end, "{greed:?} on node {number}");
+            fixture.next_block(10 * SECOND);
+            fixture.prove(1..=4);
+            greed.act(&mut fixture, number);
+            drop(ask_anew(&mut fixture, 2, 2));
+        }
+    }
+}
+
+#[test]
+fn approved_change_is_applied_when_a_seat_keeps_asking() {
+    // Removing node 4 needs node 1, and adding node 9 needs that node.
+    for (changed, to, leased) in [(4, Role::Observer, 1), (9, Role::Sealer, 9)] {
+        for greed in Greed::ALL {
+            let mut fixture = Fixture::new(4, 4);
+            fixture.agree(&ChangeRequest::Role(node(9), Role::Observer));
+            fixture.prove(1..=4);
+            greed.act(&mut fixture, leased);
+            assert!(is_granted(&fixture));
+            fixture.agree(&ChangeRequest::Role(node(changed), to));
+            let end = fixture.now.unix_ms + LEASE_MS_MAX + MINUTE;
+            while fixture.role(changed) != to {
+                assert!(fixture.now.unix_ms < end, "{greed:?} on node {leased}");
+                fixture.next_block(10 * SECOND);
+                greed.act(&mut fixture, leased);
+                fixture.prove([2, 3, 4, 1, 9]);
+                // As an operator does.
+                for pending in fixture.group.pending(fixture.now) {
+                    if pending.is_deferred && pending.blocked_by.is_none() {
+                        fixture.group.advance(fixture.now, account(1), pending.id).unwrap();
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn waiting_request_is_not_granted_when_a_change_needs_its_node() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Role(node(4), Role::Observer));
+    assert_eq!(ask_anew(&mut fixture, 4, 1), Ok(GovernanceOutcome::Recorded));
+    fixture.prove([2, 3, 4]);
+    assert!(!is_granted(&fixture));
+    fixture.prove([1]);
+    assert_eq!(fixture.sealers(), [1, 2, 3]);
+}
+
+#[test]
+fn lease_is_granted_when_a_change_waits_for_another_node() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&ChangeRequest::Role(node(9), Role::Sealer));
+    fixture.prove(1..=4);
+    assert_eq!(ask_anew(&mut fixture, 1, 1), Ok(GovernanceOutcome::Passed));
+}
+
+#[test]
+fn next_in_line_waits_for_a_node_that_outlasts_its_lease() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.prove(1..=4);
+    request_lease(&mut fixture, 1, 1).unwrap();
+    assert_eq!(ask_anew(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
+    fixture.next_block(MINUTE);
+    assert_eq!(request_lease(&mut fixture, 1, 1), Err(GovernanceRefusal::LeaseAwaited));
+    assert!(holds(&fixture, 1), "the lease keeps the end that it had");
+    fixture.next_block(4 * MINUTE);
+    fixture.prove(2..=4);
+    assert_eq!(ask_anew(&mut fixture, 2, 2), Ok(GovernanceOutcome::Recorded));
+    fixture.prove([1]);
+    assert!(holds(&fixture, 2));
+}
+
+#[test]
+fn unused_turn_passes_to_the_next_in_line() {
+    let mut fixture = Fixture::new(4, 4);
+    request_lease(&mut fixture, 1, 1).unwrap();
+    for seat in [2, 3, 2] {
+        ask_anew(&mut fixture, seat, seat).unwrap();
+    }
+    // However long no block was made, the turn begins now.
+    fixture.next_block(LEASE_MS_MAX);
+    for (ms, line) in [(0, &[2, 3][..]), (TURN_MS - 1, &[2, 3]), (1, &[3]), (TURN_MS, &[])] {
+        assert!(fixture.group.needs_proofs());
+        fixture.next_block(ms);
+        fixture.prove([1]);
+        assert!(
+            fixture.group.line().eq(line.iter().map(|seat| account(*seat))),
+            "{line:?}"
+        );
+        fixture.group.take_events();
+        assert_eq!(Governance::decode(&fixture.group.encode()).as_ref(), Ok(&fixture.group));
+    }
+    assert!(!fixture.group.needs_proofs());
 }

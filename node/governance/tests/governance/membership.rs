@@ -2,7 +2,7 @@
 
 use althing_governance::{
     Ballot, BlockedReason, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, LapseReason, Proof, Role,
-    VOTE_BLOCKS, VOTE_MS, WAIT_MS_MAX,
+    VOTE_MS, WAIT_MS_MAX,
 };
 use althing_types::NodeId;
 use althing_types::codec::SEALERS_MAX;
@@ -199,23 +199,19 @@ fn an_approval_that_is_never_carried_out_expires() {
 }
 
 #[test]
-fn an_approval_lasts_to_its_last_block_and_its_last_millisecond() {
-    for (blocks, ms) in [(VOTE_BLOCKS - 1, 0), (1, VOTE_MS - 1)] {
-        let mut fixture = Fixture::new(4, 4);
-        fixture.agree(&role(9, Role::Sealer));
-        fixture.now.height += blocks;
-        fixture.now.unix_ms += ms;
-        fixture.prove([1, 2, 3, 4, 9]);
-        if fixture.role(9) == Role::Observer {
-            // It gave way meanwhile, and is approved still.
-            let id = fixture.group.pending(fixture.now)[0].id;
-            assert_eq!(
-                fixture.group.advance(fixture.now, account(1), id),
-                Ok(GovernanceOutcome::Passed)
-            );
-        }
-        assert_eq!(fixture.role(9), Role::Sealer, "{blocks} blocks, {ms} ms");
-    }
+fn an_approval_lasts_a_week_of_any_number_of_blocks() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&role(9, Role::Sealer));
+    fixture.now.height += 6_000_000;
+    fixture.now.unix_ms += VOTE_MS - 1;
+    fixture.prove([1, 2, 3, 4, 9]);
+    // It gave way meanwhile, and is approved still.
+    let id = fixture.group.pending(fixture.now)[0].id;
+    assert_eq!(
+        fixture.group.advance(fixture.now, account(1), id),
+        Ok(GovernanceOutcome::Passed)
+    );
+    assert_eq!(fixture.role(9), Role::Sealer);
 }
 
 fn ballot(request: ChangeRequest, number: u64, force: bool) -> Ballot {

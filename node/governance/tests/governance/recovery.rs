@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use althing_governance::{Ballot, ChangeRequest, Event, GovernanceOutcome, LapseReason, RecoveryRefusal, Role};
+use althing_governance::{
+    Ballot, ChangeRequest, Event, Governance, GovernanceOutcome, LapseReason, RecoveryRefusal, Role,
+};
+use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, GroupId, NodeId, Recovery, SealerSet};
 
 use crate::fixture::*;
@@ -17,6 +20,7 @@ fn recovery(fixture: &Fixture, sealers: &[u8]) -> Recovery {
         height: fixture.now.height - 1,
         block: BLOCK,
         replaces: None,
+        earlier: vec![],
         sealers: SealerSet::new(sealers.iter().map(|number| node(*number)).collect()),
         signatures: vec![],
     }
@@ -143,4 +147,17 @@ fn recovery_excludes_other_sealer_changes_in_its_block() {
         Ok(GovernanceOutcome::Passed)
     );
     assert_eq!(fixture.sealers(), [1, 2, 3]);
+}
+
+#[test]
+fn later_recovery_must_list_the_earlier_ones() {
+    let mut fixture = Fixture::new(4, 1);
+    let (first, height) = (recovery(&fixture, &[1, 2]), fixture.now.height);
+    fixture.group.recover(fixture.now, &first, ID).unwrap();
+    fixture.group = Governance::decode(&fixture.group.encode()).unwrap();
+    fixture.next_block(SECOND);
+    let mut second = recovery(&fixture, &[1]);
+    assert_eq!(check(&fixture, &second, &[1]), Err(RecoveryRefusal::Earlier));
+    second.earlier = vec![RecoveredHeight { height, digest: ID }];
+    assert_eq!(check(&fixture, &second, &[1]), Ok(()));
 }

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, Subject, SystemConfig, VOTE_BLOCKS,
-    VOTE_MS, Value,
+    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, Subject, SystemConfig, VOTE_MS, Value,
 };
 use althing_types::B256;
 
@@ -261,34 +260,25 @@ fn votes_that_ended_lately_take_the_room_of_open_ones() {
 }
 
 #[test]
-fn a_vote_expires_by_blocks_and_by_time() {
-    for (blocks, ms) in [(VOTE_BLOCKS, 0), (1, VOTE_MS)] {
-        let mut fixture = Fixture::new(4, 4);
-        fixture.vote(1, observer(9)).unwrap();
-        fixture.vote(2, observer(9)).unwrap();
-        fixture.now.height += blocks;
-        fixture.now.unix_ms += ms;
-        assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
-        // Voting again is allowed.
-        fixture.vote(1, observer(9)).unwrap();
-        assert_eq!(fixture.vote(2, observer(9)), Ok(GovernanceOutcome::Passed));
-    }
+fn a_vote_expires_after_a_week() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(1, observer(9)).unwrap();
+    fixture.vote(2, observer(9)).unwrap();
+    fixture.next_block(VOTE_MS);
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
+    // Voting again is allowed.
+    fixture.vote(1, observer(9)).unwrap();
+    assert_eq!(fixture.vote(2, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]
-fn a_vote_counts_to_its_last_block_and_its_last_millisecond() {
-    for (blocks, ms) in [(VOTE_BLOCKS - 1, 0), (1, VOTE_MS - 1)] {
-        let mut fixture = Fixture::new(4, 4);
-        fixture.vote(1, observer(9)).unwrap();
-        fixture.vote(2, observer(9)).unwrap();
-        fixture.now.height += blocks;
-        fixture.now.unix_ms += ms;
-        assert_eq!(
-            fixture.vote(3, observer(9)),
-            Ok(GovernanceOutcome::Passed),
-            "{blocks} blocks, {ms} ms"
-        );
-    }
+fn a_vote_counts_for_a_week_of_any_number_of_blocks() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.vote(1, observer(9)).unwrap();
+    fixture.vote(2, observer(9)).unwrap();
+    fixture.now.height += 6_000_000;
+    fixture.now.unix_ms += VOTE_MS - 1;
+    assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Passed));
 }
 
 #[test]

@@ -5,6 +5,7 @@
 //! consensus.
 
 use althing_consensus::{Domains, Record, RecoveredHeight};
+use althing_types::NodeId;
 use tracing::{error, info};
 
 use super::Driver;
@@ -19,6 +20,8 @@ pub(super) struct RecoveryState {
     /// The recovery adopted for the height above the head, according to the vote log.
     pub(super) adopted: Option<AdoptedRecovery>,
     status: RecoveryStatus,
+    /// A recovery of the next height that a peer has offered, and that is not installed.
+    offered: Option<RecoveredHeight>,
 }
 
 impl RecoveryState {
@@ -27,6 +30,7 @@ impl RecoveryState {
             installed,
             adopted,
             status: RecoveryStatus::Absent,
+            offered: None,
         }
     }
 }
@@ -34,7 +38,26 @@ impl RecoveryState {
 impl Driver {
     /// Handles a change of the recovery file.
     pub(super) fn install(&mut self, installed: RecoveryFile) -> Result<(), HaltReason> {
+        self.job(Job::Install(installed.clone()));
         self.recovery.installed = installed;
+        self.recovery.offered = None;
+        if self.recovery.status == RecoveryStatus::Done {
+            self.recovery.status = RecoveryStatus::Absent;
+        }
+        self.check_recovery()
+    }
+
+    /// Raises the alarm until the node has a block of that height, or another recovery file.
+    pub(super) fn recovery_offered(&mut self, peer: NodeId, offered: RecoveredHeight) -> Result<(), HaltReason> {
+        if self.recovery.offered.replace(offered) != Some(offered) {
+            let (group, RecoveredHeight { height, digest }) = (self.context.ledger.genesis().group_id, offered);
+            error!(
+                alarm = "recovery_refused", %group, peer = %peer.short(),
+                "group {group} does not take block {height} of a peer: it carries recovery {digest}, which is not installed on this node. \
+                 If the other agencies confirm that recovery, put the group's newest document into spec.recovery (group.{group}.recovery); \
+                 otherwise connect this node to their nodes"
+            );
+        }
         self.check_recovery()
     }
 
@@ -54,8 +77,20 @@ impl Driver {
         Ok(carried.map(|digest| RecoveredHeight { height, digest }))
     }
 
-    /// Evaluates the recovery file. Called after each change of the file and after each block.
+    /// Called after each change of the recovery file and after each block.
     pub(super) fn check_recovery(&mut self) -> Result<(), HaltReason> {
+        // The file stays for good, and no later block can undo its recovery.
+        if self.recovery.status != RecoveryStatus::Done {
+            self.evaluate_file()?;
+        }
+        let (head, recovery) = (self.context.ledger.head().height, &mut self.recovery);
+        recovery.offered = recovery.offered.filter(|offered| offered.height > head);
+        let refused = recovery.offered.is_some() || matches!(recovery.status, RecoveryStatus::Refused(_));
+        self.context.metrics.recovery_refused(refused);
+        Ok(())
+    }
+
+    fn evaluate_file(&mut self) -> Result<(), HaltReason> {
         let (context, recovery) = (&self.context, &self.recovery);
         let status = evaluate(
             &recovery.installed,
@@ -72,9 +107,6 @@ impl Driver {
             RecoveryStatus::Due(adopted) => self.job(Job::Recover(adopted.clone())),
             _ => self.log_recovery_status(&status),
         }
-        self.context
-            .metrics
-            .recovery_refused(matches!(status, RecoveryStatus::Refused(_)));
         self.recovery.status = status;
         Ok(())
     }
@@ -90,7 +122,7 @@ impl Driver {
                 info!(%group, "group.{group}.recovery starts from a block that this node has yet to fetch")
             }
             RecoveryStatus::Done => {
-                info!(%group, "the recovery in group.{group}.recovery is recorded in the chain; the file can be removed")
+                info!(%group, "the recovery in group.{group}.recovery is recorded in the chain; keep it for nodes that fetch the ledger later")
             }
             RecoveryStatus::Absent | RecoveryStatus::Adopted | RecoveryStatus::Due(_) => {}
         }

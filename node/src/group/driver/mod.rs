@@ -262,6 +262,7 @@ impl Driver {
             }
             DriverEvent::AbstainThrough(height) => self.abstain(height),
             DriverEvent::Install(installed) => self.install(installed),
+            DriverEvent::RecoveryOffered { peer, offered } => self.recovery_offered(peer, offered),
             DriverEvent::Recovering(adopted) => self.adopt(adopted),
             DriverEvent::Inbox | DriverEvent::Halted | DriverEvent::Stop => Ok(()),
         }

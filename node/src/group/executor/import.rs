@@ -29,6 +29,11 @@ impl Executor {
                     let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
                     break;
                 }
+                Err(ImportError::NotInstalled(offered)) => {
+                    self.notify(DriverEvent::RecoveryOffered { peer, offered });
+                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    break;
+                }
                 Err(ImportError::Fatal(why)) => {
                     self.fatal("import a block", why);
                     break;
@@ -129,6 +134,8 @@ pub(super) enum ImportError {
     Peer(String),
     /// The peer does not follow this node's recovery; both may be honest.
     OtherRecovery(String),
+    /// The block carries a valid recovery that this node has not been told to follow.
+    NotInstalled(RecoveredHeight),
     /// The group must halt on this node.
     Fatal(HaltReason),
 }

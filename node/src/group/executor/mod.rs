@@ -21,7 +21,7 @@ use super::assemble::{AssembleError, Parent, SealedBlock, StageTimes};
 use super::context::Context;
 use super::event::DriverEvent;
 use super::job::Job;
-use super::recovery::AdoptedRecovery;
+use super::recovery::{AdoptedRecovery, RecoveryFile};
 use super::sync::SyncEvent;
 use super::txpool::{Cost, costs_of, taken_by};
 use crate::cpu::CpuTimer;
@@ -34,6 +34,7 @@ static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 
 pub(super) struct Executor {
     context: Arc<Context>,
+    installed: RecoveryFile,
     /// The recovery that this node has adopted, according to its vote log.
     adopted: Option<AdoptedRecovery>,
     candidates: HashMap<B256, SealedBlock>,
@@ -41,9 +42,10 @@ pub(super) struct Executor {
 }
 
 impl Executor {
-    pub(super) fn new(context: Arc<Context>, adopted: Option<AdoptedRecovery>) -> Self {
+    pub(super) fn new(context: Arc<Context>, installed: RecoveryFile, adopted: Option<AdoptedRecovery>) -> Self {
         Self {
             context,
+            installed,
             adopted,
             candidates: HashMap::new(),
             progress: Progress::default(),
@@ -65,6 +67,7 @@ impl Executor {
                 Job::Discard(hash) => {
                     self.candidates.remove(&hash);
                 }
+                Job::Install(installed) => self.installed = installed,
                 Job::Recover(adopted) => {
                     self.adopted = Some(adopted.clone());
                     self.notify(DriverEvent::Recovering(adopted));

@@ -1,13 +1,13 @@
 //! The executor's part of a recovery: the blocks that it builds, votes for and accepts from peers at the recovered height.
 
-use althing_consensus::Slot;
+use althing_consensus::{OtherBranch, RecoveredHeight, Slot};
 use althing_types::{B256, Block, RecoveredTransaction};
 use tracing::warn;
 
 use super::Executor;
 use super::import::ImportError;
 use crate::group::assemble::{AssembleError, SealedBlock};
-use crate::group::recovery::{AdoptedRecovery, BlockRecovery, recording};
+use crate::group::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
 use crate::halt_reason::HaltReason;
 
 impl Executor {
@@ -47,7 +47,7 @@ impl Executor {
         }
     }
 
-    /// The recovery in a peer's block. It must match an adopted one, under which this node may already have voted for another block.
+    /// The recovery in a peer's block. It must be the one that this node follows at that height, and absent if it follows none.
     pub(super) fn recovery_of(&self, block: &Block) -> Result<Option<BlockRecovery>, ImportError> {
         let context = &self.context;
         let carried = context.assembler.carried(&context.ledger, &self.head(), block);
@@ -57,12 +57,15 @@ impl Executor {
             other => ImportError::Fatal(HaltReason::internal(other)),
         })?;
         let found = carried.as_ref().map(|carried| carried.digest);
-        match self.required_recovery().filter(|adopted| Some(adopted.digest) != found) {
-            None => Ok(carried),
-            Some(adopted) => Err(ImportError::OtherRecovery(format!(
-                "its block {} does not carry recovery {}; remove this group's data on either that peer or this node",
-                block.height(),
-                adopted.digest
+        let facts = facts(&self.installed, self.adopted.as_ref(), &context.ledger).map_err(ImportError::Fatal)?;
+        let height = block.height();
+        match facts.check_import(found) {
+            Ok(()) => Ok(carried),
+            Err(OtherBranch::NotInstalled(digest)) => {
+                Err(ImportError::NotInstalled(RecoveredHeight { height, digest }))
+            }
+            Err(OtherBranch::Without(digest)) => Err(ImportError::OtherRecovery(format!(
+                "its block {height} does not carry recovery {digest}; remove this group's data on either that peer or this node"
             ))),
         }
     }

@@ -1,11 +1,18 @@
 //! `group.N.recovery`: what is written is read again, and nothing else is.
 
-use althing_types::recovery::{AccountSignatureBytes, SignatureLengthError, parse_recovery, render_recovery};
+use althing_types::recovery::{
+    AccountSignatureBytes, RecoveredHeight, SignatureLengthError, parse_recovery, render_recovery,
+};
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use proptest::prelude::*;
 
 fn hash(bytes: &[u8]) -> B256 {
     alloy_primitives::keccak256(bytes)
+}
+
+fn earlier() -> Vec<RecoveredHeight> {
+    let digest = B256::repeat_byte(6);
+    [7, 30].map(|height| RecoveredHeight { height, digest }).into()
 }
 
 fn recovery() -> Recovery {
@@ -15,6 +22,7 @@ fn recovery() -> Recovery {
         height: 41,
         block: B256::repeat_byte(3),
         replaces: None,
+        earlier: vec![],
         sealers: SealerSet::new(vec![NodeId::new([9; 64]), NodeId::new([4; 64])]),
         signatures: vec![[7; 65].into(), [8; 128].into()],
     }
@@ -24,6 +32,7 @@ fn recovery() -> Recovery {
 fn a_recovery_reads_back_from_its_text_and_from_its_bytes() {
     let replacing = Recovery {
         replaces: Some(B256::repeat_byte(8)),
+        earlier: earlier(),
         signatures: vec![],
         ..recovery()
     };
@@ -54,6 +63,10 @@ fn recovery_digest_covers_everything_but_the_signatures() {
         },
         Recovery {
             group: GroupId::try_from(3).unwrap(),
+            ..first.clone()
+        },
+        Recovery {
+            earlier: earlier(),
             ..first.clone()
         },
         Recovery {

@@ -123,6 +123,49 @@ fn second_agency_waits_and_names_holder_when_lease_is_contended() {
 }
 
 #[test]
+fn node_is_restarted_when_a_seat_keeps_renewing_a_lease_on_it() {
+    let mut world = two_agencies();
+    world.members[0].outdated = true;
+    while world.members[0].outdated {
+        let view = &mut world.groups[0].blocks.last_mut().unwrap().view;
+        assert!(view.now.unix_ms < FIRST_MS + LEASE_MS_MAX + 120_000);
+        let own = view.governance.lease().filter(|lease| lease.holder == account(1));
+        let request = LeaseRequest {
+            node: world_id(),
+            reason: "for ever".to_owned(),
+            until_ms: view.now.unix_ms + LEASE_MS_MAX,
+            pause: false,
+            asked_in: own.map_or(0, |lease| lease.asked.height),
+        };
+        drop(view.governance.ask_lease(view.now, account(1), &request));
+        world.turn(0, 0, 3);
+        world.block(1, |_| true);
+        world.blocks();
+    }
+}
+
+#[test]
+fn short_lease_is_released_when_another_agency_is_in_line() {
+    let mut world = two_agencies();
+    world.lease(0, 0);
+    world.members[3].outdated = true;
+    assert_eq!(world.turn(1, 0, 9).1.acts.len(), 1);
+    let until = world.groups[0].chain().lease().unwrap().until_ms;
+    world.block(until - 19 * 60_000 - world.groups[0].newest().view.now.unix_ms, |_| {
+        true
+    });
+    for _ in 0..2 {
+        let why = waits(&world.turn(0, 0, 9).0, 0);
+        assert!(why.contains("cannot be extended"), "{why}");
+        world.block(5_000, |_| true);
+    }
+    let why = waits(&world.turn(0, 0, 9).0, 0);
+    assert!(why.contains("agency-1 is the first in line"), "{why}");
+    world.lease(1, 3);
+    assert_eq!(verdict(&world.turn(1, 0, 9).0, 3), Ok(()));
+}
+
+#[test]
 fn within_one_operator_no_chain_is_asked() {
     let mut world = World::new(&[0, 0, 0, 0], &[&[0, 1, 2, 3]]);
     world.members[2].outdated = true;
@@ -221,7 +264,10 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
     assert!(waits(&decided, 0).contains("node-2"));
     assert_eq!(
         describe_acts(&taken),
-        ["agency-0 marks the lease of group-2 for node-0 for return"]
+        [
+            "agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged",
+            "agency-0 marks the lease of group-2 for node-0 for return"
+        ]
     );
 }
 

@@ -7,9 +7,7 @@ use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::fisco_abi::Committee::*;
 use althing_governance::fisco_abi::{Accounts, FIRST_WEIGHT};
-use althing_governance::{
-    ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, VOTE_BLOCKS, Value,
-};
+use althing_governance::{ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, Value};
 use althing_types::{Address, StateError};
 
 use super::accounts;
@@ -138,15 +136,15 @@ fn list(governance: &Governance) -> String {
     format!("[{}]", rows.join(","))
 }
 
-/// The open votes on a subject: who, what for, and the last block at which they count.
-fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32, u64)> {
+/// The open votes on a subject: who, and what for.
+fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)> {
     let votes = governance.votes().get(subject).into_iter().flatten();
     let number = |value: &Value| match value {
         Value::Number(number) => Some(*number),
         Value::Role(_) | Value::Text(_) | Value::Flag(_) => None,
     };
     votes
-        .filter_map(|(account, vote)| Some((*account, number(&vote.to)?, vote.at.height + VOTE_BLOCKS - 1)))
+        .filter_map(|(account, vote)| Some((*account, number(&vote.to)?)))
         .collect()
 }
 
@@ -154,11 +152,11 @@ fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32, 
 fn votes_of_member(governance: &Governance, user: Address) -> String {
     let is_member = governance.seats().contains_key(&user);
     let (mut grant, mut revoke, mut update) = (vec![], vec![], vec![]);
-    for (voter, weight, limit) in open_votes(governance, &Subject::Seat(user)) {
+    for (voter, weight) in open_votes(governance, &Subject::Seat(user)) {
         match weight {
-            0 => revoke.push(vote_json(voter, limit, None)),
-            _ if !is_member => grant.push(vote_json(voter, limit, None)),
-            _ => update.push(vote_json(voter, limit, Some(weight))),
+            0 => revoke.push(vote_json(voter, None)),
+            _ if !is_member => grant.push(vote_json(voter, None)),
+            _ => update.push(vote_json(voter, Some(weight))),
         }
     }
     let [grant, revoke, update] = [grant, revoke, update].map(|list| list.join(","));
@@ -168,8 +166,8 @@ fn votes_of_member(governance: &Governance, user: Address) -> String {
 /// FISCO's JSON: the votes by the percentage they are for.
 fn votes_of_threshold(governance: &Governance) -> String {
     let mut by_value = BTreeMap::<u32, Vec<String>>::new();
-    for (voter, percent, limit) in open_votes(governance, &Subject::Threshold) {
-        by_value.entry(percent).or_default().push(vote_json(voter, limit, None));
+    for (voter, percent) in open_votes(governance, &Subject::Threshold) {
+        by_value.entry(percent).or_default().push(vote_json(voter, None));
     }
     let lists = by_value
         .iter()
@@ -177,7 +175,9 @@ fn votes_of_threshold(governance: &Governance) -> String {
     format!("{{{}}}", lists.collect::<Vec<_>>().join(","))
 }
 
-fn vote_json(voter: Address, limit: u64, target: Option<u32>) -> String {
+/// No block ends a vote, so FISCO's `block_limit` is the greatest height that its clients can hold.
+fn vote_json(voter: Address, target: Option<u32>) -> String {
+    let limit = i64::MAX;
     let target = target
         .map(|target| format!(r#","target":"{target}""#))
         .unwrap_or_default();

@@ -3,7 +3,7 @@
 use alloy_sol_types::SolCall;
 use althing_execution::{CHAIN_GOVERNANCE, CONSENSUS, alive_call, alive_digest};
 use althing_governance::abi::{askLeaseCall, returnLeaseCall, voteRoleCall, withdrawRoleCall};
-use althing_governance::{Role, VOTE_BLOCKS};
+use althing_governance::{Role, VOTE_MS};
 use althing_types::B256;
 
 use super::support::sender;
@@ -102,7 +102,9 @@ fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
 
 #[test]
 fn vote_does_not_count_when_expired_before_the_next() {
-    for (blocks, passes) in [(VOTE_BLOCKS, false), (VOTE_BLOCKS - 1, true)] {
+    // A block of this chain takes a second.
+    let week = VOTE_MS / 1_000;
+    for (blocks, passes) in [(week, false), (week - 1, true)] {
         let mut chain = Chain::new();
         assert_eq!(chain.code(1, CONSENSUS, observer(7)), 0);
         let first = chain.height;

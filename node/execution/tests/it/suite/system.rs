@@ -331,10 +331,7 @@ fn invalid_weight_is_refused_rather_than_converted() {
 #[test]
 fn open_votes_are_shown_as_fisco_shows_them() {
     let mut chain = Chain::new();
-    let (voter, limit) = (
-        |n: u8| format!("{:#x}", sender(n)),
-        |chain: &Chain| chain.height + 9_999,
-    );
+    let (voter, limit) = (|n: u8| format!("{:#x}", sender(n)), i64::MAX);
     let text = |chain: &mut Chain, input: Vec<u8>| {
         let (_, output, _) = chain.call(sender(9), CHAIN_GOVERNANCE, input);
         String::abi_decode(&output).unwrap()
@@ -349,7 +346,7 @@ fn open_votes_are_shown_as_fisco_shows_them() {
         CHAIN_GOVERNANCE,
         grantCommitteeMemberCall { user: sender(8) }.abi_encode(),
     );
-    let granted = format!(r#"{{"voter":"{}","block_limit":"{}"}}"#, voter(1), limit(&chain));
+    let granted = format!(r#"{{"voter":"{}","block_limit":"{}"}}"#, voter(1), limit);
     assert_eq!(
         text(&mut chain, nobody),
         format!(r#"{{"grant":[{granted}],"revoke":[],"update_weight":[]}}"#)
@@ -365,28 +362,20 @@ fn open_votes_are_shown_as_fisco_shows_them() {
         }
         .abi_encode(),
     );
-    let updated = format!(
-        r#"{{"voter":"{}","block_limit":"{}","target":"5"}}"#,
-        voter(2),
-        limit(&chain)
-    );
+    let updated = format!(r#"{{"voter":"{}","block_limit":"{}","target":"5"}}"#, voter(2), limit);
     chain.code(
         3,
         CHAIN_GOVERNANCE,
         revokeCommitteeMemberCall { user: sender(1) }.abi_encode(),
     );
-    let revoked = format!(r#"{{"voter":"{}","block_limit":"{}"}}"#, voter(3), limit(&chain));
+    let revoked = format!(r#"{{"voter":"{}","block_limit":"{}"}}"#, voter(3), limit);
     let of_one = queryVotesOfMemberCall { user: sender(1) }.abi_encode();
     let expected = format!(r#"{{"grant":[],"revoke":[{revoked}],"update_weight":[{updated}]}}"#);
     assert_eq!(text(&mut chain, of_one), expected);
 
     let threshold = alloy_primitives::I256::unchecked_from(60);
     chain.code(4, CHAIN_GOVERNANCE, updateThresholdCall { threshold }.abi_encode());
-    let voted = format!(
-        r#"{{"60":[{{"voter":"{}","block_limit":"{}"}}]}}"#,
-        voter(4),
-        limit(&chain)
-    );
+    let voted = format!(r#"{{"60":[{{"voter":"{}","block_limit":"{}"}}]}}"#, voter(4), limit);
     assert_eq!(text(&mut chain, queryVotesOfThresholdCall {}.abi_encode()), voted);
 }
 

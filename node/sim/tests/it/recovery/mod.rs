@@ -2,7 +2,7 @@
 //! the recovery never fork, no node signs twice in one domain, and returning nodes follow.
 //!
 //! The model is smaller than the cluster: the real core and vote log, blocks flagged as carrying the recovery, and instantly durable disks.
-//! It mirrors the decisions that a node's shell makes about a recovery.
+//! The node's own rules decide on adoption and import.
 
 mod post;
 mod world;
@@ -11,9 +11,8 @@ use std::collections::BTreeSet;
 
 use alloy_primitives::B256;
 use althing_consensus::Record;
-use althing_types::{GroupId, Recovery, SealerSet};
 
-use world::{Event, GENESIS, World, carries};
+use world::{Event, World, carries};
 
 /// Coverage counters, so that the test can assert that every case occurred.
 #[derive(Default)]
@@ -56,15 +55,7 @@ fn run(seed: u64, seen: &mut Seen) {
     );
     let voted = |record: &Record| record.is_signed() && record.height() == height + 1;
     seen.votes_before += u64::from(live.iter().any(|node| world.peers[*node].log.iter().any(voted)));
-    world.recovery = Some(Recovery {
-        genesis: GENESIS,
-        group: GroupId::try_from(1).unwrap(),
-        height,
-        block: world.head(live[0]).hash,
-        replaces: None,
-        sealers: SealerSet::new(live.iter().map(|node| world.ids[*node]).collect()),
-        signatures: vec![],
-    });
+    world.sign_recovery(live);
     let mut last = 0;
     for node in live {
         let at = world.random.below(20_000);
@@ -83,15 +74,18 @@ fn run(seed: u64, seen: &mut Seen) {
             last + 1 + world.random.below(20_000)
         };
         world.after(at, Event::Return { node: *node });
+        let later = at + world.random.below(20_000);
+        world.after(later, Event::Install { node: *node });
     }
     // If a lost node has a block that the live nodes lack, all returning nodes need the recovery file, or they could fetch that block.
+    // They also need it if they are a quorum, which would go on by itself. Otherwise they get it after their return.
     let before: BTreeSet<usize> = lost
         .iter()
         .copied()
         .filter(|node| world.head(*node).height > height)
         .collect();
     for node in lost {
-        world.peers[*node].holds = !before.is_empty();
+        world.peers[*node].holds = !before.is_empty() || (!is_early && lost.len() >= quorum);
     }
     seen.lost_blocks += u64::from(!before.is_empty());
     seen.early_returns += u64::from(is_early);
@@ -181,4 +175,36 @@ fn recovery_resumes_group_without_fork_when_nodes_return() {
         "groups that went on without it: {}",
         seen.went_on_without
     );
+}
+
+#[test]
+fn new_disk_does_not_follow_an_abandoned_recovery() {
+    for seed in 0..8 {
+        let mut world = World::new(seed);
+        let (holder, fresh, others) = (0, 1, 1..world.peers.len());
+        assert!(world.run_until(|world| world.head(holder).height >= 2));
+        others.clone().for_each(|node| world.kill(node));
+        world.run_for(1_000);
+        // One node builds on the document, while the others return and go on without it.
+        let height = world.head(holder).height;
+        world.sign_recovery(&[holder]);
+        world.after(0, Event::Install { node: holder });
+        assert!(world.run_until(|world| world.head(holder).height > height + 3));
+        world.kill(holder);
+        others.clone().for_each(|node| world.start(node));
+        assert!(world.run_until(|world| others.clone().all(|node| world.head(node).height > height + 1)));
+
+        others.clone().for_each(|node| world.kill(node));
+        world.peers[fresh].chain.clear();
+        world.peers[fresh].log = vec![Record::Abstain { through: u64::MAX }];
+        world.start(holder);
+        world.start(fresh);
+        world.run_for(10_000);
+        assert_eq!(world.head(fresh).height, height, "seed {seed}");
+        world.start(2);
+        assert!(
+            world.run_until(|world| world.head(fresh).hash == world.head(2).hash),
+            "seed {seed}"
+        );
+    }
 }

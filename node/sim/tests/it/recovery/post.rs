@@ -80,7 +80,7 @@ impl World {
             return;
         }
         let carried = carries(&stored.block).then(|| self.digest().unwrap());
-        if self.recovers(node).is_some() && carried.is_none() {
+        if self.facts(node).check_import(carried).is_err() {
             return;
         }
         let sealers = match carried {

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::{Pbft, PbftProtocol, Phase};
 use althing_consensus::{
-    BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record, RecoveredHeight,
-    Settings, Slot, Start, Timer, WorkReason,
+    Adoption, BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record,
+    RecoveredHeight, RecoveryFacts, Settings, Slot, Start, Timer, WorkReason,
 };
 use althing_sim::Crypto;
 use althing_sim::block::Block;
 use althing_sim::random::Random;
-use althing_types::{CommitCertificate, NodeId, Recovery, SealerSet};
+use althing_types::{CommitCertificate, GroupId, NodeId, Recovery, SealerSet};
 
 pub(super) const LIMITS: Limits = Limits { block_bytes: 4_096 };
 pub(super) const GENESIS: B256 = B256::repeat_byte(9);
@@ -356,17 +356,44 @@ impl World {
         Input::Built { slot, built }
     }
 
-    /// Models the shell: a node that holds the recovery adopts it permanently on reaching its block.
+    /// The input of the node's rules. A document is valid here if it names the node's newest block.
+    pub(super) fn facts(&self, node: usize) -> RecoveryFacts<'_> {
+        let (head, installed) = (
+            self.head(node),
+            self.recovery.as_ref().filter(|_| self.peers[node].holds),
+        );
+        RecoveryFacts {
+            head: head.height,
+            installed,
+            fault: installed
+                .filter(|it| it.block != head.hash)
+                .map(|_| "another block".to_owned()),
+            adopted: self.recovers(node).map(|recovered| recovered.digest),
+            hash: self.crypto.suite.hash_fn(),
+        }
+    }
+
     pub(super) fn adopt_if_due(&mut self, node: usize) {
-        let peer = &self.peers[node];
-        let Some(recovery) = self.recovery.clone().filter(|_| peer.holds && !peer.adopted && peer.up) else {
-            return;
-        };
-        let head = self.head(node);
-        if (head.height, head.hash) == (recovery.height, recovery.block) {
+        if self.peers[node].up && self.facts(node).adoption() == Adoption::Due {
+            let recovery = self.recovery.clone().unwrap();
             self.peers[node].log.push(Record::Recovered(Box::new(recovery)));
             self.start(node);
         }
+    }
+
+    /// Signs a recovery from the newest block of the first of its sealers.
+    pub(super) fn sign_recovery(&mut self, sealers: &[usize]) {
+        let head = self.head(sealers[0]);
+        self.recovery = Some(Recovery {
+            genesis: GENESIS,
+            group: GroupId::try_from(1).unwrap(),
+            height: head.height,
+            block: head.hash,
+            replaces: None,
+            earlier: vec![],
+            sealers: SealerSet::new(sealers.iter().map(|node| self.ids[*node]).collect()),
+            signatures: vec![],
+        });
     }
 
     pub(super) fn handle(&mut self) {

@@ -57,6 +57,19 @@ pub(super) fn held(context: &LeaseContext<'_>, group: &GroupName, node: &NodeNam
     )
 }
 
+/// Another agency has the lease, or is the first in line for it.
+pub(super) fn in_line(context: &LeaseContext<'_>, shared: SharedGroup<'_>, node: &NodeName) -> String {
+    let (group, governance) = (shared.name, &shared.chain.view.governance);
+    if let Some(lease) = governance.lease() {
+        return held(context, group, node, lease);
+    }
+    let first = governance.line().next().unwrap_or_default();
+    format!(
+        "group {group} allows one disruption at a time, and {} is the first in line for its lease; {node} follows in its turn",
+        context.names.agency(&first)
+    )
+}
+
 /// The lease is requested and the chain is waiting for liveness proofs. Missing sealers are named only after all have had time to send one.
 pub(super) fn not_granted(
     context: &LeaseContext<'_>,

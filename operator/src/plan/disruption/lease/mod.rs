@@ -203,7 +203,7 @@ impl<'a> ChainLeases<'a> {
                 });
             }
             LeaseState::Own(lease) if terms.accept(lease) => return Ok(()),
-            LeaseState::Other(lease) => {
+            LeaseState::Other(lease) if self.context.holder(lease).is_some() => {
                 return Err(LeaseWait {
                     why: messages::held(self.context, shared.name, node, lease),
                     // An own node gives it back when the plan does not go by it any more.
@@ -211,8 +211,16 @@ impl<'a> ChainLeases<'a> {
                 });
             }
             LeaseState::Own(lease) | LeaseState::Returning(lease) => (self.context.holder(lease), Some(lease)),
-            LeaseState::Free => (Some(shared.voter), None),
+            LeaseState::Free | LeaseState::Other(_) => (Some(shared.voter), None),
         };
+        let requester = requester.unwrap_or(shared.voter);
+        // The request then takes a place in line, and is made again at this agency's turn.
+        let must_wait = view.governance.is_turn_of_another(&requester.account);
+        let in_line = must_wait.then(|| messages::in_line(self.context, shared, node));
+        let has_place = view.governance.line().any(|account| account == requester.account);
+        if let Some(why) = in_line.clone().filter(|_| has_place) {
+            return Err(LeaseWait::blocked(why));
+        }
         // A group has one lease, and an earlier candidate of this plan has requested it.
         if let Some(act) = self.acts.get(shared.name) {
             return Err(LeaseWait::blocked(messages::requested_for_another(
@@ -221,7 +229,6 @@ impl<'a> ChainLeases<'a> {
                 &act.subject,
             )));
         }
-        let requester = requester.unwrap_or(shared.voter);
         let request = LeaseRequest {
             node: own.id,
             reason: why.id().to_owned(),
@@ -232,18 +239,19 @@ impl<'a> ChainLeases<'a> {
         // Simulate the call first, so that one the chain would refuse is reported instead of sent.
         let mut simulated = view.governance.clone();
         match simulated.ask_lease(view.now, requester.account, &request) {
-            Err(refusal) => return Err(LeaseWait::blocked(messages::refused(shared.name, &refusal.to_string()))),
+            Err(refusal) => {
+                // An own lease that is too short and cannot be extended would only keep others waiting.
+                self.needed.remove(&(shared.name.clone(), node.clone()));
+                return Err(LeaseWait::blocked(messages::refused(shared.name, &refusal.to_string())));
+            }
             Ok(GovernanceOutcome::Recorded | GovernanceOutcome::Passed) => {}
         }
         let act = self
             .context
             .act(shared.name, shared.chain, requester, node, Call::RequestLease(request));
         self.acts.insert(shared.name.clone(), act);
-        Err(LeaseWait::blocked(messages::requested(
-            shared.name,
-            node,
-            &requester.agency,
-        )))
+        let why = in_line.unwrap_or_else(|| messages::requested(shared.name, node, &requester.agency));
+        Err(LeaseWait::blocked(why))
     }
 
     fn acquire_all(&mut self, node: &NodeName, reason: DisruptionReason, now: Timestamp) -> Result<(), LeaseWait> {

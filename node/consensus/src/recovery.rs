@@ -1,0 +1,184 @@
+//! The recoveries that a node adopts, and those that it crosses when it imports blocks (spec/governance.md 5).
+//!
+//! A committee's signatures hold for ever, also under a document that it then abandoned, and whoever has that document can build a branch
+//! on it. No block shows which branch the group took. So a node crosses only a recovery that its own administrator has installed (ADR 0056).
+
+use std::cmp::Ordering;
+
+use alloy_primitives::B256;
+use althing_crypto::HashFn;
+use althing_types::Recovery;
+
+/// A node's knowledge of recoveries at its newest block.
+#[derive(Clone, Debug)]
+pub struct RecoveryFacts<'a> {
+    /// The height of the newest block.
+    pub head: u64,
+    /// The document that the administrator has installed for this ledger.
+    pub installed: Option<&'a Recovery>,
+    /// Why the state after the newest block refuses that document. It is read only if the document names this height.
+    pub fault: Option<String>,
+    /// The digest of the recovery that the vote log records for the next height.
+    pub adopted: Option<B256>,
+    pub hash: HashFn,
+}
+
+/// The standing of the installed document.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Adoption {
+    /// None is installed.
+    Absent,
+    /// The node has not reached its block.
+    Pending,
+    /// The node is to write it to the vote log, and decide the next height under it.
+    Due,
+    /// The node has done so.
+    Adopted,
+    /// The ledger has the height that it would decide.
+    Past,
+    /// It has no effect, for this reason.
+    Refused(String),
+}
+
+/// Why a peer's next block is not imported. The peer may be honest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OtherBranch {
+    /// The block does not carry this recovery, which the node follows.
+    Without(B256),
+    /// The block carries this recovery, which the installed document neither is nor lists.
+    NotInstalled(B256),
+}
+
+impl RecoveryFacts<'_> {
+    pub fn adoption(&self) -> Adoption {
+        let Some(installed) = self.installed else {
+            return Adoption::Absent;
+        };
+        match (self.head.cmp(&installed.height), self.adopted) {
+            (Ordering::Less, _) => Adoption::Pending,
+            (Ordering::Greater, _) => Adoption::Past,
+            (_, Some(adopted)) if adopted == installed.digest(self.hash) => Adoption::Adopted,
+            // The node may have voted under the first one, and only the committee can say that this led nowhere.
+            (_, Some(adopted)) if installed.replaces != Some(adopted) => Adoption::Refused(format!(
+                "this node follows recovery {adopted} from the same block already, and follows another one only when that names it in [recovery] replaces"
+            )),
+            _ => self.fault.clone().map_or(Adoption::Due, Adoption::Refused),
+        }
+    }
+
+    /// Decides on a peer's next block, given the digest of the recovery that it carries. The caller verifies the block and that recovery.
+    pub fn check_import(&self, carried: Option<B256>) -> Result<(), OtherBranch> {
+        match (self.vouched_for().or(self.adopted), carried) {
+            (Some(required), _) if carried != Some(required) => Err(OtherBranch::Without(required)),
+            (None, Some(carried)) => Err(OtherBranch::NotInstalled(carried)),
+            _ => Ok(()),
+        }
+    }
+
+    /// The recovery of the next height according to the installed document. It goes before the vote log, whose recovery may have been
+    /// replaced while this node was away.
+    fn vouched_for(&self) -> Option<B256> {
+        let installed = self.installed?;
+        if self.adoption() == Adoption::Due {
+            return Some(installed.digest(self.hash));
+        }
+        let next = self.head.saturating_add(1);
+        let earlier = installed.earlier.iter().find(|earlier| earlier.height == next);
+        earlier.map(|earlier| earlier.digest)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::{GroupId, NodeId, SealerSet};
+
+    use super::*;
+    use crate::RecoveredHeight;
+
+    const FIRST: B256 = B256::repeat_byte(1);
+    const OTHER: B256 = B256::repeat_byte(2);
+
+    fn hash(bytes: &[u8]) -> B256 {
+        alloy_primitives::keccak256(bytes)
+    }
+
+    /// From block 20 of a chain whose block 11 carries `FIRST`.
+    fn second() -> Recovery {
+        Recovery {
+            genesis: B256::ZERO,
+            group: GroupId::try_from(1).unwrap(),
+            height: 20,
+            block: B256::ZERO,
+            replaces: None,
+            earlier: vec![RecoveredHeight {
+                height: 11,
+                digest: FIRST,
+            }],
+            sealers: SealerSet::new(vec![NodeId::new([1; 64])]),
+            signatures: vec![],
+        }
+    }
+
+    fn facts(head: u64, installed: Option<&Recovery>, adopted: Option<B256>) -> RecoveryFacts<'_> {
+        RecoveryFacts {
+            head,
+            installed,
+            fault: None,
+            adopted,
+            hash,
+        }
+    }
+
+    #[test]
+    fn recovery_is_not_crossed_when_it_is_not_installed() {
+        let second = second();
+        for (head, installed) in [(10, None), (9, Some(&second)), (30, Some(&second))] {
+            let facts = facts(head, installed, None);
+            assert_eq!(facts.check_import(Some(FIRST)), Err(OtherBranch::NotInstalled(FIRST)));
+            assert_eq!(facts.check_import(None), Ok(()));
+        }
+    }
+
+    #[test]
+    fn newest_document_selects_the_branch_at_every_recovery() {
+        let second = second();
+        for (head, adopted, digest) in [
+            (10, None, FIRST),
+            (10, Some(OTHER), FIRST),
+            (20, None, second.digest(hash)),
+        ] {
+            let facts = facts(head, Some(&second), adopted);
+            assert_eq!(facts.check_import(Some(digest)), Ok(()));
+            for carried in [None, Some(OTHER)] {
+                assert_eq!(facts.check_import(carried), Err(OtherBranch::Without(digest)));
+            }
+        }
+    }
+
+    #[test]
+    fn invalid_document_has_no_effect() {
+        let second = second();
+        let facts = RecoveryFacts {
+            fault: Some("unsigned".to_owned()),
+            ..facts(20, Some(&second), None)
+        };
+        assert_eq!(facts.adoption(), Adoption::Refused("unsigned".to_owned()));
+        assert_eq!(facts.check_import(None), Ok(()));
+    }
+
+    #[test]
+    fn adopted_recovery_binds_until_a_document_replaces_it() {
+        let silent = second();
+        for installed in [None, Some(&silent)] {
+            let facts = facts(20, installed, Some(OTHER));
+            assert_ne!(facts.adoption(), Adoption::Due);
+            assert_eq!(facts.check_import(Some(OTHER)), Ok(()));
+            assert_eq!(facts.check_import(None), Err(OtherBranch::Without(OTHER)));
+        }
+        let replacing = Recovery {
+            replaces: Some(OTHER),
+            ..silent
+        };
+        assert_eq!(facts(20, Some(&replacing), Some(OTHER)).adoption(), Adoption::Due);
+    }
+}
