@@ -5,8 +5,8 @@ use std::path::Path;
 use crate::storage::{Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
-/// The format this program writes and reads. Blocks in earlier formats have other gas prices or receipts, and no peer could fetch them.
-pub const FORMAT_VERSION: u32 = 3;
+/// The format this program writes and reads. Earlier formats have other column families, gas prices or receipts.
+pub const FORMAT_VERSION: u32 = 4;
 
 /// The result of inspecting a ledger folder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

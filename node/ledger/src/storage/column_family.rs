@@ -1,4 +1,4 @@
-//! The columns of a group's database and how each is read.
+//! The columns of a group's database, and the column families in which RocksDB keeps them.
 
 /// A column: an ordered key space of its own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -30,7 +30,7 @@ pub enum Column {
 }
 
 impl Column {
-    /// All columns, in the order they are opened.
+    /// All columns.
     pub const ALL: [Self; 12] = [
         Self::Meta,
         Self::Headers,
@@ -46,34 +46,70 @@ impl Column {
         Self::Trie,
     ];
 
-    /// The name on disk; part of the format.
-    pub const fn name(self) -> &'static str {
+    /// The family that holds it, and the byte with which its keys begin there; part of the format.
+    pub(super) const fn place(self) -> (Family, u8) {
         match self {
-            Self::Meta => "meta",
+            Self::Meta => (Family::State, b'm'),
+            Self::Accounts => (Family::State, b'a'),
+            Self::Slots => (Family::State, b's'),
+            Self::Code => (Family::State, b'c'),
+            Self::Transactions => (Family::Hashes, b't'),
+            Self::BlockHashes => (Family::Hashes, b'b'),
+            Self::Trie => (Family::Hashes, b'n'),
+            Self::Headers => (Family::Headers, 0),
+            Self::Bodies => (Family::Bodies, 0),
+            Self::Receipts => (Family::Receipts, 0),
+            Self::Certificates => (Family::Certificates, 0),
+            Self::History => (Family::History, 0),
+        }
+    }
+}
+
+/// A column family of RocksDB. Each takes about 70 KiB of memory even when empty, so columns that are used alike share one. A column
+/// that only grows at its end has its own: RocksDB then moves its files instead of rewriting them.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Family {
+    State,
+    Hashes,
+    Headers,
+    Bodies,
+    Receipts,
+    Certificates,
+    History,
+}
+
+impl Family {
+    pub(super) const ALL: [Self; 7] = [
+        Self::State,
+        Self::Hashes,
+        Self::Headers,
+        Self::Bodies,
+        Self::Receipts,
+        Self::Certificates,
+        Self::History,
+    ];
+
+    /// The name on disk; part of the format.
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            // Every database has this one.
+            Self::State => "default",
+            Self::Hashes => "hashes",
             Self::Headers => "headers",
             Self::Bodies => "bodies",
             Self::Receipts => "receipts",
-            Self::Transactions => "transactions",
-            Self::BlockHashes => "block_hashes",
             Self::Certificates => "certificates",
-            Self::Accounts => "accounts",
-            Self::Slots => "slots",
-            Self::Code => "code",
             Self::History => "history",
-            Self::Trie => "trie",
         }
     }
 
     /// Whether readers ask for exact keys that may be absent, so that a Bloom filter pays.
     pub(super) const fn is_looked_up(self) -> bool {
-        matches!(
-            self,
-            Self::Transactions | Self::BlockHashes | Self::Accounts | Self::Slots | Self::Code | Self::Trie
-        )
+        matches!(self, Self::State | Self::Hashes)
     }
 
     /// Whether the values are mostly hashes, which no compression shrinks.
     pub(super) const fn is_incompressible(self) -> bool {
-        matches!(self, Self::Transactions | Self::BlockHashes | Self::Trie)
+        matches!(self, Self::Hashes)
     }
 }

@@ -6,16 +6,16 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType,
-    DBRecoveryMode, Direction, ErrorKind, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch, WriteBufferManager,
-    WriteOptions,
+    DBRecoveryMode, Direction, ErrorKind, InfoLogger, IteratorMode, LogLevel, Options, ReadOptions, WriteBatch,
+    WriteBufferManager, WriteOptions,
 };
 
-use super::column_family::Column;
+use super::column_family::{Column, Family};
 use super::interface::{Batch, Engine, Entries, Entry, Storage, StorageError};
 
-/// Bytes of one column's write buffer before it is flushed.
+/// Bytes of one column family's write buffer before it is flushed.
 const WRITE_BUFFER_BYTES: usize = 8 << 20;
-/// Bytes a write buffer grows by; small, so that idle columns cost little.
+/// Bytes a write buffer grows by; small, so that idle families cost little.
 const ARENA_BLOCK_BYTES: usize = 64 << 10;
 /// Bytes of a data block.
 const BLOCK_BYTES: usize = 8 << 10;
@@ -23,10 +23,8 @@ const BLOCK_BYTES: usize = 8 << 10;
 const BLOOM_BITS: f64 = 10.0;
 /// Files one group keeps open.
 const OPEN_FILES: i32 = 256;
-/// Bytes of write-ahead log after which the oldest column is flushed; bounds the replay at open.
+/// Bytes of write-ahead log after which the oldest family is flushed; bounds the replay at open.
 const WAL_BYTES: u64 = 48 << 20;
-/// Bytes of the engine's own text log, of which two are kept.
-const TEXT_LOG_BYTES: usize = 1 << 20;
 /// Bytes of blocks, indexes and filters that were read from disk, unless a group asks for more.
 const CACHE_BYTES: usize = 32 << 20;
 /// Bytes of the write buffers of all groups.
@@ -72,9 +70,9 @@ impl Engine for RocksDb {
             let why = "the folder has files, but none of RocksDB; set [storage] type to the engine that wrote them";
             return Err(StorageError::Engine(why.to_owned()));
         }
-        let columns =
-            Column::ALL.map(|column| ColumnFamilyDescriptor::new(column.name(), column_options(column, self)));
-        let db = DB::open_cf_descriptors(&database_options(self)?, folder, columns).map_err(engine_error)?;
+        let families =
+            Family::ALL.map(|family| ColumnFamilyDescriptor::new(family.name(), family_options(family, self)));
+        let db = DB::open_cf_descriptors(&database_options(self, folder)?, folder, families).map_err(engine_error)?;
         Ok(Arc::new(Database { db }))
     }
 
@@ -86,8 +84,7 @@ impl Engine for RocksDb {
 /// RocksDB would create an empty database beside another engine's files. Its own folder has one of these from the first write on.
 fn is_foreign(folder: &Path) -> bool {
     let mut entries = folder.read_dir().into_iter().flatten().flatten();
-    entries.any(|entry| entry.path().is_file())
-        && !["LOG", "LOCK", "CURRENT"].iter().any(|own| folder.join(own).exists())
+    entries.any(|entry| entry.path().is_file()) && !["LOCK", "CURRENT"].iter().any(|own| folder.join(own).exists())
 }
 
 #[derive(Debug)]
@@ -97,13 +94,36 @@ struct Database {
 
 impl Database {
     fn handle(&self, column: Column) -> Result<&ColumnFamily, StorageError> {
+        let name = column.place().0.name();
         self.db
-            .cf_handle(column.name())
-            .ok_or_else(|| StorageError::Corrupt(format!("no column {}", column.name())))
+            .cf_handle(name)
+            .ok_or_else(|| StorageError::Corrupt(format!("no column family {name}")))
+    }
+
+    /// The entries at or after `from` whose keys start with `prefix`.
+    fn entries<'a>(&'a self, column: Column, from: &[u8], prefix: &[u8]) -> Entries<'a> {
+        let handle = match self.handle(column) {
+            Ok(handle) => handle,
+            Err(error) => return Box::new(std::iter::once(Err(error))),
+        };
+        let mut options = ReadOptions::default();
+        if let Some(bound) = after_prefix(&stored_key(column, prefix)) {
+            options.set_iterate_upper_bound(bound);
+        }
+        let from = stored_key(column, from);
+        let mode = IteratorMode::From(&from, Direction::Forward);
+        Box::new(self.db.iterator_cf_opt(handle, options, mode).map(|entry| {
+            let (key, value) = entry.map_err(engine_error)?;
+            Ok((key.get(1..).unwrap_or_default().into(), value))
+        }))
     }
 }
 
-fn database_options(shared: &RocksDb) -> Result<Options, StorageError> {
+fn stored_key(column: Column, key: &[u8]) -> Vec<u8> {
+    [&[column.place().1], key].concat()
+}
+
+fn database_options(shared: &RocksDb, folder: &Path) -> Result<Options, StorageError> {
     // Preallocated logs would take 36 MiB of disk for an empty group. The crate has no setter for this option.
     let options = Options::default().get_options_from_string("allow_fallocate=false");
     let mut options = options.map_err(engine_error)?;
@@ -112,6 +132,8 @@ fn database_options(shared: &RocksDb) -> Result<Options, StorageError> {
     options.set_write_buffer_manager(&shared.write_buffers);
     options.set_max_background_jobs(2);
     options.set_max_open_files(OPEN_FILES);
+    // Eight shards: the default of 64 is for far more files, and each takes memory.
+    options.set_table_cache_num_shard_bits(3);
     options.set_max_total_wal_size(WAL_BYTES);
     // A torn last record was never acknowledged; damage before it was, and must halt the group. Recycled logs would
     // blur the two.
@@ -119,20 +141,29 @@ fn database_options(shared: &RocksDb) -> Result<Options, StorageError> {
     options.set_recycle_log_file_num(0);
     options.set_paranoid_checks(true);
     options.set_bytes_per_sync(1 << 20);
-    options.set_log_level(LogLevel::Warn);
-    options.set_keep_log_file_num(2);
-    options.set_max_log_file_size(TEXT_LOG_BYTES);
+    options.set_info_logger(logger(folder));
     options.set_stats_dump_period_sec(0);
     Ok(options)
 }
 
-fn column_options(column: Column, shared: &RocksDb) -> Options {
+/// Passes RocksDB's warnings to the node's log. A log file of its own would keep the text of all options in memory, for each group.
+fn logger(folder: &Path) -> InfoLogger {
+    let folder = folder.to_owned();
+    InfoLogger::new_callback_logger(LogLevel::Warn, move |level, text| {
+        // The options arrive whatever the level.
+        if matches!(level, LogLevel::Warn | LogLevel::Error | LogLevel::Fatal) {
+            tracing::warn!(folder = %folder.display(), "RocksDB: {}", text.trim_end());
+        }
+    })
+}
+
+fn family_options(family: Family, shared: &RocksDb) -> Options {
     let mut table = BlockBasedOptions::default();
     table.set_block_cache(&shared.cache);
     table.set_block_size(BLOCK_BYTES);
     table.set_cache_index_and_filter_blocks(true);
     table.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    if column.is_looked_up() {
+    if family.is_looked_up() {
         table.set_bloom_filter(BLOOM_BITS, false);
         // A large file's whole filter fits no shard of a small cache, and would be read from disk for every key.
         table.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
@@ -145,7 +176,7 @@ fn column_options(column: Column, shared: &RocksDb) -> Options {
     options.set_max_write_buffer_number(2);
     options.set_arena_block_size(ARENA_BLOCK_BYTES);
     options.set_level_compaction_dynamic_level_bytes(true);
-    let compression = if column.is_incompressible() {
+    let compression = if family.is_incompressible() {
         DBCompressionType::None
     } else {
         DBCompressionType::Lz4
@@ -174,47 +205,36 @@ fn engine_error(error: rocksdb::Error) -> StorageError {
 
 impl Storage for Database {
     fn get(&self, column: Column, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
-        self.db.get_cf(self.handle(column)?, key).map_err(engine_error)
+        self.db
+            .get_cf(self.handle(column)?, stored_key(column, key))
+            .map_err(engine_error)
     }
 
     fn multi_get(&self, column: Column, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
+        let keys: Vec<_> = keys.iter().map(|key| stored_key(column, key)).collect();
         self.db
-            .batched_multi_get_cf(self.handle(column)?, keys, false)
+            .batched_multi_get_cf(self.handle(column)?, &keys, false)
             .into_iter()
             .map(|value| value.map(|v| v.map(|bytes| bytes.to_vec())).map_err(engine_error))
             .collect()
     }
 
     fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
-        let handle = match self.handle(column) {
-            Ok(handle) => handle,
-            Err(error) => return Box::new(std::iter::once(Err(error))),
-        };
-        let mode = IteratorMode::From(from, Direction::Forward);
-        Box::new(
-            self.db
-                .iterator_cf(handle, mode)
-                .map(|entry| entry.map_err(engine_error)),
-        )
+        self.entries(column, from, &[])
     }
 
     fn seek(&self, column: Column, from: &[u8], prefix: &[u8]) -> Result<Option<Entry>, StorageError> {
-        let mut options = ReadOptions::default();
-        if let Some(bound) = after_prefix(prefix) {
-            options.set_iterate_upper_bound(bound);
-        }
-        let mode = IteratorMode::From(from, Direction::Forward);
-        let first = self.db.iterator_cf_opt(self.handle(column)?, options, mode).next();
-        first.transpose().map_err(engine_error)
+        self.entries(column, from, prefix).next().transpose()
     }
 
     fn write(&self, batch: Batch) -> Result<(), StorageError> {
         let mut writes = WriteBatch::default();
         for operation in &batch.operations {
             let handle = self.handle(operation.column)?;
+            let key = stored_key(operation.column, &operation.key);
             match &operation.value {
-                Some(value) => writes.put_cf(handle, &operation.key, value),
-                None => writes.delete_cf(handle, &operation.key),
+                Some(value) => writes.put_cf(handle, key, value),
+                None => writes.delete_cf(handle, key),
             }
         }
         let mut options = WriteOptions::default();
