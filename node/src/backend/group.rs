@@ -23,7 +23,6 @@ pub struct GroupRpc {
     pub(super) group: Arc<Group>,
     network: NetworkHandle,
     info: GroupInfo,
-    events: broadcast::Sender<GroupEvent>,
 }
 
 impl GroupRpc {
@@ -40,13 +39,7 @@ impl GroupRpc {
             state: genesis.state,
             gas_limit: genesis.gas_limit,
         };
-        let events = group.events_sender();
-        Self {
-            group,
-            network,
-            info,
-            events,
-        }
+        Self { group, network, info }
     }
 
     fn ready(&self) -> Result<(), BackendError> {
@@ -205,7 +198,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn events(&self) -> broadcast::Receiver<GroupEvent> {
-        self.events.subscribe()
+        self.group.subscribe()
     }
 
     fn consensus_status(&self) -> ConsensusStatus {

@@ -6,11 +6,8 @@ use std::sync::atomic::AtomicBool;
 use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
-use althing_rpc::backend::GroupEvent;
 use althing_types::NodeId;
-use arc_swap::ArcSwap;
 use crossbeam_channel::Sender;
-use tokio::sync::broadcast;
 
 use super::active_config::ActiveConfig;
 use super::assemble::Assembler;
@@ -18,8 +15,11 @@ use super::blocks::BlockCache;
 use super::event::DriverEvent;
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
+use super::latest::Latest;
 use super::outlet::Outlet;
 use super::own_account::OwnAccount;
+use super::queue::Queue;
+use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncView};
 use super::txpool::TxPool;
 use crate::clock::Clock;
@@ -39,17 +39,17 @@ pub(super) struct Context {
     pub(super) execution: RunningExecution,
     pub(super) outlet: Outlet,
 
-    pub(super) driver: Sender<DriverEvent>,
+    pub(super) driver: Queue<DriverEvent>,
     pub(super) jobs: Sender<Job>,
-    pub(super) sync: Sender<SyncEvent>,
-    pub(super) events: broadcast::Sender<GroupEvent>,
+    pub(super) sync: Queue<SyncEvent>,
+    pub(super) subscribers: Arc<Subscribers>,
 
     /// Written by the consensus thread.
-    pub(super) consensus: ArcSwap<ConsensusStatus>,
+    pub(super) consensus: Latest<ConsensusStatus>,
     /// Whether this node ever voted in this group; announced to peers.
     pub(super) voted: AtomicBool,
     /// Written by the sync thread.
-    pub(super) view: ArcSwap<SyncView>,
+    pub(super) view: Latest<SyncView>,
     pub(super) stopping: AtomicBool,
     pub(super) halt: Halt,
     pub(super) metrics: Metrics,

@@ -116,16 +116,16 @@ impl Group {
     }
 
     pub fn consensus(&self) -> Arc<ConsensusStatus> {
-        self.context.consensus.load_full()
+        self.context.consensus.load()
     }
 
     pub fn sync(&self) -> Arc<SyncView> {
-        self.context.view.load_full()
+        self.context.view.load()
     }
 
-    /// The channel on which subscribers receive the group's events.
-    pub fn events_sender(&self) -> broadcast::Sender<GroupEvent> {
-        self.context.events.clone()
+    /// The group's events from now on.
+    pub fn subscribe(&self) -> broadcast::Receiver<GroupEvent> {
+        self.context.subscribers.subscribe()
     }
 
     /// Why the group halted; none while it runs.
@@ -162,7 +162,7 @@ impl Group {
 
     /// Notifies subscribers that no more blocks follow, so that they release the ledger.
     pub(crate) fn notify_stopped(&self) {
-        let _ = self.context.events.send(GroupEvent::Stopped);
+        self.context.subscribers.notify([GroupEvent::Stopped]);
     }
 
     /// Stops and joins the threads, which blocks until the current block is done. Committed blocks are already durable; pending

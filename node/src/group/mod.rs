@@ -20,15 +20,18 @@ pub(crate) mod gossip;
 mod halt;
 mod handle;
 mod job;
+mod latest;
 mod liveness;
 mod open;
 mod outlet;
 mod own_account;
+mod queue;
 mod recovery;
 mod start;
 mod status;
 #[cfg(test)]
 mod submit_tests;
+mod subscribers;
 pub mod sync;
 #[cfg(test)]
 mod testing;

@@ -10,9 +10,7 @@ use althing_ledger::Ledger;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::GroupEvent;
 use althing_types::{NodeId, RecoveredTransaction};
-use arc_swap::ArcSwap;
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
-use tokio::sync::broadcast;
 
 use super::audience::Audience;
 use super::blocks::BlockCache;
@@ -23,28 +21,27 @@ use super::executor::Executor;
 use super::gossip::{self, GossipReceiver};
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
+use super::latest::Latest;
 use super::liveness::Liveness;
 use super::open::OpenGroup;
 use super::outlet::{Outlet, module};
 use super::own_account::OwnAccount;
+use super::queue::Queue;
 use super::recovery::AdoptedRecovery;
+use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
 use super::txpool::{Admission, OnEntered, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
 use crate::clock::Clock;
 
-/// The capacity of the event queues, which is allocated in full for each group. Peers' messages wait in the network's own bounded queues.
-const EVENTS_MAX: usize = 1_024;
-/// Group events a slow RPC reader may lag behind before it loses some.
-const GROUP_EVENTS: usize = 4_096;
 /// The file in a group's data folder that holds its pending transactions while it is stopped.
 pub(super) const POOL_FILE: &str = "pool.rlp";
 
 /// The receiving ends of the queues between the threads.
 struct Queues {
-    driver: Receiver<DriverEvent>,
+    driver: Receiver<Box<DriverEvent>>,
     jobs: Receiver<Job>,
-    sync: Receiver<SyncEvent>,
+    sync: Receiver<Box<SyncEvent>>,
     entered: Receiver<Vec<(Origin, RecoveredTransaction)>>,
 }
 
@@ -91,7 +88,9 @@ pub(super) fn start(
     threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
 
     let (wakes, woken) = bounded(1);
-    let listener = context.outlet.members_only(&context.metrics, waker(&wakes, || ()));
+    let listener = context
+        .outlet
+        .members_only(&context.metrics, move || _ = wakes.try_send(()));
     let inbox = network.register(id, module::TRANSACTIONS, listener);
     let receiver = GossipReceiver { context: shared() };
     threads.spawn("transactions", move || receiver.run(&inbox, &woken))?;
@@ -102,7 +101,7 @@ pub(super) fn start(
 }
 
 /// The event is dropped if the queue is full: the thread then wakes up anyway.
-fn waker<E>(queue: &Sender<E>, event: fn() -> E) -> impl Fn() + use<E> {
+fn waker<E>(queue: &Queue<E>, event: fn() -> E) -> impl Fn() + use<E> {
     let queue = queue.clone();
     move || drop(queue.try_send(event()))
 }
@@ -126,11 +125,11 @@ fn connect(
         .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
     let account = OwnAccount::new(key, &**suite, ledger.genesis())
         .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
-    let (driver, driver_rx) = bounded(EVENTS_MAX);
+    let (driver, driver_rx) = Queue::new();
     let (jobs, jobs_rx) = unbounded();
-    let (sync, sync_rx) = bounded(EVENTS_MAX);
+    let (sync, sync_rx) = Queue::new();
     let (entered, entered_rx) = unbounded();
-    let (events, _) = broadcast::channel(GROUP_EVENTS);
+    let subscribers = Arc::<Subscribers>::default();
     let context = Context {
         own: spec.own,
         account,
@@ -139,17 +138,17 @@ fn connect(
         ledger: ledger.clone(),
         assembler: Arc::clone(&open.assembler),
         active_config: open.assembler.active_config().clone(),
-        pool: restored_pool(open, clock, on_entered(driver.clone(), entered, events.clone())),
+        pool: restored_pool(open, clock, on_entered(driver.clone(), entered, subscribers.clone())),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
         outlet: Outlet::new(network.clone(), id, audience),
         driver,
         jobs,
         sync,
-        events,
-        consensus: ArcSwap::from_pointee(starting_status(ledger, &spec.own, records)),
+        subscribers,
+        consensus: Latest::new(starting_status(ledger, &spec.own, records)),
         voted: AtomicBool::new(records.iter().any(Record::is_signed)),
-        view: ArcSwap::default(),
+        view: Latest::default(),
         stopping: AtomicBool::new(false),
         halt: Halt::new(id, metrics.clone()),
         metrics: metrics.clone(),
@@ -214,16 +213,13 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
 }
 
 fn on_entered(
-    driver: Sender<DriverEvent>,
+    driver: Queue<DriverEvent>,
     entered: Sender<Vec<(Origin, RecoveredTransaction)>>,
-    events: broadcast::Sender<GroupEvent>,
+    subscribers: Arc<Subscribers>,
 ) -> OnEntered {
     Box::new(move |transactions, origin| {
-        if events.receiver_count() > 0 {
-            for recovered in transactions {
-                let _ = events.send(GroupEvent::Pending(recovered.transaction.hash()));
-            }
-        }
+        let hashes = transactions.iter().map(|recovered| recovered.transaction.hash());
+        subscribers.notify(hashes.map(GroupEvent::Pending));
         if origin.is_ours() {
             let _ = entered.send(
                 transactions

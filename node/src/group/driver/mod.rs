@@ -110,7 +110,7 @@ impl Driver {
     }
 
     /// Runs until the group stops or halts. If votes may have been lost, `abstain_through` is `u64::MAX` until sync reports the height.
-    pub(super) fn run(mut self, events: &Receiver<DriverEvent>, inbox: &Inbox, abstain_through: Option<u64>) {
+    pub(super) fn run(mut self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox, abstain_through: Option<u64>) {
         let begun = self.begin(abstain_through).and_then(|()| self.check_recovery());
         if let Err(why) = begun {
             return self.halt(why);
@@ -151,7 +151,7 @@ impl Driver {
     }
 
     /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
-    fn wait(&self, events: &Receiver<DriverEvent>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
+    fn wait(&self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
         let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
         let timeout = match self.timers.next().into_iter().chain(heartbeat).min() {
             _ if !inbox.is_empty() => Duration::ZERO,
@@ -159,7 +159,7 @@ impl Driver {
             None => IDLE,
         };
         match events.recv_timeout(timeout) {
-            Ok(event) => Ok(Some(event)),
+            Ok(event) => Ok(Some(*event)),
             Err(RecvTimeoutError::Timeout) => Ok(None),
             Err(RecvTimeoutError::Disconnected) => Err(()),
         }

@@ -331,8 +331,7 @@ impl Executor {
                 blocks, transactions, "blocks committed since the last such line"
             );
         }
-        // Sending fails only if there are no subscribers.
-        let _ = context.events.send(GroupEvent::Committed { height, hash });
+        context.subscribers.notify([GroupEvent::Committed { height, hash }]);
         let _ = context.sync.send(SyncEvent::Committed);
         self.notify(DriverEvent::Written { height, transactions });
         true

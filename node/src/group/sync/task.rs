@@ -75,18 +75,18 @@ impl SyncTask {
     }
 
     /// Runs until [`SyncEvent::Stop`].
-    pub(crate) fn run(mut self, events: &Receiver<SyncEvent>, inbox: &Inbox) {
+    pub(crate) fn run(mut self, events: &Receiver<Box<SyncEvent>>, inbox: &Inbox) {
         self.work(events, inbox);
         self.context.outlet.release_connections();
     }
 
-    fn work(&mut self, events: &Receiver<SyncEvent>, inbox: &Inbox) {
+    fn work(&mut self, events: &Receiver<Box<SyncEvent>>, inbox: &Inbox) {
         let mut tick = Instant::now();
         let mut ticks = 0_u64;
         loop {
             let due = self.requests.next_due().map_or(tick, |due| due.min(tick));
             let until = if inbox.is_empty() { due } else { Instant::now() };
-            match events.recv_deadline(until) {
+            match events.recv_deadline(until).map(|event| *event) {
                 Ok(SyncEvent::Stop) => return,
                 Ok(event) => self.handle(event),
                 Err(RecvTimeoutError::Timeout) => {}
@@ -433,7 +433,7 @@ impl SyncTask {
                 .collect(),
             received_ms: self.received_ms.clone(),
         };
-        if **self.context.view.load() != view {
+        if *self.context.view.load() != view {
             self.context.view.store(Arc::new(view));
         }
     }

@@ -1,5 +1,7 @@
-//! Bounds on the work, the memory and the disk that one transaction or call can take of a running node.
+//! Bounds on the work, the memory and the disk that one transaction, call or empty group can take of a running node.
 
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{TxKind, hex};
@@ -82,4 +84,20 @@ fn blocks_keep_their_pause_when_few_transactions_fill_each() {
     }
     receipt(&running, &account.send_to(TxKind::Create, vec![0], GAS).unwrap());
     assert!(began.elapsed() > Duration::from_secs(2), "{:?}", began.elapsed());
+}
+
+/// The larger of each file's length and its allocated blocks, since a preallocated file can be short.
+fn disk_bytes(path: &Path) -> u64 {
+    let found = path.metadata().unwrap();
+    let below = path.read_dir().into_iter().flatten();
+    found.len().max(found.blocks() * 512) + below.map(|entry| disk_bytes(&entry.unwrap().path())).sum::<u64>()
+}
+
+#[test]
+fn empty_group_takes_less_than_2_mib_of_disk() {
+    let folder = Folder::new();
+    // While it runs: RocksDB gives preallocated space back when it closes.
+    let _running = start(&folder);
+    let bytes = disk_bytes(&folder.file("data/group1"));
+    assert!(bytes < 2 << 20, "{bytes} bytes");
 }
