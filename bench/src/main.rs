@@ -3,7 +3,7 @@
 //! ```text
 //! throughput  ERC-20 transfers a second, and the processor time of each by stage
 //! latency     time to receipt at half that load        idle   of one transaction on an idle group
-//! memory      of a node with two idle groups           restart  of a node with 100,000 transactions
+//! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
 //! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
 //! crypto      SM2 and SM3 beside OpenSSL 4
@@ -56,7 +56,7 @@ enum Part {
     Latency,
     /// Time to receipt of a single transaction on an idle group
     Idle,
-    /// Memory of a node with two idle groups
+    /// Memory of a node with two idle groups; memory, disk and processor time of each further one
     Memory,
     /// Restart of a node with many transactions
     Restart,

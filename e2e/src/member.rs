@@ -232,6 +232,17 @@ impl Member {
         Ok(kibibytes * 1024)
     }
 
+    /// The allocated bytes of its data folder.
+    pub fn disk_bytes(&self) -> anyhow::Result<u64> {
+        let output = std::process::Command::new("du")
+            .arg("-sk")
+            .arg(self.folder.join("data"))
+            .output()?;
+        let text = String::from_utf8(output.stdout)?;
+        let kibibytes: u64 = text.split_whitespace().next().context("a size from du")?.parse()?;
+        Ok(kibibytes * 1024)
+    }
+
     /// Processor time used so far, user and system.
     pub fn cpu(&self) -> anyhow::Result<Duration> {
         cpu_of(&self.pid.to_string())
