@@ -81,7 +81,7 @@ fn is_stuck_on_old_template(
 ) -> bool {
     let found = pod.process.as_deref().and_then(|text| PodProcess::read(text).ok());
     let is_other = found.as_ref() != Some(&PodProcess::of(process));
-    // Somebody's edit of the template, which is undone by now. A pod that has just been made may be on its way.
+    // Another revision means that the template was edited and then restored. A new pod may still be starting, so it is left alone.
     let is_old = pod
         .created
         .is_some_and(|created| snapshot.now.duration_since(created) > STARTUP_GRACE);
