@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::storage::{Column, Storage, StorageError};
 use crate::{OpenError, keys};
 
-/// The format this program writes and reads. Earlier formats lack the index of logs, or have other gas prices or receipts.
+/// The format this program writes and reads. Earlier formats have other column families, indexes, gas prices or receipts.
 pub const FORMAT_VERSION: u32 = 4;
 
 /// The result of inspecting a ledger folder.
