@@ -179,13 +179,12 @@ impl Pbft {
         let view = self.round.slot.view;
         let full = self.settings.round_ms(view);
         let first_rotation = usize::try_from(view).is_ok_and(|view| view < self.sealers.len());
-        let absent = self.leader().is_some_and(|leader| {
-            leader != self.me && (!self.connected.contains(&leader) || self.missed.contains(&leader))
-        });
-        if absent && first_rotation && self.round.accepted.is_none() {
-            full.min(self.settings.timeout_ms_absent)
-        } else {
-            full
+        let short = self.settings.timeout_ms_absent;
+        match self.leader().filter(|leader| *leader != self.me && first_rotation && self.round.accepted.is_none()) {
+            Some(leader) if !self.connected.contains(&leader) => full.min(short),
+            // A leader that is back still pauses between blocks. With less time than that it would miss every later turn too.
+            Some(leader) if self.missed.contains(&leader) => full.min(short.max(2 * self.settings.seal_pause_ms)),
+            _ => full,
         }
     }
 
