@@ -6,12 +6,14 @@ use althing_crypto::Suite;
 use althing_execution::{SenderError, recover};
 use althing_types::{RecoveredTransaction, Transaction};
 
+use crate::group::fork::ForkMessage;
 use crate::group::gossip;
 use crate::group::sync::SyncMessage;
 
-/// Statuses, block requests and blocks.
+/// Statuses, block requests, blocks, and the search for a fork.
 pub fn sync_message(data: &[u8]) {
     let _ = SyncMessage::decode(data);
+    let _ = ForkMessage::decode(data);
 }
 
 /// Transactions as peers send them.

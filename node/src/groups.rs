@@ -121,11 +121,10 @@ impl Groups {
     pub fn readiness(&self) -> Result<(), String> {
         self.readiness_among(|_| true)?;
         let running = self.running();
-        if running.is_empty() || running.iter().any(|group| group.is_member()) {
-            Ok(())
-        } else {
-            Err("this node is neither sealer nor observer of any group that it runs".to_owned())
-        }
+        let member = running.iter().find(|group| group.is_member());
+        member
+            .or_else(|| running.first())
+            .map_or(Ok(()), |group| group.membership())
     }
 
     /// Checks the groups that `counts` selects and returns the first error. Membership is not required.
@@ -152,10 +151,7 @@ impl Groups {
     /// Whether one group is ready.
     pub fn readiness_of(&self, id: GroupId) -> Result<(), String> {
         match (self.get(id), self.failure(id)) {
-            (Some(group), _) if !group.is_member() => {
-                Err(format!("this node is neither sealer nor observer of group {id}"))
-            }
-            (Some(group), _) => group.readiness(),
+            (Some(group), _) => group.membership().and_then(|()| group.readiness()),
             (None, Some(why)) => Err(why),
             (None, None) => Err(match self.inactive().get(&id) {
                 Some(requested) => describe_inactive(id, *requested),

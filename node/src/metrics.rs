@@ -46,6 +46,7 @@ struct Families {
     halted: ByGroup<Gauge>,
     genesis_differs: ByGroup<Gauge>,
     recovery_refused: ByGroup<Gauge>,
+    fork: ByGroup<Gauge>,
     height: ByGroup<Gauge>,
     highest: ByGroup<Gauge>,
     syncing: ByGroup<Gauge>,
@@ -71,6 +72,7 @@ struct Families {
     in_sync: ByGroup<Gauge>,
     abstaining: ByGroup<Gauge>,
     member: ByGroup<Gauge>,
+    removed: ByGroup<Gauge>,
     standstill: ByGroup<Gauge>,
     ready: ByGroup<Gauge>,
     certificate_end: Family<UseLabel, Gauge>,
@@ -126,6 +128,7 @@ impl Families {
             halted: Family::default(),
             genesis_differs: Family::default(),
             recovery_refused: Family::default(),
+            fork: Family::default(),
             height: Family::default(),
             highest: Family::default(),
             syncing: Family::default(),
@@ -151,6 +154,7 @@ impl Families {
             in_sync: Family::default(),
             abstaining: Family::default(),
             member: Family::default(),
+            removed: Family::default(),
             standstill: Family::default(),
             ready: Family::default(),
             certificate_end: Family::default(),
@@ -175,6 +179,11 @@ impl Families {
             "recovery_refused",
             "1 when group.N.recovery is refused",
             self.recovery_refused.clone(),
+        );
+        r.register(
+            "fork_height",
+            "Height at which two blocks are certified; 0 without a fork, or once it is settled",
+            self.fork.clone(),
         );
         r.register(
             "block_height",
@@ -299,13 +308,18 @@ impl Families {
         );
         r.register(
             "standstill_seconds",
-            "For how long executable transactions have waited without a quorum",
+            "For how long executable transactions have waited without a block",
             self.standstill.clone(),
         );
         r.register(
             "member",
             "1 while this node is a sealer or an observer of the group",
             self.member.clone(),
+        );
+        r.register(
+            "removed",
+            "1 when this node was a member of the group and is none now",
+            self.removed.clone(),
         );
         r.register(
             "group_ready",
@@ -373,6 +387,12 @@ impl Metrics {
             .set(i64::from(refused));
     }
 
+    /// The height of a fork that is not settled.
+    pub fn fork(&self, height: Option<u64>) {
+        let gauge = self.families.fork.get_or_create(&self.label());
+        gauge.set(height.map_or(0, signed));
+    }
+
     /// The height the group starts from.
     pub fn height(&self, height: u64) {
         self.families.height.get_or_create(&self.label()).set(signed(height));
@@ -405,6 +425,7 @@ impl Metrics {
         set(&f.sealers_live, status.live.len() as u64);
         set(&f.quorum, fault_model.quorum(status.sealers.len()) as u64);
         set(&f.sealing, u64::from(status.role == Some(GroupRole::Sealer)));
+        set(&f.removed, u64::from(status.role == Some(GroupRole::Removed)));
         set(&f.peers, status.peers);
         set(&f.in_sync, u64::from(status.in_sync));
         set(&f.ready, u64::from(status.not_ready.is_none()));
@@ -476,7 +497,7 @@ impl Metrics {
             .set(i64::from(abstains));
     }
 
-    /// For how long executable transactions have waited without a quorum.
+    /// For how long executable transactions have waited without a block.
     pub fn standstill(&self, seconds: u64) {
         let gauge = self.families.standstill.get_or_create(&self.label());
         gauge.set(signed(seconds));

@@ -28,6 +28,7 @@ impl Sampler {
                 .metrics()
                 .status(&status, group.consensus().fault_model, head.unix_ms());
             group.metrics().abstaining(group.abstains());
+            group.metrics().standstill(group.standstill_ms() / 1_000);
             group.metrics().member(group.is_member());
             group.metrics().behind(highest.saturating_sub(head.height));
         }

@@ -39,6 +39,8 @@ struct GroupObject {
     in_sync: bool,
     not_ready: Option<String>,
     halted: Option<String>,
+    forked_at: Option<u64>,
+    stands_still: bool,
     live: Vec<NodeId>,
     peers: u64,
 }
@@ -56,6 +58,8 @@ impl From<GroupStatus> for GroupObject {
             in_sync,
             not_ready,
             halted,
+            forked_at,
+            stands_still,
             live,
             peers,
         } = status;
@@ -71,6 +75,8 @@ impl From<GroupStatus> for GroupObject {
             in_sync,
             not_ready,
             halted,
+            forked_at,
+            stands_still,
             live,
             peers,
         }

@@ -16,6 +16,7 @@ use super::active_config::ActiveConfig;
 use super::assemble::Assembler;
 use super::blocks::BlockCache;
 use super::event::DriverEvent;
+use super::fork::watch::Forks;
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
 use super::outlet::Outlet;
@@ -38,6 +39,7 @@ pub(super) struct Context {
     pub(super) blocks: BlockCache,
     pub(super) execution: RunningExecution,
     pub(super) outlet: Outlet,
+    pub(super) forks: Forks,
 
     pub(super) driver: Sender<DriverEvent>,
     pub(super) jobs: Sender<Job>,

@@ -94,6 +94,16 @@ impl Group {
         self.context.outlet.audience().includes_own()
     }
 
+    /// Whether its ledger lists this node as a sealer or an observer.
+    pub(super) fn is_listed(&self) -> bool {
+        self.context.outlet.audience().members().contains(&self.own())
+    }
+
+    /// The height at which two blocks are certified, until that is settled.
+    pub fn forked_at(&self) -> Option<u64> {
+        self.context.forks.height()
+    }
+
     /// The group as announced to peers.
     pub const fn served(&self) -> ServedGroup {
         ServedGroup {

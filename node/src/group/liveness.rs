@@ -5,6 +5,8 @@
 //! would then never end. It sends empty transactions instead, because an idle group would not reach the end of the abstention.
 //!
 //! A node also sends no proof if its clock is so far behind that it refuses the other sealers' blocks.
+//!
+//! An empty transaction also probes a group that seems to stand still (`txpool/standstill.rs`).
 
 use std::sync::Arc;
 
@@ -70,12 +72,26 @@ impl Liveness {
         if self.sent_ms.is_some_and(|at| now_ms.saturating_sub(at) < pause_ms) {
             return;
         }
-        let Some(submission) = due(consensus, pending_change != PendingChange::Nothing, behind_ms) else {
+        let due = due(consensus, pending_change != PendingChange::Nothing, behind_ms);
+        let Some(submission) = due.or_else(|| self.probe()) else {
             return;
         };
         self.sent_ms = Some(now_ms);
         self.pause.sent(pending_change);
         self.send(submission);
+    }
+
+    fn probe(&self) -> Option<Submission> {
+        let Context {
+            pool,
+            ledger,
+            outlet,
+            halt,
+            ..
+        } = &*self.context;
+        let is_needed = pool.with(|pool| pool.standstill()).needs_probe(ledger.head().height);
+        (is_needed && halt.reason().is_none() && outlet.audience().includes_own())
+            .then_some(Submission::EmptyTransaction)
     }
 
     /// Whether the chain is waiting for a proof from this node; cached per block.

@@ -16,6 +16,7 @@ mod context;
 mod driver;
 mod event;
 mod executor;
+pub(crate) mod fork;
 pub(crate) mod gossip;
 mod halt;
 mod handle;

@@ -18,6 +18,8 @@ pub(crate) mod module {
     /// Statuses and blocks.
     pub(crate) const SYNC: u16 = 9;
     pub(crate) const TRANSACTIONS: u16 = 10;
+    /// The search for the height at which two ledgers differ.
+    pub(crate) const FORKS: u16 = 11;
 }
 
 /// One group's handle to the network.
@@ -107,6 +109,10 @@ impl Outlet {
 
     pub(crate) fn transactions_to(&self, peer: &NodeId, message: Bytes) {
         self.to_member(peer, Lane::Bulk, module::TRANSACTIONS, message);
+    }
+
+    pub(crate) fn fork_to(&self, peer: &NodeId, message: Bytes) {
+        self.to_member(peer, Lane::Bulk, module::FORKS, message);
     }
 
     /// Disconnects a peer for a message that no honest node sends.

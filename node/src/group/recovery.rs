@@ -150,10 +150,10 @@ pub(super) fn recovery_at(ledger: &Ledger, height: u64) -> Result<Option<B256>, 
     if height == 0 {
         return Ok(None);
     }
-    let stored = ledger.block(height)?;
+    // Not the whole block, because a peer can choose the height.
+    let first = ledger.transaction(height, 0)?.map(|first| first.transaction);
     // Stored blocks were validated before being written, so one that begins with the call contains a recovery.
-    let Some(stored) = stored else { return Ok(None) };
-    let carried = carried_recovery(stored.block.transactions.first()).ok().flatten();
+    let carried = carried_recovery(first.as_ref()).ok().flatten();
     Ok(carried.map(|carried| carried.digest(ledger.suite().hash_fn())))
 }
 

@@ -20,6 +20,7 @@ use super::context::Context;
 use super::driver::Driver;
 use super::event::DriverEvent;
 use super::executor::Executor;
+use super::fork::watch::Forks;
 use super::gossip::{self, GossipReceiver};
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
@@ -131,6 +132,11 @@ fn connect(
     let (sync, sync_rx) = bounded(EVENTS_MAX);
     let (entered, entered_rx) = unbounded();
     let (events, _) = broadcast::channel(GROUP_EVENTS);
+    let outlet = Outlet::new(network.clone(), id, audience);
+    // Read at each tick of the sync thread, so it needs no waking.
+    let forks = network.register(id, module::FORKS, outlet.members_only(metrics, || ()));
+    // An alarm at the start must name its group, as the lines of the group's threads do.
+    let span = tracing::error_span!("ledger", chain = spec.chain_id, group = %id);
     let context = Context {
         own: spec.own,
         account,
@@ -142,7 +148,8 @@ fn connect(
         pool: restored_pool(open, clock, on_entered(driver.clone(), entered, events.clone())),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
-        outlet: Outlet::new(network.clone(), id, audience),
+        outlet,
+        forks: span.in_scope(|| Forks::open(spec.folder.clone(), forks, metrics.clone())),
         driver,
         jobs,
         sync,

@@ -1,12 +1,15 @@
 //! A group's health, for disruption checks (`althing_status`), readiness and metrics.
 
 use althing_consensus::ConsensusStatus;
+use althing_execution::governance;
+use althing_governance::Subject;
 use althing_network::PeerAddress;
 use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
 use super::Group;
 use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, Status, SyncView, live};
+use crate::group::txpool::STANDSTILL_MS;
 
 /// Dial errors in one status; the log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;
@@ -17,12 +20,59 @@ impl Group {
         abstention(&self.consensus()).is_some()
     }
 
-    /// Requires that the node serves the group's clients, does not abstain as a sealer, and that a quorum votes. The error is the reason.
+    /// The role that this node's own ledger gives it.
+    pub fn role(&self) -> GroupRole {
+        if self.consensus().sealing {
+            return GroupRole::Sealer;
+        }
+        if self.is_listed() {
+            return GroupRole::Observer;
+        }
+        // A node gets a block with a decision about it only if it is or was a member.
+        let state = governance(&self.ledger().state_latest()).ok().flatten();
+        if state.is_some_and(|state| state.next_number(&Subject::Node(self.own())) > 1) {
+            GroupRole::Removed
+        } else {
+            GroupRole::Joining
+        }
+    }
+
+    /// Requires that this node gets the group's blocks. The error says whether it is joining or was removed.
+    pub fn membership(&self) -> Result<(), String> {
+        if self.is_member() {
+            return Ok(());
+        }
+        let (id, height) = (self.id(), self.ledger().head().height);
+        Err(match self.role() {
+            GroupRole::Removed => format!("this node was removed from group {id}; its ledger ends at block {height}"),
+            _ => format!("this node is joining group {id}: at block {height} it is neither sealer nor observer yet"),
+        })
+    }
+
+    /// For how long transactions have waited for the next block. A node that has halted, is behind or is no member cannot tell.
+    pub fn standstill_ms(&self) -> u64 {
+        let height = self.ledger().head().height;
+        let is_behind = self.sync().highest.is_some_and(|highest| highest.height > height);
+        if self.halted().is_some() || is_behind || !self.is_member() {
+            return 0;
+        }
+        self.pool().with(|pool| pool.standstill()).duration_ms(height)
+    }
+
+    /// Requires that the group has not forked, that the node serves its clients and does not abstain as a sealer, and that a quorum votes
+    /// and makes blocks. The error is the reason.
     pub fn readiness(&self) -> Result<(), String> {
+        if let Some(height) = self.forked_at() {
+            return Err(format!(
+                "group {} has forked: two blocks are certified at height {height} (docs/operations/fork.md)",
+                self.id()
+            ));
+        }
         self.serves()?;
         let consensus = self.consensus();
         let why =
             abstention(&consensus).or_else(|| too_many_abstain(&consensus, &self.sync(), self.clock().monotonic_ms()));
+        let why = why.or_else(|| standstill(self.standstill_ms(), consensus.height));
         why.map_or(Ok(()), |why| Err(format!("group {}: {why}", self.id())))
     }
 
@@ -52,11 +102,7 @@ impl Group {
             view: consensus.view,
             leader: consensus.leader,
             sealers: consensus.sealers.as_slice().to_vec(),
-            role: Some(if consensus.sealing {
-                GroupRole::Sealer
-            } else {
-                GroupRole::Observer
-            }),
+            role: Some(self.role()),
             in_sync,
             not_ready: self
                 .serves()
@@ -64,6 +110,8 @@ impl Group {
                 .map(|why| why + &dial_errors(&consensus, &self.network.unreached()))
                 .or(abstains),
             halted,
+            forked_at: self.forked_at(),
+            stands_still: self.standstill_ms() >= STANDSTILL_MS,
             live,
             peers: consensus.connected.len() as u64,
         }
@@ -114,6 +162,12 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         )),
         _ => None,
     }
+}
+
+fn standstill(waited_ms: u64, height: u64) -> Option<String> {
+    let seconds = waited_ms / 1_000;
+    (waited_ms >= STANDSTILL_MS)
+        .then(|| format!("it stands still: transactions have waited {seconds} s for block {height}"))
 }
 
 /// Why a group whose sealers are connected cannot make a block.

@@ -176,6 +176,10 @@ pub struct GroupStatus {
     pub not_ready: Option<String>,
     /// Why the group has halted on this node, in words.
     pub halted: Option<String>,
+    /// The height at which two blocks are certified, until that is settled.
+    pub forked_at: Option<u64>,
+    /// Whether transactions have waited half a minute for the next block.
+    pub stands_still: bool,
     /// The sealers that this node sees connected and in sync, ascending; itself included when it is.
     pub live: Vec<NodeId>,
     /// The connected members of the group, whatever their role, without this node.
@@ -188,6 +192,10 @@ pub enum GroupRole {
     Sealer,
     /// It follows.
     Observer,
+    /// Its ledger has never listed it: it waits for the votes, or for the block that admitted it.
+    Joining,
+    /// Its ledger has listed it, and no longer does.
+    Removed,
 }
 
 impl GroupRole {
@@ -196,6 +204,8 @@ impl GroupRole {
         match self {
             Self::Sealer => "sealer",
             Self::Observer => "observer",
+            Self::Joining => "joining",
+            Self::Removed => "removed",
         }
     }
 }

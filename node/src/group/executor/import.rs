@@ -29,6 +29,11 @@ impl Executor {
                     let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
                     break;
                 }
+                Err(ImportError::OtherParent(height)) => {
+                    warn!(peer = %peer.short(), "a peer's block {height} does not follow this node's last block");
+                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    break;
+                }
                 Err(ImportError::Fatal(why)) => {
                     self.fatal("import a block", why);
                     break;
@@ -63,12 +68,15 @@ impl Executor {
         let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
         let hash = block.hash(suite.hash_fn());
         let certificate = &synced.certificate;
-        if block.height() != head.height + 1 || block.header.parent_hash != head.hash {
+        if block.height() != head.height + 1 {
             return Err(ImportError::Peer(format!(
                 "block {} does not follow block {}",
                 block.height(),
                 head.height
             )));
+        }
+        if block.header.parent_hash != head.hash {
+            return Err(ImportError::OtherParent(block.height()));
         }
         if certificate.block != hash || certificate.height != block.height() {
             return Err(ImportError::Peer(format!(
@@ -129,6 +137,8 @@ pub(super) enum ImportError {
     Peer(String),
     /// The peer does not follow this node's recovery; both may be honest.
     OtherRecovery(String),
+    /// The peer may be honest and on another branch. It must stay connected, or a fork could not be proved.
+    OtherParent(u64),
     /// The group must halt on this node.
     Fatal(HaltReason),
 }

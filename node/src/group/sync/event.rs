@@ -14,7 +14,7 @@ pub(crate) enum SyncEvent {
     Fetch { height: u64, from: Vec<NodeId> },
     /// A peer's blocks were refused.
     Refused { peer: NodeId },
-    /// A peer's blocks do not follow this node's recovery.
+    /// A peer's blocks are of another branch: they do not follow this node's recovery or its last block.
     OtherRecovery { peer: NodeId },
     /// The executor has finished an import job.
     ImportDone,

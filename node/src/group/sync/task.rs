@@ -102,6 +102,7 @@ impl SyncTask {
                 self.announce();
                 self.settle_abstention();
                 self.check_clocks();
+                crate::group::fork::tick(&self.context);
                 // A client's throttling may have ended, which causes no event of its own.
                 let _ = self.context.driver.try_send(DriverEvent::Pool);
                 let now_ms = self.context.clock.monotonic_ms();

@@ -35,4 +35,6 @@ pub use pool::{Pool, PoolSize};
 pub use scheduler::Origin;
 pub use senders::Senders;
 pub use shared::{OnEntered, TxPool};
+pub(crate) use standstill::STANDSTILL_MS;
+pub use standstill::Standstill;
 pub use taken::taken_by;

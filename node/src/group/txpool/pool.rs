@@ -461,11 +461,11 @@ impl Pool {
         }
     }
 
-    /// Drops expired transactions and their senders' higher nonces, and returns the count. The expiry time restarts during a standstill
-    /// (executable transactions wait, `height` is unchanged and no quorum votes), so that an outage of the sealers loses no transaction.
+    /// Drops expired transactions and their senders' higher nonces, and returns the count. The expiry time restarts during a
+    /// [`Standstill`], so that an outage of the sealers loses no transaction.
     pub fn expire(&mut self, now_ms: u64, height: u64, has_quorum: bool) -> usize {
         self.standstill
-            .update(now_ms, height, self.scheduler.len() > 0 && !has_quorum);
+            .update(now_ms, height, self.scheduler.len() > 0, has_quorum);
         let deadline = now_ms.saturating_sub(self.limits.expiration_ms);
         let is_old = |waiting: &&PooledTransaction| waiting.since_ms.max(self.standstill.last_seen_ms()) < deadline;
         let expired = self.senders.values().flat_map(|queue| {
@@ -480,9 +480,9 @@ impl Pool {
         expired.len()
     }
 
-    /// The duration of the standstill at the last call of [`Self::expire`].
-    pub const fn standstill_ms(&self) -> u64 {
-        self.standstill.duration_ms()
+    /// As of the last call of [`Self::expire`].
+    pub const fn standstill(&self) -> Standstill {
+        self.standstill
     }
 
     /// Whether [`Self::expire`] recently dropped a transaction that has not been resubmitted.

@@ -207,6 +207,17 @@ fn wait_begins_anew_when_the_group_stands_still() {
 }
 
 #[test]
+fn transaction_is_kept_when_a_live_quorum_makes_no_block() {
+    let mut pool = Pool::new(PoolLimits {
+        expiration_ms: 45_000,
+        ..limits()
+    });
+    pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 0).unwrap();
+    let expired: usize = (0..=12).map(|sample| pool.expire(sample * 10_000, 1, true)).sum();
+    assert_eq!((expired, pool.standstill().duration_ms(1)), (0, 120_000));
+}
+
+#[test]
 fn a_removed_transaction_takes_those_behind_it_along() {
     let mut pool = pool_of(&[(1, 0), (1, 1), (2, 0)]);
     pool.remove(&hash(1, 0, 0));
@@ -554,7 +565,7 @@ fn transaction_expires_for_good_when_a_quorum_leaves_it_out() {
         (
             pool.expire(0, 1, true),
             pool.expire(5_000, 1, true),
-            pool.standstill_ms()
+            pool.standstill().duration_ms(1)
         ),
         (0, 1, 0)
     );

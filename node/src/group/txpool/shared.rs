@@ -178,7 +178,6 @@ impl TxPool {
     pub fn expire(&self, height: u64, has_quorum: bool) {
         let now_ms = self.clock.monotonic_ms();
         let count = self.lock().expire(now_ms, height, has_quorum);
-        self.metrics.standstill(self.lock().standstill_ms() / 1_000);
         if count > 0 {
             tracing::warn!(
                 count,

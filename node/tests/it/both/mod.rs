@@ -13,6 +13,7 @@ mod bad_files;
 mod bad_identity;
 mod costs;
 mod fisco;
+mod fork;
 mod four_nodes;
 mod groups;
 mod hostile;

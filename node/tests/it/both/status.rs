@@ -2,13 +2,68 @@
 
 use std::fs;
 
-use alloy_primitives::keccak256;
+use alloy_primitives::{Address, address, keccak256};
+use alloy_sol_types::SolCall;
+use althing_governance::fisco_abi::Consensus::{addObserverCall, removeCall};
 use althing_types::genesis::{genesis_hash, parse_genesis};
 use serde_json::{Value, json};
 
+use super::account::Account;
 use super::edition;
-use super::folder::Folder;
+use super::folder::{Folder, genesis};
 use super::running::Running;
+use super::voted::receipt;
+
+const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
+
+/// The status of group 1.
+pub(super) fn group(node: &Running) -> Value {
+    node.ask("althing_status", json!([]))["result"]["groups"]["1"].take()
+}
+
+/// A node with the genesis of the group that `sealer` has alone.
+pub(super) fn newcomer(sealer: &Folder) -> Folder {
+    let other = sealer.beside();
+    other.write("conf/group.1.genesis", genesis(&[&sealer.node_id], 1));
+    let address = format!("127.0.0.1:{}", sealer.ports.p2p);
+    other.write("nodes.json", json!({"nodes": [address]}).to_string());
+    other
+}
+
+pub(super) fn observer_call(node: &Folder) -> Vec<u8> {
+    let node = node.node_id.clone();
+    addObserverCall { node }.abi_encode()
+}
+
+/// Changes the members of a group without a committee.
+pub(super) fn call(account: &mut Account<'_>, input: Vec<u8>) {
+    receipt(account.running, &account.send(CONSENSUS, input, 5_000_000).unwrap());
+}
+
+#[test]
+fn node_says_that_it_is_joining_then_a_member_then_removed() {
+    let one = Folder::new();
+    let other = newcomer(&one);
+    let sealer = super::voted::start(&one);
+    let start = || Running::start(&other.file("config.ini"), other.ports);
+    let says = |node: &Running, role: &str, readiness: &str| {
+        node.until(role, |node| {
+            let pages = ["/readyz", "/readyz?group=1"].map(|path| node.page(path));
+            group(node)["role"] == role && pages.iter().all(|page| page.starts_with(readiness))
+        });
+        let removed = format!("althing_removed{{group=\"1\"}} {}\n", u8::from(role == "removed"));
+        assert!(node.page("/metrics").contains(&removed));
+    };
+    let (node, mut account) = (start(), Account::new(&sealer, 1));
+    says(&node, "joining", "this node is joining group 1");
+    call(&mut account, observer_call(&other));
+    says(&node, "observer", "ready");
+    let id = other.node_id.clone();
+    call(&mut account, removeCall { node: id }.abi_encode());
+    says(&node, "removed", "this node was removed from group 1");
+    drop(node);
+    says(&start(), "removed", "this node was removed from group 1");
+}
 
 #[test]
 fn loopback_status_reports_groups_and_live_members() {

@@ -35,6 +35,7 @@ async fn node_status_has_every_field_the_operator_reads() {
         fields,
         [
             "blockHash",
+            "forkedAt",
             "genesisHash",
             "halted",
             "height",
@@ -46,6 +47,7 @@ async fn node_status_has_every_field_the_operator_reads() {
             "role",
             "sealers",
             "settingsDigest",
+            "standsStill",
             "view"
         ]
     );

@@ -1,0 +1,220 @@
+//! Finds the height at which two ledgers part, and decides whether two blocks prove a fork. Pure.
+//!
+//! Only the first height that differs can be judged: there both blocks have one parent, which determines their sealers. Above it each branch
+//! has sealers of its own.
+
+use althing_consensus::{Domains, Protocol, RecoveredHeight};
+use althing_crypto::Suite;
+use althing_types::block::header_hash;
+use althing_types::{B256, SealerSet};
+
+use super::message::{Certified, Mark, PARTS};
+
+/// The next step of a search. It follows from the last message alone, so a peer can make a node keep nothing.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    /// The ledgers part within these marks.
+    Narrow(Vec<Mark>),
+    /// They agree below this height, and differ at it.
+    Parted(u64),
+}
+
+/// The step for ledgers that agree at `agreed` and differ at `differs`. `hash_at` reads this node's ledger.
+pub(super) fn step(agreed: u64, differs: u64, hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
+    let stride = match differs.checked_sub(agreed)? {
+        0 => return None,
+        1 => return Some(Step::Parted(differs)),
+        distance => usize::try_from(distance.div_ceil(PARTS)).ok()?,
+    };
+    let heights = (agreed..differs).step_by(stride).chain([differs]);
+    let marks = heights.map(|height| hash_at(height).map(|hash| Mark { height, hash }));
+    marks.collect::<Option<_>>().map(Step::Narrow)
+}
+
+/// The step after a peer's marks; none unless one that agrees is followed by one that differs.
+pub(super) fn compare(marks: &[Mark], hash_at: impl Fn(u64) -> Option<B256>) -> Option<Step> {
+    let mut agreed = None;
+    for mark in marks {
+        if hash_at(mark.height)? != mark.hash {
+            return step(agreed?, mark.height, hash_at);
+        }
+        agreed = Some(mark.height);
+    }
+    None
+}
+
+/// A block of this node's ledger, and the terms under which it was decided.
+#[derive(Debug)]
+pub(super) struct Decided {
+    pub(super) block: Certified,
+    pub(super) genesis: B256,
+    pub(super) sealers: SealerSet,
+    /// The digest of the recovery that it carries.
+    pub(super) recovery: Option<B256>,
+}
+
+impl Decided {
+    pub(super) const fn height(&self) -> u64 {
+        self.block.header.number
+    }
+
+    /// Whether the same sealers have certified another block on the same parent. The two sides of a recovery sign in different domains,
+    /// so a block of one is no proof on the other.
+    pub(super) fn conflicts_with(&self, other: &Certified, protocol: &dyn Protocol, suite: &dyn Suite) -> bool {
+        let (Certified { header, certificate }, height) = (other, self.height());
+        let recovered = self.recovery.map(|digest| RecoveredHeight { height, digest });
+        let domains = Domains::new(self.genesis, recovered);
+        certificate.height == height
+            && certificate.block != self.block.certificate.block
+            && certificate.block == header_hash(header, suite.hash_fn())
+            && header.parent_hash == self.block.header.parent_hash
+            && (protocol.verify_certificate(certificate, suite, domains, &self.sealers)).is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use althing_consensus::pbft::{Phase, Tag};
+    use althing_consensus::protocol_of;
+    use althing_crypto::{NodeKey, StandardSuite};
+    use althing_types::certificate::SealerSignature;
+    use althing_types::genesis::ConsensusKind;
+    use althing_types::{CommitCertificate, Header, NodeId, U256};
+
+    use super::*;
+
+    const GENESIS: B256 = B256::repeat_byte(1);
+    const PARENT: B256 = B256::repeat_byte(2);
+    const RECOVERY: Option<B256> = Some(B256::repeat_byte(3));
+    const HEIGHT: u64 = 6;
+
+    /// The hashes of a ledger that is on its own branch from the height `parted`.
+    fn ledger(branch: u64, parted: u64, head: u64) -> impl Fn(u64) -> Option<B256> + Copy {
+        move |height| {
+            let branch = if height < parted { 0 } else { branch };
+            (height <= head).then(|| U256::from_limbs([height, branch, 0, 0]).into())
+        }
+    }
+
+    #[test]
+    fn search_ends_at_the_first_height_that_differs() {
+        let short = (1..=40).flat_map(|head| (1..=head).map(move |parted| (parted, head)));
+        for (parted, head) in short.chain([(1, 1 << 24), (7_654_321, 1 << 24), (1 << 24, 1 << 24)]) {
+            let ledgers = [ledger(1, parted, head + 5), ledger(2, parted, head)];
+            let (mut next, mut messages) = (step(0, head, ledgers[0]), 0);
+            while let Some(Step::Narrow(marks)) = next {
+                messages += 1;
+                assert!(marks.len() as u64 <= PARTS + 1 && messages <= 6, "{parted} of {head}");
+                next = compare(&marks, ledgers[messages % 2]);
+            }
+            assert_eq!(next, Some(Step::Parted(parted)));
+        }
+    }
+
+    #[test]
+    fn marks_lead_nowhere_unless_they_agree_and_then_differ() {
+        let own = ledger(1, 5, 9);
+        let marks = |heights: &[u64], of: &dyn Fn(u64) -> Option<B256>| -> Vec<Mark> {
+            let mark = |&height| Mark {
+                height,
+                hash: of(height).unwrap(),
+            };
+            heights.iter().map(mark).collect()
+        };
+        let other = ledger(2, 5, u64::MAX);
+        for marks in [
+            vec![],
+            marks(&[0, 9], &own),
+            marks(&[5, 9], &other),
+            marks(&[0, u64::MAX], &other),
+        ] {
+            assert_eq!(compare(&marks, own), None, "{marks:?}");
+        }
+        assert_eq!(step(0, 0, own), None);
+    }
+
+    /// Four keys, in the order of their nodeIDs.
+    fn keys(first: u8) -> Vec<Arc<dyn NodeKey>> {
+        let keys = (first..first + 4).map(|byte| StandardSuite.node_key_of(&[byte; 32]).unwrap());
+        let mut keys: Vec<_> = keys.collect();
+        keys.sort_by_key(|key| key.public_key());
+        keys
+    }
+
+    /// A block that the first three keys have certified. `content` tells blocks apart.
+    fn certified(content: u64, parent_hash: B256, recovery: Option<B256>, keys: &[Arc<dyn NodeKey>]) -> Certified {
+        let (hash, height) = (StandardSuite.hash_fn(), HEIGHT);
+        let header = Header {
+            number: height,
+            parent_hash,
+            gas_used: content,
+            ..Header::default()
+        };
+        let recovered = recovery.map(|digest| RecoveredHeight { height, digest });
+        let tag = Tag {
+            genesis: Domains::new(GENESIS, recovered).at(height, hash),
+            height,
+            view: 0,
+            phase: Phase::Commit,
+            subject: header_hash(&header, hash),
+        };
+        let signatures = (0..3).zip(keys).map(|(sealer, key)| SealerSignature {
+            sealer,
+            signature: key.sign(&tag.digest(hash)).to_vec().into(),
+        });
+        let certificate = CommitCertificate {
+            height,
+            view: 0,
+            block: tag.subject,
+            signatures: signatures.collect(),
+        };
+        Certified { header, certificate }
+    }
+
+    fn is_fork(recovery: Option<B256>, other: &Certified) -> bool {
+        let own = Decided {
+            block: certified(1, PARENT, recovery, &keys(1)),
+            genesis: GENESIS,
+            sealers: SealerSet::new(keys(1).iter().map(|key| NodeId::new(key.public_key())).collect()),
+            recovery,
+        };
+        own.conflicts_with(other, protocol_of(ConsensusKind::Pbft).unwrap(), &StandardSuite)
+    }
+
+    #[test]
+    fn only_a_quorum_s_other_block_on_the_parent_is_a_fork() {
+        let other = certified(2, PARENT, None, &keys(1));
+        assert!(is_fork(None, &other));
+        let own = certified(1, PARENT, None, &keys(1));
+        let elsewhere = certified(2, B256::ZERO, None, &keys(1));
+        let mut relabelled = other.clone();
+        relabelled
+            .certificate
+            .signatures
+            .clone_from(&own.certificate.signatures);
+        let with_false_header = Certified {
+            certificate: elsewhere.certificate.clone(),
+            ..other
+        };
+        for (name, claim) in [
+            ("the same block", own),
+            ("too few", certified(2, PARENT, None, &keys(1)[..2])),
+            ("strangers", certified(2, PARENT, None, &keys(11))),
+            ("signatures of the own block", relabelled),
+            ("another parent", elsewhere),
+            ("a header that is not the certified one", with_false_header),
+        ] {
+            assert!(!is_fork(None, &claim), "{name}");
+        }
+    }
+
+    #[test]
+    fn two_sides_of_a_recovery_are_no_fork() {
+        let of = |recovery| certified(2, PARENT, recovery, &keys(1));
+        assert!(!is_fork(None, &of(RECOVERY)) && !is_fork(RECOVERY, &of(None)));
+        assert!(!is_fork(RECOVERY, &of(Some(B256::ZERO))));
+        assert!(is_fork(RECOVERY, &of(RECOVERY)), "two blocks under one recovery are");
+    }
+}
