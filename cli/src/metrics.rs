@@ -6,8 +6,14 @@ use std::collections::BTreeMap;
 pub(crate) const HALTED: &str = "althing_group_halted";
 /// The gauge that is 1 for each group in which a sealer does not vote.
 pub(crate) const ABSTAINING: &str = "althing_abstaining";
-/// For how long executable transactions of a group have waited without a quorum, seconds.
-pub(crate) const STANDSTILL: &str = "althing_standstill_seconds";
+/// For how long executable transactions of a group have waited without a block, seconds.
+pub const STANDSTILL: &str = "althing_standstill_seconds";
+/// Ten rounds of the usual length; a change of leader takes one.
+pub const STANDSTILL_SECONDS: f64 = 30.0;
+/// The height at which two blocks of a group are certified; 0 without a fork.
+pub const FORK: &str = "althing_fork_height";
+/// The gauge that is 1 for each group that has removed a node.
+pub const REMOVED: &str = "althing_removed";
 
 /// One line of the Prometheus text format.
 #[derive(Clone, Debug, PartialEq)]

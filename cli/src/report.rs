@@ -14,11 +14,8 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::metrics::{ABSTAINING, HALTED, STANDSTILL};
+use crate::metrics::{ABSTAINING, FORK, HALTED, REMOVED, STANDSTILL, STANDSTILL_SECONDS};
 use crate::rpc::NodeClient;
-
-/// Ten rounds of the usual length; a change of leader takes one.
-const STANDSTILL_SECONDS: f64 = 30.0;
 
 /// Everything, for tables and for `-o json`.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -57,7 +54,7 @@ pub(crate) struct MemberReport {
     pub name: String,
     /// Whether the manifests give this node the group.
     pub declared: bool,
-    /// `sealer`, `observer`, `free`, or `-` if unknown.
+    /// `sealer`, `observer`, `joining`, `removed`, `free` for a node outside the group that does not answer, or `-` if unknown.
     pub role: String,
     pub height: Option<u64>,
     pub view: Option<u64>,
@@ -67,8 +64,12 @@ pub(crate) struct MemberReport {
     pub halted: bool,
     /// Whether it seals and does not vote, because its votes may have been lost. It counts as down then.
     pub abstains: bool,
-    /// Whether transactions have waited here for half a minute without a quorum.
+    /// Whether transactions have waited here for half a minute without a block.
     pub stands_still: bool,
+    /// Whether it holds two certified blocks of one height.
+    pub forked: bool,
+    #[serde(skip)]
+    removed: bool,
     #[serde(skip)]
     sealers: Vec<String>,
     #[serde(skip)]
@@ -84,6 +85,11 @@ impl MemberReport {
     /// Whether the node can vote on the next block, if it seals.
     pub(crate) const fn can_vote(&self) -> bool {
         self.height.is_some() && !self.halted && !self.abstains
+    }
+
+    /// Whether the chain is known not to list the node.
+    pub(crate) fn is_outside(&self) -> bool {
+        ["joining", "removed", "free"].contains(&self.role.as_str())
     }
 
     /// Whether the chain has this node among its sealers.
@@ -111,7 +117,7 @@ impl MachineReport {
     /// Whether the chain lists none of the nodes here, so that they get no block before a vote.
     pub(crate) fn is_outside(&self, group: &GroupReport) -> bool {
         self.members(&group.namespace, group.id)
-            .all(|(_, member)| member.role == "free")
+            .all(|(_, member)| member.is_outside())
     }
 
     /// The sealers that can vote, at most. Those elsewhere count unless a sealer here shows that they are not connected.
@@ -128,11 +134,17 @@ impl MachineReport {
         group.sealers.saturating_sub(down.count())
     }
 
+    /// Whether a node here holds two certified blocks of one height.
+    pub(crate) fn has_forked(&self, group: &GroupReport) -> bool {
+        self.members(&group.namespace, group.id)
+            .any(|(_, member)| member.forked)
+    }
+
     /// Whether a member at the newest block reports that transactions wait and no block is made.
     pub(crate) fn stands_still(&self, group: &GroupReport) -> bool {
         let mut members = self.members(&group.namespace, group.id);
         members
-            .any(|(_, member)| member.stands_still && member.role != "free" && member.lag == Some(0) && !member.halted)
+            .any(|(_, member)| member.stands_still && !member.is_outside() && member.lag == Some(0) && !member.halted)
     }
 }
 
@@ -215,6 +227,8 @@ async fn fetch_node(node: LocalNode) -> anyhow::Result<NodeReport> {
             halted: reaches(HALTED, id, 1.0),
             abstains: reaches(ABSTAINING, id, 1.0),
             stands_still: reaches(STANDSTILL, id, STANDSTILL_SECONDS),
+            forked: reaches(FORK, id, 1.0),
+            removed: reaches(REMOVED, id, 1.0),
             sealers: Vec::new(),
             observers: Vec::new(),
             connected: Vec::new(),
@@ -318,7 +332,14 @@ fn fill_roles_and_lag(nodes: &mut [NodeReport]) {
                 // In no list of the group: it gets nothing of it any more.
                 _ if !sealers.is_empty() => {
                     member.lag = None;
-                    "free".to_owned()
+                    // A node that has missed its removal still lists itself.
+                    let was_member = member.removed || member.lists(&node.node_id);
+                    match member.height {
+                        None => "free",
+                        Some(_) if was_member => "removed",
+                        Some(_) => "joining",
+                    }
+                    .to_owned()
                 }
                 _ => member.role.clone(),
             };
@@ -350,7 +371,7 @@ fn groups(nodes: &[NodeReport]) -> Vec<GroupReport> {
             group.height = group.height.max(member.height);
             let is_live = node.pid.is_some() && member.height.is_some() && !member.halted;
             group.live_sealers += usize::from(is_live && !member.abstains && member.role == "sealer");
-            if is_live && member.role != "free" && group.endpoint.is_none() {
+            if is_live && !member.is_outside() && group.endpoint.is_none() {
                 group.endpoint = Some(format!("{}/group/{}", node.rpc, member.group));
             }
         }
@@ -372,10 +393,18 @@ fn remote_sealers(nodes: &[NodeReport], group: &GroupReport) -> BTreeSet<String>
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
 
-    fn node(name: &str, height: Option<u64>, sealers: &[&str]) -> NodeReport {
+    pub(crate) fn report(mut nodes: Vec<NodeReport>) -> MachineReport {
+        fill_roles_and_lag(&mut nodes);
+        MachineReport {
+            groups: groups(&nodes),
+            nodes,
+        }
+    }
+
+    pub(crate) fn node(name: &str, height: Option<u64>, sealers: &[&str]) -> NodeReport {
         NodeReport {
             namespace: "trade".into(),
             name: name.into(),
@@ -400,6 +429,8 @@ mod tests {
                 abstains: false,
                 declared: true,
                 stands_still: false,
+                forked: false,
+                removed: false,
                 sealers: sealers.iter().map(|sealer| (*sealer).to_owned()).collect(),
                 observers: vec!["c".into()],
                 connected: vec![],
@@ -430,14 +461,24 @@ mod tests {
     }
 
     #[test]
+    fn node_outside_the_group_is_joining_removed_or_silent() {
+        let mut nodes = vec![
+            node("a", Some(7), &["a"]),
+            node("new", Some(0), &["a", "late"]),
+            node("late", Some(3), &["a", "late"]),
+            node("told", Some(5), &["a"]),
+            node("down", None, &[]),
+        ];
+        nodes[3].groups[0].removed = true;
+        let nodes = report(nodes).nodes;
+        let roles: Vec<_> = nodes.iter().map(|node| node.groups[0].role.as_str()).collect();
+        assert_eq!(roles, ["sealer", "joining", "removed", "removed", "free"]);
+    }
+
+    #[test]
     fn only_a_sealer_shows_that_sealers_elsewhere_are_gone() {
         for (name, is_outside, voters) in [("a", false, 1), ("c", false, 2), ("joiner", true, 2)] {
-            let mut nodes = vec![node(name, Some(0), &["a", "elsewhere"])];
-            fill_roles_and_lag(&mut nodes);
-            let report = MachineReport {
-                groups: groups(&nodes),
-                nodes,
-            };
+            let report = report(vec![node(name, Some(0), &["a", "elsewhere"])]);
             assert_eq!(report.is_outside(&report.groups[0]), is_outside, "{name}");
             assert_eq!(report.possible_voters(&report.groups[0]), voters, "{name}");
         }
@@ -452,11 +493,7 @@ mod tests {
                 node("free", Some(7), &["a", "b"]),
             ];
             nodes[reporter].groups[0].stands_still = true;
-            fill_roles_and_lag(&mut nodes);
-            let report = MachineReport {
-                groups: groups(&nodes),
-                nodes,
-            };
+            let report = report(nodes);
             report.stands_still(&report.groups[0])
         };
         assert_eq!([0, 1, 2].map(stands_still), [true, false, false]);

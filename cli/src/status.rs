@@ -5,7 +5,7 @@ use althing_operator::plan::ProcessState;
 
 use crate::args::GlobalArgs;
 use crate::output::{self, Format};
-use crate::report::{self, MachineReport, NodeReport};
+use crate::report::{self, MachineReport, MemberReport, NodeReport};
 use crate::state;
 use crate::table::{Table, or_dash};
 
@@ -68,10 +68,12 @@ fn node_table(report: &MachineReport) -> Table {
         for member in &node.groups {
             let numbers = [member.height, member.view, member.lag].map(or_dash);
             let [height, view, lag] = numbers;
-            let state = match (member.halted, member.abstains) {
-                (true, _) => "halted",
-                (false, true) => "abstains",
-                (false, false) => state_label(node.state),
+            let state = match member {
+                MemberReport { forked: true, .. } => "forked",
+                MemberReport { halted: true, .. } => "halted",
+                MemberReport { abstains: true, .. } => "abstains",
+                MemberReport { stands_still: true, .. } => "stands still",
+                _ => state_label(node.state),
             };
             table.row(shared(
                 state,

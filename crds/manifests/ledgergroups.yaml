@@ -541,7 +541,7 @@ spec:
               conditions:
                 description: >-
                   The condition types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync;
-                  VotedOut while `votedOut` is not empty.
+                  VotedOut while `votedOut` is not empty; Forked during a fork.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API

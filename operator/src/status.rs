@@ -34,6 +34,8 @@ pub enum ConditionType {
     RenewalNeeded,
     /// A group has removed an own node against its manifest. The condition is absent otherwise.
     VotedOut,
+    /// An own node holds two certified blocks of one height. The condition is absent otherwise.
+    Forked,
 }
 
 /// Whether a condition holds.
@@ -114,6 +116,12 @@ pub enum Reason {
     NoFaultTolerated,
     /// Fewer sealers are live than must agree: the group makes no block.
     NoQuorum,
+    /// Enough sealers are live, transactions wait, and the group makes no block.
+    Standstill,
+    /// Two blocks are certified at one height.
+    Forked,
+    /// A node runs a group whose ledger does not list it yet.
+    Joining,
     /// A vote or a recovery has removed an own node.
     VotedOut,
     /// A node runs a group that no manifest gives it any more.
@@ -176,6 +184,9 @@ impl Reason {
             Self::SealersShareMachine => "SealersShareMachine",
             Self::NoFaultTolerated => "NoFaultTolerated",
             Self::NoQuorum => "NoQuorum",
+            Self::Standstill => "Standstill",
+            Self::Forked => "Forked",
+            Self::Joining => "Joining",
             Self::VotedOut => "VotedOut",
             Self::GroupUndeclared => "GroupUndeclared",
             Self::Halted => "Halted",

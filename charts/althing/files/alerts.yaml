@@ -85,6 +85,13 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} produces no blocks although transactions are pending"
           description: "It has been at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n {{ $labels.namespace }}` names the cause. See docs/operations/alerts.md#althinggroupstalled"
+      - alert: AlthingGroupForked
+        expr: max by (namespace, consortium, agency, node, group) (althing_fork_height) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Group {{ $labels.group }} has forked at block {{ $value }}, as {{ $labels.namespace }}/{{ $labels.node }} can prove"
+          description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/operations/alerts.md#althinggroupforked"
       - alert: AlthingGroupHalted
         expr: max by (namespace, consortium, agency, node, group) (althing_group_halted) == 1
         for: 1m

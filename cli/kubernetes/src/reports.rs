@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_cli::metrics::{Sample, sample};
+use althing_cli::metrics::{FORK, REMOVED, STANDSTILL, STANDSTILL_SECONDS, Sample, sample};
 use althing_kubernetes::lower::LiveFacts;
 use althing_kubernetes::names;
 use althing_kubernetes::placement::placement;
@@ -72,6 +72,12 @@ pub(crate) struct GroupReport {
     pub is_sealer: bool,
     /// Whether it is neither sealer nor observer, although it has the ledger.
     pub is_free: bool,
+    /// Whether it was a member before that.
+    pub is_removed: bool,
+    /// Whether it holds two certified blocks of one height.
+    pub is_forked: bool,
+    /// Whether transactions have waited half a minute for the next block.
+    pub stands_still: bool,
     /// Whether it has the newest announced block and, as a sealer, votes.
     pub is_in_sync: bool,
     /// Whether the group has halted on this node.
@@ -201,6 +207,9 @@ fn summarize(samples: impl Iterator<Item = Sample>) -> NodeReport {
             "althing_view" => group.view = number,
             "althing_sealing" => group.is_sealer = is_set,
             "althing_member" => group.is_free = !is_set,
+            REMOVED => group.is_removed = is_set,
+            FORK => group.is_forked = is_set,
+            STANDSTILL => group.stands_still = sample.value >= STANDSTILL_SECONDS,
             // Readiness also requires a connected quorum. A lag of zero is not enough: a node without peers has that too.
             "althing_group_ready" => group.is_in_sync = is_set,
             "althing_group_halted" => group.is_halted = is_set,

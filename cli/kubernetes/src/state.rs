@@ -100,7 +100,8 @@ impl ObjectState {
 }
 
 /// The conditions that mean a problem, the most severe first.
-const PROBLEMS: [(&str, &str, Phase); 8] = [
+const PROBLEMS: [(&str, &str, Phase); 9] = [
+    ("Forked", "True", Phase::Stalled),
     ("Stalled", "True", Phase::Stalled),
     ("VotedOut", "True", Phase::NotInSync),
     ("Ready", "False", Phase::Reconciling),

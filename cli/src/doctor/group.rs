@@ -1,11 +1,11 @@
-//! Groups: quorum, halted ledgers.
+//! Groups: quorum, forks, halted ledgers.
 
 use althing_types::HaltCause;
 
 use super::finding::Finding;
 use super::snapshot::NodeSnapshot;
 use super::{genesis, log, undeclared};
-use crate::metrics::{HALTED, Sample, named};
+use crate::metrics::{FORK, HALTED, Sample, named};
 use crate::report::{GroupReport, MachineReport, MemberReport};
 
 /// Set while the node refuses `group.N.recovery`.
@@ -23,9 +23,44 @@ const BLOCK_AHEAD_SECONDS: f64 = 60.0;
 pub(super) fn examine(report: &MachineReport) -> Vec<Finding> {
     let of_group = |group| {
         let stopped = without_quorum(report, group).or_else(|| standstill(report, group));
-        stopped.into_iter().chain(undeclared::examine(report, group))
+        let found = stopped.into_iter().chain(undeclared::examine(report, group));
+        found.chain(outside(report, group))
     };
-    report.groups.iter().flat_map(of_group).collect()
+    // During a fork the other branch's nodes look like faulty ones, and the advice for those would do harm.
+    let unforked = report.groups.iter().filter(|group| !report.has_forked(group));
+    unforked.flat_map(of_group).collect()
+}
+
+/// Nodes that the manifests give a group whose chain does not list them.
+fn outside<'a>(report: &'a MachineReport, group: &'a GroupReport) -> impl Iterator<Item = Finding> + 'a {
+    let declared = report.members(&group.namespace, group.id).filter(|(_, it)| it.declared);
+    declared.filter_map(|(node, member)| {
+        let (what, advice) = match member.role.as_str() {
+            "joining" => ("the node is joining the group", "have the committee vote it in: althing approvals lists the open votes"),
+            "removed" => (
+                "the node was removed from the group",
+                "if that was agreed, give it the role Free in spec.agreed.members and run althing up; else ask the other agencies",
+            ),
+            _ => return None,
+        };
+        let why = "it is neither sealer nor observer, so it gets no new blocks and serves no clients of the group";
+        Some(Finding::warning(format!("{}, group {}", node.name, group.id), what, why, advice))
+    })
+}
+
+/// The forks that a node holds evidence of.
+pub(super) fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
+    let found = named(metrics, FORK).filter(|sample| sample.value > 0.0).map(|sample| {
+        let (group, height) = (sample.label("group"), sample.value);
+        Finding::problem(
+            format!("{node}, group {group}"),
+            format!("the group has forked at block {height}"),
+            format!("two different blocks are certified at that height; data/group{group}/fork-{height}.json holds both certificates"),
+            "stop the clients, call the other agencies and follow docs/operations/fork.md\n\
+             until then remove no node and no data: the nodes of the other branch may be honest",
+        )
+    });
+    found.collect()
 }
 
 fn without_quorum(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
@@ -48,7 +83,7 @@ fn standstill(report: &MachineReport, group: &GroupReport) -> Option<Finding> {
             format!("group {}", group.id),
             "makes no blocks, although transactions have waited for half a minute",
             format!(
-                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted or is behind",
+                "{} of {} sealers are connected; a connected one does not vote while it abstains, has halted or is behind, and slow lines delay every round",
                 group.live_sealers, group.sealers
             ),
             format!("ask the other agencies to run althing doctor\n{}", quorum_advice(report, group)),
@@ -82,6 +117,7 @@ pub(super) fn examine_member(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     let groups = &snapshot.node.process.groups;
     let differs = groups.iter().filter_map(|group| genesis::examine(snapshot, group));
     differs
+        .chain(forks(snapshot.name(), &snapshot.metrics))
         .chain(halted(snapshot))
         .chain(recovery_refused(snapshot))
         .chain(clock_skew(snapshot.name(), &snapshot.metrics))
@@ -213,7 +249,7 @@ pub(super) fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
 mod tests {
     use super::super::testing::NodeFixture;
     use super::*;
-    use crate::report::GroupReport;
+    use crate::report::tests::{node, report};
 
     fn halted_by(cause: HaltCause, message: &str) -> Finding {
         let log = format!(
@@ -309,6 +345,21 @@ mod tests {
             nodes: Vec::new(),
             groups: vec![group],
         }
+    }
+
+    #[test]
+    fn fork_replaces_the_findings_about_missing_sealers() {
+        let findings = |forked| {
+            let mut nodes = vec![node("a", Some(7), &["a", "b"]), node("new", Some(0), &["a", "b"])];
+            nodes[0].groups[0].forked = forked;
+            let found = examine(&report(nodes)).into_iter();
+            found.map(|finding| finding.what).collect::<Vec<_>>()
+        };
+        assert_eq!(
+            findings(false),
+            ["makes no blocks: too few sealers live", "the node is joining the group"]
+        );
+        assert!(findings(true).is_empty());
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use super::finding::Finding;
 use super::log;
 use super::snapshot::NodeSnapshot;
-use crate::metrics::{Sample, named};
+use crate::metrics::{FORK, Sample, named};
 
 const LAST_LINES: usize = 3;
 
@@ -28,7 +28,10 @@ pub(super) fn refusals(node: &str, metrics: &[Sample], search: impl Fn(&[(&str, 
     let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
     let here = counted.map(|sample| {
         let (reason, count) = (sample.label("reason"), sample.value);
-        let (why, advice) = explain(reason);
+        let (why, mut advice) = explain(reason);
+        if reason == "penalty" && named(metrics, FORK).any(|fork| fork.value > 0.0) {
+            advice = "settle the fork first: the peer may be honest, and on the other branch";
+        }
         let why = format!("{why}\n{}", search(&[("event", "peer_refused"), ("reason", reason)]));
         Finding::warning(
             node,

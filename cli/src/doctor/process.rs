@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::finding::Finding;
 use super::log;
 use super::snapshot::NodeSnapshot;
-use crate::metrics::HALTED;
+use crate::metrics::{FORK, HALTED};
 use crate::rpc::NodeClient;
 
 const LAST_LINES: usize = 8;
@@ -15,8 +15,15 @@ const LAST_LINES: usize = 8;
 pub(super) async fn examine(snapshot: &NodeSnapshot<'_>, client: &NodeClient) -> Vec<Finding> {
     match snapshot.node.pid {
         None => examine_stopped(snapshot),
-        // A halted group has its own finding, which quotes the log.
-        Some(_) if snapshot.samples(HALTED).any(|sample| sample.value > 0.0) => Vec::new(),
+        // A group that has halted or forked has its own finding.
+        Some(_)
+            if snapshot
+                .samples(HALTED)
+                .chain(snapshot.samples(FORK))
+                .any(|sample| sample.value > 0.0) =>
+        {
+            Vec::new()
+        }
         Some(pid) if snapshot.report.state != ProcessState::Ready => vec![not_ready(snapshot, client, pid).await],
         Some(_) => refuses_clients(snapshot, client).await.into_iter().collect(),
     }

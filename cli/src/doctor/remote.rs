@@ -8,7 +8,7 @@ use crate::metrics::{Sample, named};
 /// The free part of a volume below which `AlthingDiskFilling` fires.
 const FREE_MIN: f64 = 0.15;
 
-/// Examines the `metrics` of a node for refused peers, a wrong clock and a filling volume. Lines of its `log` name the peers.
+/// Examines the `metrics` of a node for forks, refused peers, a wrong clock and a filling volume. Lines of its `log` name the peers.
 pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
     let last_line = |fields: &[(&str, &str)]| {
         let line = log.lines().rfind(|line| has_fields(line, fields));
@@ -16,6 +16,7 @@ pub fn examine_remote(node: &str, metrics: &[Sample], log: &str) -> Vec<Finding>
         line.unwrap_or_default().replace(char::is_control, " ")
     };
     let mut findings = network::refusals(node, metrics, last_line);
+    findings.extend(group::forks(node, metrics));
     findings.extend(group::clock_skew(node, metrics));
     findings.extend(volume_filling(node, metrics));
     findings
@@ -53,6 +54,21 @@ mod tests {
         let [here, there] = examine(metrics, log).try_into().unwrap();
         assert!(here.why.ends_with("192.0.2.1 expired "), "{here:?}");
         assert!(there.why.contains("192.0.2.2"), "{there:?}");
+    }
+
+    #[test]
+    fn no_peer_is_to_be_voted_out_during_a_fork() {
+        let told = |height: u64| {
+            let metrics = format!(
+                "althing_network_refused_total{{reason=\"penalty\"}} 3\nalthing_fork_height{{group=\"1\"}} {height}"
+            );
+            examine(&metrics, "")
+                .iter()
+                .map(ToString::to_string)
+                .collect::<String>()
+        };
+        assert!(told(0).contains("vote") && !told(0).contains("fork"));
+        assert!(!told(6).contains("vote") && told(6).contains("data/group1/fork-6.json"));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::report::{GroupReport, MachineReport};
 pub(super) fn examine(report: &MachineReport, group: &GroupReport) -> Vec<Finding> {
     let id = group.id;
     let members = || report.members(&group.namespace, id);
-    let unnamed = members().filter(|(_, member)| !member.declared && member.role != "free");
+    let unnamed = members().filter(|(_, member)| !member.declared && !member.is_outside());
     let unnamed: Vec<&str> = unnamed.map(|(node, _)| node.name.as_str()).collect();
     let runs = (!unnamed.is_empty()).then(|| {
         Finding::warning(

@@ -55,7 +55,7 @@ pub(super) async fn for_first_blocks(
         let missing = missing(&report);
         if missing.is_empty() {
             let mut members = report.nodes.iter().flat_map(|node| &node.groups);
-            if members.all(|member| member.height.is_some() || member.role == "free")
+            if members.all(|member| member.height.is_some() || member.is_outside())
                 || started.elapsed() > GROUP_START_TIMEOUT
             {
                 for GroupReport { name, .. } in outside {

@@ -100,6 +100,23 @@ tests:
               summary: "Node trade/node-1 is 100 blocks behind in group 1"
               description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n trade node/node-1`. See docs/operations/alerts.md#althingnodelagging"
 
+  - name: a fork is reported at once, until it is settled
+    interval: 1m
+    input_series:
+      - series: althing_fork_height{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
+        values: 0x4 6x4 0x4
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: AlthingGroupForked
+        exp_alerts:
+          - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
+            exp_annotations:
+              summary: "Group 1 has forked at block 6, as trade/node-0 can prove"
+              description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/operations/alerts.md#althinggroupforked"
+      - eval_time: 10m
+        alertname: AlthingGroupForked
+        exp_alerts: []
+
   - name: a node that halts a group, and equivocation, are reported at once
     interval: 1m
     input_series:

@@ -68,8 +68,9 @@ fn role<'a>(status: &'a Value, group: u32, node: &str) -> Option<&'a str> {
     let mut nodes = status["nodes"].as_array()?.iter();
     let mut groups = nodes.find(|found| found["name"] == node)?["groups"].as_array()?.iter();
     match groups.find(|member| member["group"] == group) {
-        Some(member) => member["role"].as_str(),
-        None => Some("free"),
+        // A node that was removed runs the group until it is restarted.
+        Some(member) if member["role"] != "removed" => member["role"].as_str(),
+        _ => Some("free"),
     }
 }
 

@@ -108,7 +108,7 @@ fn reference(namespace: &str, uid: &str, object: &ObjectRef) -> ObjectReference 
 }
 
 /// The conditions whose transitions are reported. Ready and Stalled report what Reconciling would repeat.
-const PUBLISHED_CONDITIONS: [ConditionType; 8] = [
+const PUBLISHED_CONDITIONS: [ConditionType; 9] = [
     ConditionType::Ready,
     ConditionType::Stalled,
     ConditionType::InSync,
@@ -117,6 +117,7 @@ const PUBLISHED_CONDITIONS: [ConditionType; 8] = [
     ConditionType::RestartPending,
     ConditionType::RenewalNeeded,
     ConditionType::VotedOut,
+    ConditionType::Forked,
 ];
 
 /// The events of one change.
@@ -158,6 +159,7 @@ fn is_abnormal(condition: &Condition) -> bool {
         | ConditionType::QuorumAtRisk
         | ConditionType::RestartPending
         | ConditionType::RenewalNeeded
+        | ConditionType::Forked
         | ConditionType::VotedOut => condition.status == ConditionStatus::True,
         ConditionType::Ready | ConditionType::CertificatesValid => condition.status == ConditionStatus::False,
         ConditionType::InSync | ConditionType::Reconciling => false,

@@ -50,13 +50,14 @@ impl Outcomes {
     }
 }
 
-/// Whether a node reports itself as a member at a greater height than the chain view has.
+/// Whether a node reports a greater height than the chain view has. Only a member gets such blocks. One that catches up calls itself joining
+/// or removed until it reaches the block that admitted it.
 fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view: &ChainView) -> bool {
     let report = ctx.observed.reports.get(node).zip(id_of(group));
     let own = report.and_then(|(report, id)| report.groups.get(&id));
     let own = own.filter(|own| own.genesis_hash == Some(chain_view.governance.genesis()));
     own.is_some_and(|own| {
-        let takes_part = matches!(own.role, Some(GroupRole::Sealer | GroupRole::Observer));
+        let takes_part = own.role.is_some_and(|role| role != GroupRole::Other);
         takes_part && own.height > chain_view.now.height
     })
 }

@@ -68,6 +68,10 @@ pub struct GroupReport {
     pub not_ready: Option<String>,
     /// Why the group has halted on this node, in words.
     pub halted: Option<String>,
+    /// The height at which two blocks are certified, until that is settled.
+    pub forked_at: Option<u64>,
+    /// Whether transactions have waited half a minute for the next block.
+    pub stands_still: bool,
     /// The sealers it sees connected and in sync, itself included when it is.
     pub live: BTreeSet<NodeId>,
 }
@@ -88,6 +92,10 @@ pub enum GroupRole {
     Sealer,
     /// It follows.
     Observer,
+    /// Its ledger has never listed it.
+    Joining,
+    /// Its ledger has listed it, and no longer does.
+    Removed,
     /// Something else, or nothing.
     #[serde(other)]
     Other,

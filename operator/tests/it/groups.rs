@@ -2,7 +2,7 @@
 
 use althing_operator::manifest::{Manifests, SourceFile};
 use althing_operator::name::{GroupName, Namespace};
-use althing_operator::plan::{NamespacePlan, ProcessState, Step};
+use althing_operator::plan::{GroupRole, NamespacePlan, ProcessState, Step};
 use althing_operator::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::recovery::render_recovery;
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
@@ -338,7 +338,7 @@ fn an_observer_is_shown_as_it_says_itself() {
     for name in ["node-0", "node-1", "node-2", "node-3"] {
         edge.group_report(name, 1).sealers.retain(|id| *id != observer);
     }
-    edge.group_report("node-2", 1).role = Some(althing_operator::plan::GroupRole::Observer);
+    edge.group_report("node-2", 1).role = Some(GroupRole::Observer);
     let plan = edge.plan(&all, "trade", now());
     let facts = &status(&plan, "Group/group-1").facts;
     assert_eq!(
@@ -346,6 +346,63 @@ fn an_observer_is_shown_as_it_says_itself() {
         (3, [observer].as_slice())
     );
     assert_eq!(facts.faults_tolerated, Some(0));
+}
+
+#[test]
+fn fork_outranks_a_missing_quorum_and_changes_no_step() {
+    let (all, mut edge) = running_in_cluster();
+    let before = edge.plan(&all, "trade", now());
+    edge.group_report("node-1", 1).forked_at = Some(6);
+    let plan = edge.plan(&all, "trade", now());
+    assert_eq!((&plan.steps, &plan.disruptions), (&before.steps, &before.disruptions));
+    assert!(!status(&before, "Group/group-1").is(ConditionType::Forked));
+    assert!(!status(&plan, "Group/group-2").is(ConditionType::Forked));
+    let forked = condition(&plan, "Group/group-1", ConditionType::Forked);
+    assert!(
+        forked.message.contains("height 6; the evidence is on node-1."),
+        "{forked:?}"
+    );
+    assert_eq!(
+        condition(&plan, "Node/node-1", ConditionType::InSync).reason,
+        Reason::Forked
+    );
+    for name in ["node-2", "node-3"] {
+        edge.group_report(name, 1).in_sync = false;
+    }
+    let plan = edge.plan(&all, "trade", now());
+    let ready = condition(&plan, "Group/group-1", ConditionType::Ready);
+    assert_eq!((ready.status, ready.reason), (ConditionStatus::False, Reason::Forked));
+}
+
+#[test]
+fn group_stands_still_when_a_node_at_its_head_says_so() {
+    let (all, mut edge) = running_in_cluster();
+    let reason = |edge: &mut MemoryEdge| {
+        let plan = edge.plan(&all, "trade", now());
+        condition(&plan, "Group/group-1", ConditionType::Ready).reason
+    };
+    edge.group_report("node-1", 1).stands_still = true;
+    assert_eq!(reason(&mut edge), Reason::Standstill);
+    edge.group_report("node-0", 1).height += 1;
+    assert_eq!(reason(&mut edge), Reason::Done);
+}
+
+#[test]
+fn joining_and_removed_nodes_are_not_shown_as_observers() {
+    for (role, truth, words) in [
+        (GroupRole::Joining, ConditionStatus::False, "joining group 1"),
+        (GroupRole::Removed, ConditionStatus::True, "removed from group 1"),
+    ] {
+        let (all, mut edge) = running_in_cluster();
+        edge.group_report("node-2", 1).role = Some(role);
+        let plan = edge.plan(&all, "trade", now());
+        assert_eq!(status(&plan, "Group/group-1").facts.observers, []);
+        let in_sync = condition(&plan, "Node/node-2", ConditionType::InSync);
+        assert!(
+            in_sync.status == truth && in_sync.message.contains(words),
+            "{in_sync:?}"
+        );
+    }
 }
 
 fn recovery(group: u32) -> String {

@@ -173,13 +173,16 @@ impl<'a> Builder<'a> {
                 // A group that cannot start reports no role.
                 Some(found) if found.is_halted => self.recorded_role(&group, node),
                 Some(found) if found.is_sealer => Some("sealer"),
-                Some(found) if found.is_free => Some("free"),
+                Some(found) if found.is_removed => Some("removed"),
+                Some(found) if found.is_free => Some("joining"),
                 Some(_) => Some("observer"),
                 None => self.recorded_role(&group, node),
             },
             state: match found {
+                Some(found) if found.is_forked => Some(MemberState::Forked),
                 Some(found) if found.is_halted => Some(MemberState::Halted),
                 Some(found) if found.is_free => Some(MemberState::NotMember),
+                Some(found) if found.is_in_sync && found.stands_still => Some(MemberState::StandsStill),
                 Some(found) if found.is_in_sync => Some(MemberState::InSync),
                 Some(_) => Some(MemberState::NotReady),
                 None if has_report => Some(MemberState::NotRunning),

@@ -63,6 +63,8 @@ pub(crate) struct NodeBranch {
 pub(crate) enum MemberState {
     InSync,
     NotReady,
+    StandsStill,
+    Forked,
     Halted,
     NotMember,
     NotRunning,
@@ -73,6 +75,8 @@ impl From<MemberState> for &'static str {
         match state {
             MemberState::InSync => "in sync",
             MemberState::NotReady => "not ready",
+            MemberState::StandsStill => "stands still",
+            MemberState::Forked => "forked",
             MemberState::Halted => "halted",
             MemberState::NotMember => "no member",
             MemberState::NotRunning => "not run",
@@ -87,7 +91,7 @@ pub(crate) struct Membership {
     /// The name of the group; its number when no manifest names it.
     pub group: String,
     pub group_id: Option<i32>,
-    /// `sealer`, `observer` or `free`; `None` if unknown.
+    /// `sealer`, `observer`, `joining` or `removed`; `None` if unknown.
     pub role: Option<&'static str>,
     /// `None` when the node could not be queried.
     pub state: Option<MemberState>,

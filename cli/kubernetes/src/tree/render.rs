@@ -140,7 +140,7 @@ fn membership_rows(found: &Membership, external: bool, above: &str, is_last: boo
         Some(state) => {
             let style = match state {
                 MemberState::InSync => Style::Good,
-                MemberState::Halted => Style::Bad,
+                MemberState::Halted | MemberState::Forked | MemberState::StandsStill => Style::Bad,
                 MemberState::NotReady | MemberState::NotMember | MemberState::NotRunning => Style::Waiting,
             };
             (<&str>::from(state).to_owned(), style)

@@ -57,7 +57,10 @@ pub(crate) fn advice(reason: &str) -> Advice {
 }
 
 /// Every reason that an unhealthy object can have.
-const REASONS: [Reason; 37] = [
+const REASONS: [Reason; 40] = [
+    Reason::Forked,
+    Reason::Standstill,
+    Reason::Joining,
     Reason::VotedOut,
     Reason::VolumeDeleted,
     Reason::BoughtElsewhere,
@@ -184,6 +187,18 @@ fn of(reason: Reason) -> Advice {
         Reason::NoQuorum => (
             "bring the named sealers back in sync; if they are lost for good: kubectl althing recover",
             Operator,
+        ),
+        Reason::Forked => (
+            "stop the clients, call the other agencies and follow docs/operations/fork.md; until then vote no node out and delete no volume",
+            User,
+        ),
+        Reason::Standstill => (
+            "run kubectl althing doctor, and ask the other agencies to do so: a sealer that is connected does not vote, or the lines are too slow",
+            Operator,
+        ),
+        Reason::Joining => (
+            "have the committee vote the node in (docs/operations/changes.md); it then catches up",
+            OtherAgencies,
         ),
         Reason::NoFaultTolerated => ("bring back the sealers that are down, or add sealers", Operator),
         Reason::GroupUndeclared => (

@@ -101,6 +101,8 @@ mod tests {
         assert!(serves(&report(GroupRole::Observer, true, None), false));
         assert!(serves(&report(GroupRole::Sealer, false, None), true));
         assert!(!serves(&report(GroupRole::Sealer, true, Some("disk full")), true));
-        assert!(!serves(&report(GroupRole::Other, true, None), true));
+        for role in [GroupRole::Joining, GroupRole::Removed, GroupRole::Other] {
+            assert!(!serves(&report(role, true, None), true));
+        }
     }
 }

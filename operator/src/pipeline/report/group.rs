@@ -21,7 +21,14 @@ impl StatusContext<'_> {
         let mut facts = self.last_facts(&object);
         let snapshot = self.snapshot.groups.get(name);
         let vote_plan = self.vote_plans.get(name);
-        let progress = self.group_progress(group, snapshot);
+        let fork = snapshot
+            .filter(|_| group.is_ok())
+            .and_then(|snapshot| self.fork(snapshot));
+        // The sealers of the other branch look as if they were down, and the advice for that would do harm.
+        let progress = match self.group_progress(group, snapshot) {
+            stalled @ Progress::Stalled(_) => stalled,
+            progress => fork.clone().map_or(progress, Progress::Reconciling),
+        };
         let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
         // Clients can use a group while this namespace's votes are on their way.
         if let (Progress::Ready, Some(act)) = (progress, vote_plan.and_then(|vote_plan| vote_plan.acts.first())) {
@@ -37,6 +44,9 @@ impl StatusContext<'_> {
             };
         }
         let mut found = vec![ready, reconciling, stalled];
+        found.extend(
+            fork.map(|it| ConditionUpdate::new(ConditionType::Forked, ConditionStatus::True, it.reason, it.message)),
+        );
         if let (Ok(group), Some(snapshot)) = (group, snapshot) {
             facts.genesis_hash = Some(group.genesis.hash);
             let signed = self.signed.groups.get(name);
@@ -237,7 +247,9 @@ impl StatusContext<'_> {
                     let text = format!("no own node takes part in it: {}", non_participants.why);
                     Progress::Reconciling(Obstacle::new(Reason::NotInSync, text))
                 }
-                _ => Progress::Ready,
+                _ => snapshot
+                    .and_then(|snapshot| self.standstill(snapshot))
+                    .map_or(Progress::Ready, Progress::Reconciling),
             },
             (progress, _) => progress,
         }

@@ -1,5 +1,6 @@
 //! Outcomes → the status of every object.
 
+mod alarms;
 mod group;
 mod node;
 mod voted_out;

@@ -11,7 +11,9 @@ use crate::controller::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::disruption::NodeSnapshot;
 use crate::plan::report::GroupRole;
-use crate::plan::{Disruption, GroupReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict};
+use crate::plan::{
+    Disruption, GroupReport, NodeReport, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step, Verdict,
+};
 use crate::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
     progress_conditions,
@@ -155,11 +157,16 @@ impl StatusContext<'_> {
         )
     }
 
-    /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
-    fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupReport)> {
+    /// The report of a node that runs; that of another is stale.
+    pub(super) fn current_report(&self, name: &NodeName) -> Option<&NodeReport> {
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
-        let report = self.ctx.observed.reports.get(name).filter(|_| runs);
+        self.ctx.observed.reports.get(name).filter(|_| runs)
+    }
+
+    /// The reports of a running node's groups. A group that has ended here is left out: it loses its quorum as its nodes leave it.
+    fn groups_reported(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &GroupReport)> {
+        let report = self.current_report(name);
         let ended = inventory::ended(self.ctx);
         let groups = report.into_iter().flat_map(|report| &report.groups);
         groups.filter(move |(id, _)| !ended.contains_key(id))
@@ -183,6 +190,13 @@ impl StatusContext<'_> {
         if object.is_some_and(|object| object.spec.external.is_some()) {
             return in_sync(ConditionStatus::Unknown, Reason::NotObserved, "an external node");
         }
+        if let Some((group, height)) = self
+            .groups_reported(name)
+            .find_map(|(id, it)| Some((id, it.forked_at?)))
+        {
+            let text = format!("group {group} has forked: two blocks are certified at height {height}");
+            return in_sync(ConditionStatus::False, Reason::Forked, &text);
+        }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted: {why}");
             return in_sync(ConditionStatus::False, Reason::Halted, &text);
@@ -194,6 +208,11 @@ impl StatusContext<'_> {
                 Reason::NotInSync,
                 &format!("group {group}: {why}"),
             );
+        }
+        let group_as = |role| self.groups_reported(name).find(|(_, it)| it.role == Some(role));
+        if let Some((group, _)) = group_as(GroupRole::Joining) {
+            let text = format!("it is joining group {group}, and is neither sealer nor observer yet");
+            return in_sync(ConditionStatus::False, Reason::Joining, &text);
         }
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         if self.ctx.observed.unresponsive.contains(name) && state != Some(ProcessState::Stopped) {
@@ -209,7 +228,13 @@ impl StatusContext<'_> {
                 Reason::NotInSync,
                 "its new pod has not answered yet",
             ),
-            Some(ProcessState::Ready) => in_sync(ConditionStatus::True, Reason::InSync, "in sync and connected"),
+            Some(ProcessState::Ready) => {
+                // A removal that is agreed leaves nothing to wait for. The Group reports any other.
+                let removed =
+                    group_as(GroupRole::Removed).map(|(group, _)| format!(", and removed from group {group}"));
+                let text = format!("in sync and connected{}", removed.unwrap_or_default());
+                in_sync(ConditionStatus::True, Reason::InSync, &text)
+            }
             Some(ProcessState::Running) => in_sync(
                 ConditionStatus::False,
                 Reason::NotInSync,

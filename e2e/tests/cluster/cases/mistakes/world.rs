@@ -287,12 +287,15 @@ pub(crate) fn is_calm(look: &NamespaceSnapshot) -> bool {
         && ours(look).all(|object| {
             let is_own_node = object["kind"] == "Node" && object["spec"].get("external").is_none();
             let is_own_agency = object["kind"] == "Agency" && object["spec"].get("external").is_none();
+            // As in its Group, a wait for votes is no disturbance.
+            let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
+            let is_joining = conditions.any(|it| it["reason"] == "Joining");
             condition(object, "Ready") == Some("True")
                 // An agency signs its nodes' trust only after it has heard of them.
                 && (!is_own_agency || object["status"].get("trust").is_some())
                 && condition(object, "Reconciling") != Some("True")
                 && condition(object, "RestartPending") != Some("True")
-                && (!is_own_node || condition(object, "InSync") == Some("True"))
+                && (!is_own_node || is_joining || condition(object, "InSync") == Some("True"))
         })
 }
 

@@ -1,0 +1,39 @@
+//! The forks and standstills that own nodes report. They change statuses only: restarts and votes are decided without them.
+
+use super::StatusContext;
+use crate::name::NodeName;
+use crate::plan::GroupReport;
+use crate::plan::disruption::GroupSnapshot;
+use crate::status::{Obstacle, Reason, abridge_list};
+
+impl StatusContext<'_> {
+    pub(super) fn fork(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+        let forked = self
+            .reports_on(group)
+            .filter_map(|(node, it)| Some((node, it.forked_at?)));
+        let (nodes, heights): (Vec<_>, Vec<_>) = forked.unzip();
+        let text = format!(
+            "two blocks are certified at height {}; the evidence is on {}. Vote no sealer out, and follow docs/operations/fork.md",
+            heights.into_iter().min()?,
+            abridge_list(nodes.into_iter()).join(", ")
+        );
+        Some(Obstacle::new(Reason::Forked, text))
+    }
+
+    /// A node that is cut off sees no blocks either, so only those at the greatest height count.
+    pub(super) fn standstill(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+        let height = self.reports_on(group).map(|(_, it)| it.height).max()?;
+        let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
+        newest.any(|(_, it)| it.stands_still && it.takes_part()).then(|| {
+            let text = format!("it stands still: transactions wait, and no block follows block {height}, although enough sealers are live");
+            Obstacle::new(Reason::Standstill, text)
+        })
+    }
+
+    /// The reports of the running own nodes that have this group's genesis.
+    fn reports_on<'s>(&'s self, group: &'s GroupSnapshot) -> impl Iterator<Item = (&'s NodeName, &'s GroupReport)> {
+        let members = group.members.iter();
+        let members = members.filter(|node| !group.genesis_mismatches.contains_key(*node));
+        members.filter_map(|node| Some((node, self.current_report(node)?.groups.get(&group.id)?)))
+    }
+}
