@@ -14,6 +14,7 @@ use super::assemble::Assembler;
 use super::blocks::BlockCache;
 use super::conflicts::LocalSettings;
 use super::event::DriverEvent;
+use super::fork::watch::Forks;
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
 use super::latest::Latest;
@@ -40,6 +41,7 @@ pub(super) struct Context {
     pub(super) blocks: BlockCache,
     pub(super) execution: RunningExecution,
     pub(super) outlet: Outlet,
+    pub(super) forks: Forks,
 
     pub(super) driver: Queue<DriverEvent>,
     pub(super) jobs: Sender<Job>,

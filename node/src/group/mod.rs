@@ -17,6 +17,7 @@ mod context;
 mod driver;
 mod event;
 mod executor;
+pub(crate) mod fork;
 pub(crate) mod gossip;
 mod halt;
 mod handle;
