@@ -63,6 +63,7 @@ fn consensus(data: &[u8]) {
             unix_ms: block.section.unix_ms,
         })
     };
+    althing_node::fuzzing::compact_message(data);
     for protocol in PROTOCOLS {
         if let Ok(message) = protocol.read_message(data, Limits { block_bytes: 1 << 20 }) {
             let _ = message.verify(None, &describe, &StandardSuite, hash(&[]).into());

@@ -14,6 +14,11 @@ pub fn sync_message(data: &[u8]) {
     let _ = SyncMessage::decode(data);
 }
 
+/// Compact consensus messages, and the requests and answers for their transactions.
+pub fn compact_message(data: &[u8]) {
+    let _ = crate::group::compact::Message::decode(data);
+}
+
 /// Transactions as peers send them.
 pub fn transactions(data: &[u8]) {
     let _ = gossip::decode(data);

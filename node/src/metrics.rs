@@ -59,6 +59,8 @@ struct Families {
     pool_expired: ByGroup<Counter>,
     pool_refused: Family<ReasonLabel, Counter>,
     messages_refused: Family<ReasonLabel, Counter>,
+    compact_hits: ByGroup<Counter>,
+    compact_misses: ByGroup<Counter>,
     evidence: ByGroup<Counter>,
     block_time: ByGroup<Gauge<f64, AtomicU64>>,
     behind: ByGroup<Gauge>,
@@ -139,6 +141,8 @@ impl Families {
             pool_expired: Family::default(),
             pool_refused: Family::default(),
             messages_refused: Family::default(),
+            compact_hits: Family::default(),
+            compact_misses: Family::default(),
             evidence: Family::default(),
             block_time: Family::default(),
             behind: Family::default(),
@@ -238,6 +242,16 @@ impl Families {
             "messages_refused",
             "Refused messages from peers, by reason",
             self.messages_refused.clone(),
+        );
+        r.register(
+            "compact_hits",
+            "Transactions that a proposal or round change named and this node had",
+            self.compact_hits.clone(),
+        );
+        r.register(
+            "compact_misses",
+            "Transactions that a proposal or round change named and this node requested",
+            self.compact_misses.clone(),
         );
         r.register(
             "evidence",
@@ -453,6 +467,13 @@ impl Metrics {
     /// Counts a refused peer message.
     pub fn message_refused(&self, reason: &'static str) {
         self.families.messages_refused.get_or_create(&self.reason(reason)).inc();
+    }
+
+    /// Counts the transactions of compact messages that were here, and those that were requested.
+    pub fn compact(&self, hits: usize, misses: usize) {
+        let (f, label) = (&self.families, self.label());
+        f.compact_hits.get_or_create(&label).inc_by(hits as u64);
+        f.compact_misses.get_or_create(&label).inc_by(misses as u64);
     }
 
     /// Counts a proof of equivocation.

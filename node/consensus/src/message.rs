@@ -8,7 +8,7 @@ use std::any::Any;
 use std::error::Error;
 use std::sync::Arc;
 
-use alloy_primitives::B256;
+use alloy_primitives::{B256, Bytes};
 use althing_crypto::Suite;
 use althing_types::{NodeId, SealerSet};
 
@@ -42,6 +42,9 @@ pub trait Unverified {
 
     /// `Some` whenever [`Self::verify`] would decode a block.
     fn block_role(&self) -> Option<BlockRole>;
+
+    /// The hash that it states for that block, and the block's bytes, which the message contains unchanged.
+    fn block(&self) -> Option<(B256, &Bytes)>;
 
     /// Decodes the block and verifies every signature. `recovery` is the digest of the envelope ([`crate::open_envelope`]); if `domains`
     /// has another for the message's height, the result is [`MessageRefusal::OtherRecovery`].

@@ -22,7 +22,8 @@ pub trait Protocol: Debug + Sync {
     /// Creates the state machine for the ledger with this genesis hash. It does nothing before [`Input::Start`].
     fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus>;
 
-    /// Parses a peer's bytes within `limits`, without decoding a block or verifying a signature.
+    /// Parses a peer's bytes within `limits`, without decoding a block or verifying a signature. A message begins with a byte below
+    /// 0x10: the host uses the others.
     fn read_message(&self, bytes: &[u8], limits: Limits) -> Result<Box<dyn Unverified>, MessageRefusal>;
 
     /// Validates the bytes of a [`Record::Signed`] and returns its height.

@@ -46,10 +46,19 @@ impl BlockCache {
 
     /// Returns the cached block with this hash, or decodes `bytes`.
     pub(super) fn get(&self, hash: &B256, bytes: &Bytes) -> Result<Arc<Block>, DecodeError> {
-        if let Some(block) = self.decoded.lock().get(hash) {
-            return Ok(Arc::clone(block));
+        if let Some(block) = self.cached(hash) {
+            return Ok(block);
         }
         read(bytes, self.suite.as_ref()).map(Arc::new)
+    }
+
+    pub(super) fn cached(&self, hash: &B256) -> Option<Arc<Block>> {
+        self.decoded.lock().get(hash).cloned()
+    }
+
+    /// Keeps a block that this node built, so that sending it needs no decoding.
+    pub(super) fn keep(&self, hash: B256, block: Arc<Block>) {
+        self.decoded.lock().put(hash, block);
     }
 }
 
@@ -63,7 +72,7 @@ impl BlockDecoder for BlockCache {
             hash,
             unix_ms: block.section.unix_ms,
         };
-        self.decoded.lock().put(hash, Arc::new(block));
+        self.keep(hash, Arc::new(block));
         Some(described)
     }
 }

@@ -12,6 +12,7 @@ mod assemble;
 mod audience;
 mod blocks;
 mod close;
+pub(crate) mod compact;
 mod context;
 mod driver;
 mod event;

@@ -351,6 +351,16 @@ impl Unverified for ParsedMessage {
         }
     }
 
+    fn block(&self) -> Option<(B256, &Bytes)> {
+        match &self.0 {
+            Wire::Proposal(proposal) => Some((proposal.hash, &proposal.block)),
+            Wire::RoundChange(message) if !message.block.is_empty() => {
+                Some((message.change.prepared_block, &message.block))
+            }
+            Wire::RoundChange(_) | Wire::Vote(_) | Wire::Committed(_) => None,
+        }
+    }
+
     fn foreign_signatures(&self, sealers: &SealerSet) -> usize {
         self.proofs().filter(|(_, signer)| !sealers.contains(signer)).count()
     }

@@ -2,9 +2,9 @@
 
 use std::cell::Cell;
 
-use althing_consensus::{BlockDecoder, Input, Limits, MessageRefusal, Verified, open_envelope};
+use althing_consensus::{BlockDecoder, BlockRole, Input, Limits, MessageRefusal, Verified, open_envelope};
 use althing_types::codec::BLOCK_ENVELOPE_BYTES;
-use althing_types::{Bytes, NodeId};
+use althing_types::{Bytes, NodeId, SealerSet};
 use tracing::warn;
 
 use super::Driver;
@@ -16,9 +16,15 @@ use crate::halt_reason::HaltReason;
 const FOREIGN_SIGNATURES_MAX: usize = 4;
 
 impl Driver {
-    pub(super) fn message(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
+    /// `admitted` is the role under which the message's compact form has passed [`Self::admit_block`].
+    pub(super) fn message(
+        &mut self,
+        peer: &NodeId,
+        payload: &Bytes,
+        admitted: Option<BlockRole>,
+    ) -> Result<(), HaltReason> {
         let cpu = CpuTimer::start();
-        let verified = self.admit(peer, payload);
+        let verified = self.admit(peer, payload, admitted);
         self.context.metrics.stage("consensus_verify", cpu.seconds());
         match verified {
             Ok((verified, signed)) => {
@@ -27,22 +33,46 @@ impl Driver {
                 self.step(Input::Message(verified))
             }
             Err(refusal) => {
-                self.context.metrics.message_refused(refusal.name());
-                if refusal.is_malice() {
-                    warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
-                    self.context.outlet.punish(peer);
-                }
+                self.refuse(peer, &refusal);
                 Ok(())
             }
         }
     }
 
+    pub(super) fn refuse(&self, peer: &NodeId, refusal: &MessageRefusal) {
+        self.context.metrics.message_refused(refusal.name());
+        if refusal.is_malice() {
+            warn!(peer = %peer.short(), "a consensus message is refused: {refusal}");
+            self.context.outlet.punish(peer);
+        }
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        let block_bytes = self.context.ledger.genesis().block_bytes as usize + BLOCK_ENVELOPE_BYTES;
+        Limits { block_bytes }
+    }
+
+    /// Whether this member may cost the time for another block now.
+    pub(super) fn admit_block(&mut self, debtor: Debtor, sealers: &SealerSet) -> Result<(), MessageRefusal> {
+        let now_ms = self.context.clock.monotonic_ms();
+        // Another member may have become a sealer in a block that this node lacks.
+        let may_send = sealers.contains(&debtor.peer) || self.blocks_of_others.admits(debtor.peer, now_ms);
+        if !may_send || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
+            return Err(MessageRefusal::BlockBudget);
+        }
+        Ok(())
+    }
+
     /// Returns the message, and the greatest height for which it cites a signature of this node.
-    fn admit(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(Verified, Option<u64>), MessageRefusal> {
+    fn admit(
+        &mut self,
+        peer: &NodeId,
+        payload: &Bytes,
+        admitted: Option<BlockRole>,
+    ) -> Result<(Verified, Option<u64>), MessageRefusal> {
         let context = &self.context;
         let (recovery, payload) = open_envelope(payload);
-        let block_bytes = context.ledger.genesis().block_bytes as usize + BLOCK_ENVELOPE_BYTES;
-        let message = context.protocol.read_message(&payload, Limits { block_bytes })?;
+        let message = context.protocol.read_message(&payload, self.limits())?;
         if message.signer().is_some_and(|signer| signer != *peer) {
             return Err(MessageRefusal::Relayed);
         }
@@ -56,11 +86,10 @@ impl Driver {
             return Ok((verified, signed));
         };
         let (debtor, now_ms) = (Debtor { peer: *peer, role }, context.clock.monotonic_ms());
-        // Another member may have become a sealer in a block that this node lacks.
-        let may_send = sealers.contains(peer) || self.blocks_of_others.admits(*peer, now_ms);
-        if !may_send || !self.block_debts.admits(debtor, sealers.len(), now_ms) {
-            return Err(MessageRefusal::BlockBudget);
+        if admitted != Some(role) {
+            self.admit_block(debtor, &sealers)?;
         }
+        let context = &self.context;
         let (hash, micros) = (Cell::new(None), Cell::new(0));
         let metered = |bytes: &Bytes| {
             let cpu = CpuTimer::start();

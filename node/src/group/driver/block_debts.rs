@@ -47,8 +47,14 @@ impl BlockDebts {
 
     /// Adds a block's decoding time; `hash` is `None` for malformed input.
     pub(super) fn charge(&mut self, debtor: Debtor, hash: Option<B256>, micros: u64, now_ms: u64) {
+        self.add(debtor, micros, now_ms);
+        self.debts.entry(debtor).or_default().last = hash;
+    }
+
+    /// Adds the time for rebuilding a compact message, whose block is not known yet.
+    pub(super) fn add(&mut self, debtor: Debtor, micros: u64, now_ms: u64) {
         let debt = self.debts.entry(debtor).or_default();
-        (debt.micros, debt.at_ms, debt.last) = (debt.micros.saturating_add(micros), now_ms, hash);
+        (debt.micros, debt.at_ms) = (debt.micros.saturating_add(micros), now_ms);
     }
 
     /// Clears all debts when the view increases.

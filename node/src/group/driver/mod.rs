@@ -8,6 +8,7 @@
 mod admission;
 mod adoption;
 mod block_debts;
+mod compaction;
 mod heartbeat;
 mod outputs;
 mod timers;
@@ -27,6 +28,7 @@ use self::adoption::RecoveryState;
 use self::block_debts::BlockDebts;
 use self::heartbeat::Heartbeat;
 use self::timers::Timers;
+use super::compact::{Offers, Rebuilds};
 use super::context::Context;
 use super::event::DriverEvent;
 use super::job::Job;
@@ -71,6 +73,8 @@ pub(super) struct Driver {
     /// Blocks of members that do not seal.
     blocks_of_others: Throttle<NodeId>,
     block_debts: BlockDebts,
+    offers: Offers,
+    rebuilds: Rebuilds,
     /// Log lines about sealers that sign twice.
     accusations: Throttle<NodeId>,
 }
@@ -105,6 +109,8 @@ impl Driver {
             voted_through,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
+            offers: Offers::default(),
+            rebuilds: Rebuilds::default(),
             accusations: Throttle::new(EVIDENCE_LOG_INTERVAL_MS),
         }
     }
@@ -128,7 +134,7 @@ impl Driver {
                 .and_then(|()| self.wake());
             // One peer message per local event, so that a flood cannot delay timers or execution results.
             if handled.is_ok() {
-                inbox.serve(|inbound| handled = self.message(&inbound.peer, &inbound.payload.into()));
+                inbox.serve(|inbound| handled = self.receive(&inbound.peer, &inbound.payload.into()));
             }
             if let Err(why) = handled {
                 return self.halt(why);
@@ -153,7 +159,8 @@ impl Driver {
     /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
     fn wait(&self, events: &Receiver<DriverEvent>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
         let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
-        let timeout = match self.timers.next().into_iter().chain(heartbeat).min() {
+        let due = [self.timers.next(), heartbeat, self.rebuilds.wake_ms()];
+        let timeout = match due.into_iter().flatten().min() {
             _ if !inbox.is_empty() => Duration::ZERO,
             Some(at) => Duration::from_millis(at.saturating_sub(self.context.clock.monotonic_ms())),
             None => IDLE,
@@ -201,6 +208,7 @@ impl Driver {
     }
 
     fn wake(&mut self) -> Result<(), HaltReason> {
+        self.rebuild()?;
         while let Some(timer) = self.timers.due(self.context.clock.monotonic_ms()) {
             self.step(Input::Wake(timer))?;
         }

@@ -57,7 +57,8 @@ impl Driver {
         Ok(())
     }
 
-    fn send(&self, to: To, message: Bytes) {
+    fn send(&mut self, to: To, message: Bytes) {
+        let message = self.compact(to, &message).unwrap_or(message);
         match to {
             To::All => self.context.outlet.consensus_to_all(message),
             To::One(peer) => self.context.outlet.consensus_to(&peer, message),
@@ -98,6 +99,8 @@ impl Driver {
                 self.context.metrics.view(certificate.view);
                 self.job(Job::Commit { candidate, certificate });
             }
+            // Most of that block is here. If the rest does not come, sync fetches it a moment later unasked.
+            Output::Fetch { hash: Some(hash), .. } if self.rebuilds.awaits(&hash) => {}
             Output::Fetch { height, hash: _, from } => {
                 let _ = self.context.sync.try_send(SyncEvent::Fetch { height, from });
             }

@@ -149,6 +149,7 @@ impl Executor {
             bytes: sealed.block.encode().into(),
         };
         let next_sealers = sealed.next_sealers.clone();
+        self.context.blocks.keep(sealed.hash, Arc::clone(&sealed.block));
         self.insert(sealed);
         BuiltBlock {
             candidate,

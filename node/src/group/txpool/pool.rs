@@ -1,11 +1,11 @@
 //! The pool as a plain value: no lock, no clock, no signature.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::num::NonZeroUsize;
 
 use alloy_consensus::Transaction as _;
 use althing_execution::InvalidReason;
-use althing_types::{Address, B256, RecoveredTransaction, U256};
+use althing_types::{Address, B256, RecoveredTransaction, Transaction, U256};
 use lru::LruCache;
 
 use super::account::{PooledTransaction, SenderQueue, Slot};
@@ -37,7 +37,8 @@ pub struct PoolSize {
 pub struct Pool {
     limits: PoolLimits,
     senders: HashMap<Address, SenderQueue>,
-    by_hash: HashMap<B256, (Address, Slot)>,
+    /// Ordered, so that the first bytes of a hash find a transaction.
+    by_hash: BTreeMap<B256, (Address, Slot)>,
     /// The executable transactions.
     scheduler: Scheduler,
     /// Transactions that wait for an earlier nonce. They have a limited share and are evicted first.
@@ -64,7 +65,7 @@ impl Pool {
         Self {
             limits,
             senders: HashMap::new(),
-            by_hash: HashMap::new(),
+            by_hash: BTreeMap::new(),
             scheduler: Scheduler::default(),
             queued: ClientQuotas::new(),
             accounts: ClientQuotas::new(),
@@ -90,6 +91,14 @@ impl Pool {
 
     pub fn get(&self, hash: &B256) -> Option<&RecoveredTransaction> {
         self.waiting(self.by_hash.get(hash)?).map(|waiting| &waiting.recovered)
+    }
+
+    /// The transaction whose hash begins with `prefix`, unless there are several.
+    pub fn only_with_prefix(&self, prefix: &[u8; 8]) -> Option<&Transaction> {
+        let from = self.by_hash.range(B256::right_padding_from(prefix)..);
+        let mut found = from.take_while(|(hash, _)| hash.starts_with(prefix));
+        let (_, place) = found.next().filter(|_| found.next().is_none())?;
+        Some(&self.waiting(place)?.recovered.transaction)
     }
 
     fn waiting(&self, (sender, slot): &(Address, Slot)) -> Option<&PooledTransaction> {

@@ -581,3 +581,21 @@ fn lowest_nonces_stay_when_an_account_queues_more_than_its_room() {
         (64, Some(65))
     );
 }
+
+#[test]
+fn prefix_finds_a_transaction_unless_two_share_it() {
+    let mut pool = Pool::new(limits());
+    let colliding = |from| {
+        let raw = transaction(from, 0, 1).transaction.raw().clone();
+        let hash = |bytes: &[u8]| keccak256(bytes) | B256::right_padding_from(&[0xff; 8]);
+        RecoveredTransaction {
+            transaction: Arc::new(Transaction::decode(raw, hash).unwrap()),
+            sender: sender(from),
+        }
+    };
+    pool.insert(colliding(1), Origin::OWN, 0, 0).unwrap();
+    assert_eq!(pool.only_with_prefix(&[0xff; 8]), Some(&*colliding(1).transaction));
+    assert_eq!(pool.only_with_prefix(&[0; 8]), None);
+    pool.insert(colliding(2), Origin::OWN, 0, 0).unwrap();
+    assert_eq!(pool.only_with_prefix(&[0xff; 8]), None);
+}

@@ -11,6 +11,7 @@ pub(crate) mod voted;
 
 mod bad_files;
 mod bad_identity;
+mod compact;
 mod costs;
 mod fisco;
 mod four_nodes;

@@ -8,7 +8,7 @@ use super::folder::Folder;
 use super::running::Running;
 use super::voted::{receipt, start, two_sealers};
 
-fn metric(running: &Running, series: &str) -> u64 {
+pub(super) fn metric(running: &Running, series: &str) -> u64 {
     let page = running.page("/metrics");
     let value = page.lines().find_map(|line| line.strip_prefix(series));
     value.unwrap().trim().parse().unwrap()

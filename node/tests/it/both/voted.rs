@@ -177,6 +177,11 @@ fn late_node_checks_each_block_by_limits_of_its_height() {
 
 /// Two nodes that seal a group together, ready.
 pub(crate) fn two_sealers() -> ([Folder; 2], [Running; 2]) {
+    two_sealers_with(|_| ())
+}
+
+/// The same after a change to their folders.
+pub(crate) fn two_sealers_with(change: impl FnOnce([&Folder; 2])) -> ([Folder; 2], [Running; 2]) {
     let one = Folder::new();
     let other = one.beside();
     let sealers = [one.node_id.as_str(), other.node_id.as_str()];
@@ -187,6 +192,7 @@ pub(crate) fn two_sealers() -> ([Folder; 2], [Running; 2]) {
             format!("{{\"nodes\": [\"127.0.0.1:{}\"]}}", peer.ports.p2p),
         );
     }
+    change([&one, &other]);
     let nodes = [&one, &other].map(|folder| Running::start(&folder.file("config.ini"), folder.ports));
     for node in &nodes {
         node.until("ready", |node| node.page("/readyz") == "ready\n");

@@ -1,0 +1,338 @@
+//! The receiver's side: compact messages that wait for their transactions, and when to ask for them.
+//!
+//! A missing transaction is usually still on its way by gossip, and asking for it would send it twice over a line that is already
+//! full. But one that the pool has refused never comes, and a client can arrange that. So the wait is a small multiple of the time that
+//! asking would take.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use alloy_rlp::{Encodable, Header};
+use althing_consensus::BlockRole;
+use althing_crypto::HashFn;
+use althing_types::{B256, Bytes, DecodeError, NodeId, Transaction};
+
+use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
+
+/// The least wait: the signatures of a frame of gossip take about as long.
+const WAIT_MIN_MS: u64 = 20;
+/// The speed of a line, 1 Mbit/s, until an answer has shown that it is faster.
+const SLOW_BYTES_PER_MS: u64 = 128;
+/// Gossip shares its sender's line with the copies for other members, so it takes longer than an answer.
+const ANSWER_TIMES: u64 = 4;
+/// Messages that wait, for each sealer and for all other members together.
+const WAITING_MAX: usize = 3;
+
+/// The sender of a compact message, and the budget that it was admitted under.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Source {
+    pub(crate) peer: NodeId,
+    pub(crate) role: BlockRole,
+    pub(crate) is_sealer: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// Send this request for `misses` transactions.
+    Ask { request: Bytes, misses: usize },
+    /// The original message; `hits` of its transactions were not requested.
+    Rebuilt { message: Bytes, hits: usize },
+    /// The sender's own transactions do not match its digest.
+    Failed(DecodeError),
+}
+
+/// Oldest first.
+#[derive(Debug, Default)]
+pub(crate) struct Rebuilds {
+    waiting: Vec<Rebuild>,
+    /// The bytes of the last answer, and the milliseconds that it took.
+    last_answer: Option<(u64, u64)>,
+}
+
+#[derive(Debug)]
+struct Rebuild {
+    source: Source,
+    compact: Compact,
+    parts: Vec<Option<Part>>,
+    missing: usize,
+    /// The encoded bytes of `parts`.
+    held: usize,
+    /// No part before this position is missing.
+    cursor: usize,
+    /// False after a collision.
+    trusts_pool: bool,
+    state: State,
+    requested: usize,
+    /// Requests without an answer.
+    awaited: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    /// For gossip, until `end_ms` at most. The wait ends at `due_ms` unless fewer than `missing` are missing by then.
+    Waiting {
+        due_ms: u64,
+        end_ms: u64,
+        missing: usize,
+    },
+    ToAsk,
+    Asked {
+        at_ms: u64,
+    },
+}
+
+#[derive(Clone, Debug)]
+struct Part {
+    hash: B256,
+    raw: Bytes,
+    is_answer: bool,
+}
+
+impl Rebuilds {
+    /// Takes a compact message. `decoded` are the transactions of its block, if this node has seen that before. `pause_ms` is the longest
+    /// wait during which no missing transaction arrives.
+    pub(crate) fn begin<'p>(
+        &mut self,
+        source: Source,
+        compact: Compact,
+        decoded: &[Arc<Transaction>],
+        (now_ms, pause_ms): (u64, u64),
+        find: &impl Fn(ShortId) -> Option<&'p Transaction>,
+    ) {
+        if let Some(known) = self.waiting.iter_mut().find(|it| it.names_same(&source.peer, &compact)) {
+            // Messages are repeated after a reconnection, which may have lost the request or its answer.
+            if matches!(known.state, State::Asked { .. }) {
+                known.state = State::ToAsk;
+            }
+            (known.source, known.compact) = (source, compact);
+            return;
+        }
+        let mut rebuild = Rebuild::new(source, compact);
+        for (position, transaction) in (0..rebuild.parts.len()).rev().zip(decoded.iter().rev()) {
+            rebuild.put(position, Some(transaction.as_ref().into()));
+        }
+        rebuild.find_all(find);
+        let wait_ms = self.wait_ms(rebuild.compact.bytes.saturating_sub(rebuild.held) as u64);
+        rebuild.wait(now_ms + pause_ms, now_ms + wait_ms);
+
+        let shares_room = |it: &Rebuild| it.source.peer == source.peer || !(it.source.is_sealer || source.is_sealer);
+        if self.waiting.iter().filter(|it| shares_room(it)).count() >= WAITING_MAX
+            && let Some(oldest) = self.waiting.iter().position(shares_room)
+        {
+            self.waiting.remove(oldest);
+        }
+        self.waiting.push(rebuild);
+    }
+
+    fn wait_ms(&self, missing_bytes: u64) -> u64 {
+        let as_last = |(bytes, ms): (u64, u64)| ANSWER_TIMES * ms * missing_bytes.div_ceil(bytes);
+        let measured_ms = self.last_answer.map_or(u64::MAX, as_last);
+        WAIT_MIN_MS + measured_ms.min(missing_bytes / SLOW_BYTES_PER_MS)
+    }
+
+    /// Takes what has reached the pool since. It runs after every event, so it stops at the first gap unless a wait is over.
+    pub(crate) fn look<'p>(
+        &mut self,
+        (now_ms, pause_ms): (u64, u64),
+        find: &impl Fn(ShortId) -> Option<&'p Transaction>,
+    ) {
+        for rebuild in self.waiting.iter_mut().filter(|it| it.trusts_pool) {
+            while rebuild.cursor < rebuild.parts.len() && rebuild.find(rebuild.cursor, find) {
+                rebuild.cursor += 1;
+            }
+            if let State::Waiting {
+                due_ms,
+                end_ms,
+                missing,
+            } = rebuild.state
+                && now_ms >= due_ms
+            {
+                rebuild.find_all(find);
+                if rebuild.missing < missing && now_ms < end_ms {
+                    rebuild.wait(now_ms + pause_ms, end_ms);
+                } else {
+                    rebuild.state = State::ToAsk;
+                }
+            }
+        }
+    }
+
+    /// Takes an answer, and returns the source of its message; `None` if none awaits it, as when gossip was faster.
+    pub(crate) fn answered(
+        &mut self,
+        peer: &NodeId,
+        answer: &Answer,
+        now_ms: u64,
+        hash: HashFn,
+    ) -> Result<Option<Source>, DecodeError> {
+        let Answer { request, transactions } = answer;
+        let awaits =
+            |it: &&mut Rebuild| it.source.peer == *peer && it.compact.digest == request.digest && it.awaited > 0;
+        let Some(rebuild) = self.waiting.iter_mut().find(awaits) else {
+            return Ok(None);
+        };
+        rebuild.awaited -= 1;
+        let mut rest = &transactions[..];
+        for position in request.positions(rebuild.parts.len()) {
+            let raw = Header::decode_bytes(&mut rest, false).map_err(|error| DecodeError::malformed(WHAT, error))?;
+            let part = Part {
+                hash: hash(raw),
+                raw: Bytes::copy_from_slice(raw),
+                is_answer: true,
+            };
+            rebuild.put(position, Some(part));
+        }
+        if let State::Asked { at_ms } = rebuild.state {
+            let bytes = (transactions.len() - rest.len()) as u64;
+            self.last_answer = Some((bytes.max(1), now_ms.saturating_sub(at_ms).max(1)));
+        }
+        Ok(Some(rebuild.source))
+    }
+
+    /// The next thing to do. The caller repeats this until it is `None`, after every other call.
+    pub(crate) fn step(&mut self, now_ms: u64, hash: HashFn) -> Option<(Source, Step)> {
+        let is_due = |it: &Rebuild| it.is_full() || it.state == State::ToAsk;
+        let index = self.waiting.iter().position(is_due)?;
+        let rebuild = &mut self.waiting[index];
+        let (source, step) = (rebuild.source, rebuild.step(now_ms, hash));
+        if !matches!(step, Step::Ask { .. }) {
+            self.waiting.remove(index);
+        }
+        Some((source, step))
+    }
+
+    /// Drops the messages of other heights. The transactions of a decided block have left the pool, and must not be requested.
+    pub(crate) fn retain(&mut self, heights: &RangeInclusive<u64>) {
+        self.waiting.retain(|it| heights.contains(&it.compact.height));
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
+    pub(crate) fn awaits(&self, block: &B256) -> bool {
+        self.waiting.iter().any(|it| it.compact.block == *block)
+    }
+
+    /// When [`Self::look`] must be called next.
+    pub(crate) fn wake_ms(&self) -> Option<u64> {
+        let due = self.waiting.iter().filter_map(|it| match it.state {
+            State::Waiting { due_ms, .. } => Some(due_ms),
+            State::ToAsk | State::Asked { .. } => None,
+        });
+        due.min()
+    }
+}
+
+impl Rebuild {
+    fn new(source: Source, compact: Compact) -> Self {
+        let count = compact.ids().len();
+        Self {
+            source,
+            compact,
+            parts: vec![None; count],
+            missing: count,
+            held: 0,
+            cursor: 0,
+            trusts_pool: true,
+            state: State::ToAsk,
+            requested: 0,
+            awaited: 0,
+        }
+    }
+
+    fn names_same(&self, peer: &NodeId, other: &Compact) -> bool {
+        let own = &self.compact;
+        self.source.peer == *peer && (own.digest, own.bytes, &own.ids) == (other.digest, other.bytes, &other.ids)
+    }
+
+    fn wait(&mut self, due_ms: u64, end_ms: u64) {
+        self.state = State::Waiting {
+            due_ms: due_ms.min(end_ms),
+            end_ms,
+            missing: self.missing,
+        };
+    }
+
+    fn put(&mut self, position: usize, part: Option<Part>) {
+        let weight = |part: &Option<Part>| part.as_ref().map_or((1, 0), |part| (0, part.raw.length()));
+        let (new, old) = (weight(&part), weight(&self.parts[position]));
+        self.missing = self.missing + new.0 - old.0;
+        self.held = self.held + new.1 - old.1;
+        self.parts[position] = part;
+    }
+
+    /// Whether the part is there afterwards.
+    fn find<'p>(&mut self, position: usize, find: &impl Fn(ShortId) -> Option<&'p Transaction>) -> bool {
+        if self.parts[position].is_none() {
+            self.put(position, find(self.compact.ids()[position]).map(Part::from));
+        }
+        self.parts[position].is_some()
+    }
+
+    fn find_all<'p>(&mut self, find: &impl Fn(ShortId) -> Option<&'p Transaction>) {
+        for position in self.cursor..self.parts.len() {
+            self.find(position, find);
+        }
+    }
+
+    /// More than the declared bytes are never kept or copied: eight bytes can name half a MiB.
+    const fn is_full(&self) -> bool {
+        self.missing == 0 || self.held > self.compact.bytes
+    }
+
+    fn step(&mut self, now_ms: u64, hash: HashFn) -> Step {
+        if self.is_full() {
+            let hashes = self.parts.iter().flatten().map(|part| part.hash);
+            if self.held == self.compact.bytes && digest(hashes, hash) == self.compact.digest {
+                let (message, hits) = (self.message(), self.parts.len().saturating_sub(self.requested));
+                return Step::Rebuilt { message, hits };
+            }
+            self.distrust_pool();
+            if self.is_full() {
+                return Step::Failed(DecodeError::malformed(
+                    WHAT,
+                    "its transactions are not those that it names",
+                ));
+            }
+        }
+        let wanted: Vec<bool> = self.parts.iter().map(Option::is_none).collect();
+        self.state = State::Asked { at_ms: now_ms };
+        self.requested += self.missing;
+        self.awaited += 1;
+        Step::Ask {
+            request: Message::Request(Request::new(self.compact.digest, &wanted)).encode(),
+            misses: self.missing,
+        }
+    }
+
+    fn distrust_pool(&mut self) {
+        self.trusts_pool = false;
+        for position in 0..self.parts.len() {
+            if self.parts[position].as_ref().is_some_and(|part| !part.is_answer) {
+                self.put(position, None);
+            }
+        }
+    }
+
+    fn message(&self) -> Bytes {
+        let Compact { before, after, .. } = &self.compact;
+        let mut message = Vec::with_capacity(before.len() + self.held + after.len());
+        message.extend_from_slice(before);
+        for part in self.parts.iter().flatten() {
+            part.raw.encode(&mut message);
+        }
+        message.extend_from_slice(after);
+        message.into()
+    }
+}
+
+impl From<&Transaction> for Part {
+    fn from(transaction: &Transaction) -> Self {
+        Self {
+            hash: transaction.hash(),
+            raw: transaction.raw().clone(),
+            is_answer: false,
+        }
+    }
+}

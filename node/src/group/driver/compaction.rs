@@ -1,0 +1,163 @@
+//! Connects [`crate::group::compact`] to the pool, the network and the admission of messages.
+
+use std::ops::RangeInclusive;
+
+use althing_consensus::{BlockRole, MessageRefusal, To, open_envelope};
+use althing_types::{Bytes, DecodeError, NodeId};
+
+use super::Driver;
+use super::block_debts::Debtor;
+use crate::cpu::CpuTimer;
+use crate::group::compact::{Answer, Carried, Compact, Message, Request, SAVING_MIN, Source, Step};
+use crate::halt_reason::HaltReason;
+
+/// The consensus keeps no message that is further ahead, so a node that catches up requests nothing for one.
+const HEIGHTS_AHEAD: u64 = 2;
+/// The part of the round timeout for which gossip may bring nothing. The rest is for the request and the votes.
+const PAUSES_OF_ROUND: u64 = 3;
+
+impl Driver {
+    /// The compact form of a message of this node, if it has a block that gains from one.
+    pub(super) fn compact(&mut self, to: To, message: &Bytes) -> Option<Bytes> {
+        if message.len() < SAVING_MIN {
+            return None;
+        }
+        let (cpu, context) = (CpuTimer::start(), &self.context);
+        let (_, inner) = open_envelope(message);
+        let parsed = context.protocol.read_message(&inner, self.limits()).ok()?;
+        let (role, (hash, bytes)) = parsed.block_role().zip(parsed.block())?;
+        let block = context.blocks.get(&hash, bytes).ok()?;
+        let shared = match role {
+            // Gossip has not spread what this pool lacks, such as the transaction of a recovery, which comes first.
+            BlockRole::Proposal => context.pool.with(|pool| {
+                let from_last = block.transactions.iter().rev();
+                from_last.take_while(|it| pool.contains(&it.hash())).count()
+            }),
+            // The next leader has probably seen this block proposed.
+            BlockRole::Handover => block.transactions.len(),
+        };
+        let carried = Carried {
+            role,
+            hash,
+            bytes,
+            block: &block,
+            shared,
+        };
+        let compact = self.offers.compact(to, message, carried, context.suite.hash_fn());
+        context.metrics.stage("compact", cpu.seconds());
+        compact
+    }
+
+    /// Handles any frame of the consensus's module.
+    pub(super) fn receive(&mut self, peer: &NodeId, payload: &Bytes) -> Result<(), HaltReason> {
+        let taken = match Message::decode(payload) {
+            Ok(None) => return self.message(peer, payload, None),
+            Ok(Some(Message::Compact(compact))) => self.take_compact(peer, compact),
+            Ok(Some(Message::Request(request))) => self.take_request(peer, request),
+            Ok(Some(Message::Answer(answer))) => self.take_answer(peer, &answer),
+            Err(error) => Err(malformed(error)),
+        };
+        if let Err(refusal) = taken {
+            self.refuse(peer, &refusal);
+        }
+        self.rebuild()
+    }
+
+    fn take_compact(&mut self, peer: &NodeId, compact: Compact) -> Result<(), MessageRefusal> {
+        let (found, accepted) = (compact.bytes, self.limits().block_bytes);
+        if found > accepted {
+            let what = "the block of a compact message";
+            return Err(malformed(DecodeError::TooLong { what, found, accepted }));
+        }
+        if !self.rebuilt_heights().contains(&compact.height) {
+            return Ok(());
+        }
+        let (peer, role, sealers) = (*peer, compact.role(), self.next_sealers());
+        self.admit_block(Debtor { peer, role }, &sealers)?;
+        let source = Source {
+            peer,
+            role,
+            is_sealer: sealers.contains(&peer),
+        };
+        let (cpu, times) = (CpuTimer::start(), self.rebuild_times());
+        let decoded = self.context.blocks.cached(&compact.block);
+        let decoded = decoded.as_ref().map_or(&[][..], |block| &block.transactions);
+        self.context.pool.with(|pool| {
+            let pool = &*pool;
+            self.rebuilds
+                .begin(source, compact, decoded, times, &|id| pool.only_with_prefix(&id));
+        });
+        self.charge_rebuild(source, &cpu);
+        Ok(())
+    }
+
+    fn take_request(&mut self, peer: &NodeId, request: Request) -> Result<(), MessageRefusal> {
+        let answer = self.offers.answer(*peer, request).ok_or(MessageRefusal::BlockBudget)?;
+        self.context.outlet.consensus_to(peer, answer);
+        Ok(())
+    }
+
+    fn take_answer(&mut self, peer: &NodeId, answer: &Answer) -> Result<(), MessageRefusal> {
+        let (cpu, now_ms) = (CpuTimer::start(), self.context.clock.monotonic_ms());
+        let awaited = self
+            .rebuilds
+            .answered(peer, answer, now_ms, self.context.suite.hash_fn());
+        if let Some(source) = awaited.map_err(malformed)? {
+            self.charge_rebuild(source, &cpu);
+        }
+        Ok(())
+    }
+
+    /// Passes on the messages that are complete, and requests what others have waited for long enough. Votes do not wait behind a
+    /// message of their sender: those of other sealers can overtake a proposal anyway.
+    pub(super) fn rebuild(&mut self) -> Result<(), HaltReason> {
+        if self.rebuilds.is_empty() {
+            return Ok(());
+        }
+        self.rebuilds.retain(&self.rebuilt_heights());
+        let times @ (now_ms, _) = self.rebuild_times();
+        self.context.pool.with(|pool| {
+            let pool = &*pool;
+            self.rebuilds.look(times, &|id| pool.only_with_prefix(&id));
+        });
+        loop {
+            let cpu = CpuTimer::start();
+            let Some((source, step)) = self.rebuilds.step(now_ms, self.context.suite.hash_fn()) else {
+                return Ok(());
+            };
+            self.charge_rebuild(source, &cpu);
+            match step {
+                Step::Ask { request, misses } => {
+                    self.context.metrics.compact(0, misses);
+                    self.context.outlet.consensus_to(&source.peer, request);
+                }
+                Step::Rebuilt { message, hits } => {
+                    self.context.metrics.compact(hits, 0);
+                    self.message(&source.peer, &message, Some(source.role))?;
+                }
+                Step::Failed(error) => self.refuse(&source.peer, &malformed(error)),
+            }
+        }
+    }
+
+    fn rebuilt_heights(&self) -> RangeInclusive<u64> {
+        let height = self.context.consensus.load().height;
+        height..=height + HEIGHTS_AHEAD
+    }
+
+    /// The time, and the longest pause of gossip.
+    fn rebuild_times(&self) -> (u64, u64) {
+        (self.context.clock.monotonic_ms(), self.timeout_ms / PAUSES_OF_ROUND)
+    }
+
+    fn charge_rebuild(&mut self, Source { peer, role, .. }: Source, cpu: &CpuTimer) {
+        let (seconds, now_ms) = (cpu.seconds(), self.context.clock.monotonic_ms());
+        self.context.metrics.stage("compact", seconds);
+        self.block_debts
+            .add(Debtor { peer, role }, (seconds * 1e6) as u64, now_ms);
+    }
+}
+
+fn malformed(error: DecodeError) -> MessageRefusal {
+    MessageRefusal::Malformed(error.into())
+}
