@@ -24,7 +24,7 @@ part=${1:-}
 node=althing-node=althing-node cli=althing-cli=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
 case $part in
   pauses) pauses "${@:2}" ;;
-  throughput | latency | idle | memory | restart | editions | attacks) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
+  throughput | latency | idle | memory | restart | editions | attacks | wan) needs=(npm) measured=("$node") drivers=("$cli" "$bench") ;;
   peers) needs=(npm peers) measured=("$node") drivers=("$cli" "$bench") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
   # These run the measured code inside althing-bench.

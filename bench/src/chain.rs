@@ -11,7 +11,7 @@ pub(crate) const GROUP: u32 = 1;
 /// Accounts sign as at this height, so that transactions of the SM edition, good for 500 blocks, have the largest limit there is.
 const LIMIT_AHEAD: u64 = 500;
 /// Sealers of the group.
-const SEALERS: usize = 4;
+pub(crate) const SEALERS: usize = 4;
 /// Tokens of each account at the beginning.
 const SHARE: u64 = 1_000_000_000;
 
@@ -19,7 +19,7 @@ const SHARE: u64 = 1_000_000_000;
 pub(crate) struct Chain {
     /// The processes; they end with it.
     pub(crate) consortium: Consortium,
-    /// The four nodes.
+    /// The sealers.
     pub(crate) members: Vec<Member>,
     /// A client of each.
     pub(crate) clients: Vec<Rpc>,
@@ -36,14 +36,19 @@ impl Chain {
 
     /// The same beside so many nodes that take no part in the group.
     pub(crate) async fn beside(free: usize, edition: Edition, accounts: usize) -> anyhow::Result<Self> {
-        let group = Manifests::uniform(SEALERS, 1);
+        Self::of(SEALERS, free, edition, accounts).await
+    }
+
+    /// The same with another number of sealers.
+    pub(crate) async fn of(sealers: usize, free: usize, edition: Edition, accounts: usize) -> anyhow::Result<Self> {
+        let group = Manifests::uniform(sealers, 1);
         let manifests = Manifests {
             edition,
-            nodes: SEALERS + free,
+            nodes: sealers + free,
             ..group
         };
         let consortium = Consortium::start(&manifests).await?;
-        let members: Vec<Member> = consortium.members()?.into_iter().take(SEALERS).collect();
+        let members: Vec<Member> = consortium.members()?.into_iter().take(sealers).collect();
         let clients = members
             .iter()
             .map(|member| member.rpc(GROUP))

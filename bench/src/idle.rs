@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::token;
+use althing_e2e::{Account, token};
 use anyhow::Context;
 
 use crate::chain::Chain;
@@ -28,9 +28,14 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
 
 async fn measure(options: &Options) -> anyhow::Result<Duration> {
     let chain = Chain::start(options.edition, 2).await?;
-    let (from, to) = (&chain.accounts[0], chain.accounts[1].address());
+    time_to_receipt(&chain, &chain.accounts[0], SAMPLES).await
+}
+
+/// The median of so many transfers of an account that has sent none before.
+pub(crate) async fn time_to_receipt(chain: &Chain, from: &Account, samples: u64) -> anyhow::Result<Duration> {
+    let to = chain.accounts.last().context("an account")?.address();
     let mut times = Vec::new();
-    for nonce in 0..SAMPLES {
+    for nonce in 0..samples {
         // Another node each time, so that leaders and others are asked alike.
         let node = &chain.clients[usize::try_from(nonce)? % chain.clients.len()];
         let (raw, hash) = token::transfer(from, nonce, chain.token, to, 1);

@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use crate::token::Signed;
 
 /// Transactions that may be sent and not included yet; a pool holds far more.
-const UNDER_WAY_MAX: u64 = 12_000;
+pub(crate) const UNDER_WAY_MAX: u64 = 12_000;
 /// Load before a clock starts.
 pub(crate) const WARM_UP: Duration = Duration::from_secs(5);
 /// How often blocks are looked for.

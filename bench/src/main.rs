@@ -9,6 +9,7 @@
 //! crypto      SM2 and SM3 beside OpenSSL 4
 //! peers       the same load on public peers, and our figures by theirs
 //! attacks     what honest clients see while a member or a client attacks the group
+//! wan         throughput, time to receipt and bytes over lines with delay and a limited rate
 //! scale       the operator with a thousand Nodes on a real API server, their pods simulated
 //! ```
 //!
@@ -29,6 +30,7 @@ mod restart;
 mod scale;
 mod throughput;
 mod token;
+mod wan;
 
 use clap::{Parser, Subcommand};
 
@@ -70,9 +72,11 @@ enum Part {
     Peers,
     /// Time to receipt and memory of the nodes under each attack of one member or client
     Attacks(attacks::Settings),
+    /// The load of `throughput` over lines with delay and a limited rate, beside the same on loopback
+    Wan(wan::Settings),
     /// The operator with a thousand Nodes on a cluster of its own; needs root
     Scale(scale::Settings),
-    /// All of them but attacks, gas and scale
+    /// All of them but attacks, gas, scale and wan
     All,
 }
 
@@ -91,6 +95,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Crypto => crypto::run(&options),
         Part::Peers => peers::run(&options, throughput::run(&options).await?).await,
         Part::Attacks(settings) => attacks::run(&options, &settings).await,
+        Part::Wan(settings) => wan::run(&options, &settings).await,
         Part::Scale(settings) => scale::run(&settings).await,
         Part::All => all(&options).await,
     }
