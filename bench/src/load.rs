@@ -126,6 +126,16 @@ pub(crate) struct Senders {
 impl Senders {
     /// Sends each queue to its node, as fast as blocks take them.
     pub(crate) fn start(queues: Vec<Vec<Body>>, nodes: &[Rpc], counter: &Counter) -> anyhow::Result<Self> {
+        Self::with_backlog(UNDER_WAY_MAX, queues, nodes, counter)
+    }
+
+    /// The same with another number of transactions under way.
+    pub(crate) fn with_backlog(
+        backlog: u64,
+        queues: Vec<Vec<Body>>,
+        nodes: &[Rpc],
+        counter: &Counter,
+    ) -> anyhow::Result<Self> {
         let (stop, refused, sent) = (
             Arc::<AtomicBool>::default(),
             Arc::<AtomicU64>::default(),
@@ -134,6 +144,7 @@ impl Senders {
         let mut tasks = Vec::new();
         for (queue, node) in queues.into_iter().zip(nodes) {
             let sender = Sender {
+                backlog,
                 url: node.url().to_owned(),
                 http: reqwest::Client::builder()
                     .no_proxy()
@@ -166,6 +177,7 @@ impl Senders {
 }
 
 struct Sender {
+    backlog: u64,
     url: String,
     http: reqwest::Client,
     stop: Arc<AtomicBool>,
@@ -177,7 +189,7 @@ struct Sender {
 impl Sender {
     async fn run(self, queue: Vec<Body>) -> anyhow::Result<()> {
         for body in queue {
-            while self.under_way() > UNDER_WAY_MAX {
+            while self.under_way() > self.backlog {
                 if self.stop.load(Ordering::Relaxed) {
                     return Ok(());
                 }

@@ -15,13 +15,11 @@ use tokio::task::JoinSet;
 
 use self::line::{Line, Route, Site};
 use crate::chain::{Chain, SEALERS};
-use crate::load::{self, Counter, Senders, UNDER_WAY_MAX, bodies};
+use crate::load::{self, Counter, Senders, UNDER_WAY_MAX, WARM_UP, bodies};
 use crate::options::Options;
 use crate::{idle, report, token};
 
 const PART: &str = "wan";
-/// Longer than that of other parts: sixteen nodes need it to verify the first backlog.
-const WARM_UP: Duration = Duration::from_secs(10);
 /// Single transactions that are timed.
 const SAMPLES: u64 = 16;
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -121,8 +119,8 @@ async fn measure(
 
     progress("signing")?;
     // Every node executes every transfer on the same cores, so a larger group takes fewer.
-    let offered = options.offered * SEALERS as u64 / sealers as u64;
-    let count = offered * (WARM_UP + duration).as_secs() + UNDER_WAY_MAX;
+    let [offered, backlog] = [options.offered, UNDER_WAY_MAX].map(|of_four| of_four * SEALERS as u64 / sealers as u64);
+    let count = offered * (WARM_UP + duration).as_secs() + backlog;
     let signed = token::sign_all(&chain.accounts, 0, count.div_ceil(options.accounts as u64), chain.token);
     let transfer_bytes = signed.iter().map(|one| one.raw.len() / 2 - 1).sum::<usize>() as f64 / signed.len() as f64;
     let queues = bodies(&signed, options.accounts, sealers, options.batch);
@@ -131,7 +129,7 @@ async fn measure(
     progress("load")?;
     let before = Counts::of_all(&chain.members).await?;
     let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;
-    let senders = Senders::start(queues, &chain.clients, &counter)?;
+    let senders = Senders::with_backlog(backlog, queues, &chain.clients, &counter)?;
     load::until(Instant::now() + WARM_UP).await;
     let (began, included, cpu) = (Instant::now(), counter.included(), own_cpu()?);
     load::until(began + duration).await;
@@ -207,6 +205,8 @@ struct Counts {
     transactions: f64,
     sent: f64,
     received: f64,
+    /// The part of `received` that is proposals, votes and statuses.
+    of_consensus: f64,
     misses: f64,
     view_changes: f64,
 }
@@ -227,6 +227,7 @@ impl Counts {
                 transactions: sum("althing_transactions_total{"),
                 sent: sum("althing_network_bytes_total{direction=\"sent\""),
                 received: sum("althing_network_bytes_total{direction=\"received\""),
+                of_consensus: sum("althing_network_bytes_total{direction=\"received\",lane=\"consensus\""),
                 misses: sum("althing_compact_misses_total{"),
                 view_changes: sum("althing_view_changes_total{"),
             });
@@ -239,6 +240,7 @@ impl Counts {
             transactions: self.transactions - before.transactions,
             sent: self.sent - before.sent,
             received: self.received - before.received,
+            of_consensus: self.of_consensus - before.of_consensus,
             misses: self.misses - before.misses,
             view_changes: self.view_changes - before.view_changes,
         }
@@ -269,6 +271,11 @@ fn show(name: &str, run: &Run, has_targets: bool) -> anyhow::Result<()> {
         "a node receives for it",
         bytes(each(|counts| counts.received)),
         "at most 1.5 x",
+    )?;
+    figure(
+        "of that for the consensus",
+        bytes(each(|counts| counts.of_consensus)),
+        "",
     )?;
     figure(
         "requested from leaders",
