@@ -13,6 +13,7 @@ mod audience;
 mod blocks;
 mod close;
 mod conflicts;
+pub(crate) mod compact;
 mod context;
 mod driver;
 mod event;
