@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use althing_crypto::Suite;
 use althing_execution::{SenderError, recover};
+use althing_replication::gossip;
 use althing_types::{RecoveredTransaction, Transaction};
 
-use crate::group::gossip;
 use crate::group::sync::SyncMessage;
 
 /// Statuses, block requests and blocks.

@@ -33,8 +33,9 @@ mod rpc_tls;
 pub mod sampler;
 mod starter;
 pub mod telemetry;
-mod throttle;
 mod token_file;
+
+use althing_replication::throttle;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -79,7 +79,7 @@ async fn not_ready(snapshot: &NodeSnapshot<'_>, client: &NodeClient, pid: u32) -
                 "" => "its /readyz gives no reason".to_owned(),
                 reason => format!("its /readyz says: {reason}"),
             },
-            "see the findings about its groups; if there are none, wait while it catches up",
+            "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise",
         ),
         Err(error) => Finding::problem(
             snapshot.name(),

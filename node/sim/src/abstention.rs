@@ -1,73 +1,21 @@
-//! Abstention after a possible loss of votes, by the node's own rule (spec/ledger.md 3).
-//!
-//! A new vote log is indistinguishable from a lost one, so a node without an abstention record sends no vote until its peers report their
-//! status. If a quorum has not begun, it may vote. Otherwise it abstains through the heights at which it may have voted.
+//! Starts and restarts a core as the node's consensus thread does, when the node's own rules ask for it (spec/ledger.md 3).
 
-use althing_consensus::{Input, PersistId, Standing, Start};
+use althing_consensus::{Input, PersistId, Record, Start};
+use althing_replication::sync::SyncEvent;
 
 use crate::cluster::Cluster;
-use crate::event::Event;
-use crate::network::Packet;
 use crate::plan::NodeFault;
 
 /// The delay between healing and the manual intervention for nodes that still abstain.
 pub(crate) const INTERVENTION_MS: u64 = 10_000;
 
 impl Cluster {
-    pub(crate) fn true_status(&self, n: usize) -> Standing {
-        let node = self.nodes.get(n);
-        let height = node.map_or(0, |node| node.ledger.head().height);
-        let begun = height > 0 || node.is_some_and(|node| node.voted);
-        Standing { height, begun }
-    }
-
-    /// The status that a node reports, which may be false if the node is Byzantine.
-    pub(crate) fn reported_status(&mut self, n: usize) -> Standing {
-        let status = self.true_status(n);
-        self.lie(n, |liar, context| liar.status(context, status))
-            .unwrap_or(status)
-    }
-
-    /// Sends this node's status over a connection, which is reliable while it is open.
-    pub(crate) fn on_connect(&mut self, n: usize, other: usize) {
-        let status = self.reported_status(n);
-        let Some(process) = self.nodes.get(other).map(|node| node.process) else {
+    /// Handles the height that sync has determined.
+    pub(crate) fn abstain_through(&mut self, n: usize, through: u64) {
+        let node = &self.nodes[n];
+        if node.is_lifted {
             return;
-        };
-        if let Some(delay) = self.network.send_on_connection(n, other) {
-            let packet = Packet::Status { status, process };
-            let (from, to) = (n, other);
-            self.clock.after(delay, Event::Packet { from, to, packet });
         }
-    }
-
-    /// Delivers a peer's status. A status sent to an earlier process is lost with its connection.
-    pub(crate) fn on_status(&mut self, from: usize, to: usize, status: Standing, process: u32) {
-        let Some(&id) = self.nodes.get(from).and_then(|node| self.plan.ids.get(node.identity)) else {
-            return;
-        };
-        let Some(node) = self.nodes.get_mut(to).filter(|node| node.process == process) else {
-            return;
-        };
-        node.witnesses.report(id, status);
-        let mine = node.ledger.head().height;
-        self.determine_abstention(to);
-        if status.height > mine {
-            self.ask(to, from, mine);
-        }
-    }
-
-    /// Determines the abstention height, if it is still open and enough statuses have arrived.
-    fn determine_abstention(&mut self, n: usize) {
-        let status = self.true_status(n);
-        let Some(node) = self.nodes.get(n).filter(|node| node.open) else {
-            return;
-        };
-        let sealers = self.plan.sealers(node.ledger.epoch());
-        let (own, model) = (self.plan.ids.get(node.identity), self.plan.protocol.fault_model());
-        let Some(through) = own.and_then(|own| node.witnesses.abstain_through(own, status, &sealers, model)) else {
-            return;
-        };
         if through == 0 {
             self.oracle.counts.beginnings += 1;
             if self.plan.faults.get(node.identity) == Some(&NodeFault::Forgetful) && node.lost {
@@ -76,55 +24,64 @@ impl Cluster {
         } else {
             self.oracle.counts.abstentions += 1;
         }
-        self.restart_core(n, through);
+        let is_writing = !node.decided.is_empty();
+        if let Some(through) = self.with_machines(n, |it, _| it.abstention.determined(through, is_writing)) {
+            self.start_core(n, Vec::new(), Some(through));
+        }
     }
 
-    /// Restarts the core within the same process, with the determined abstention height.
-    fn restart_core(&mut self, n: usize, through: u64) {
-        self.flush(n);
-        let Some(node) = self.nodes.get_mut(n) else { return };
-        node.open = false;
-        let head = node.ledger.head();
-        let sealers = self.plan.sealers(node.ledger.epoch());
+    /// Returns whether a signature of this node proves a loss. Liars and twins do not mind what else their key has signed.
+    pub(crate) fn detect_lost_votes(&mut self, n: usize, signed: Option<u64>) -> bool {
+        let node = &self.nodes[n];
+        if node.faulty || signed.is_none() {
+            return false;
+        }
+        let (is_writing, has_lost) = (!node.decided.is_empty(), node.lost);
+        let Some(lost) = self.with_machines(n, |it, _| it.abstention.cited(signed, is_writing)) else {
+            return false;
+        };
+        self.oracle.found_votes_lost(n, lost.height, has_lost);
+        self.start_core(n, Vec::new(), Some(u64::MAX));
+        self.sync_step(n, SyncEvent::VotesLost);
+        true
+    }
+
+    /// Starts the core from the ledger. As in the node, only the first start of a process gets the log.
+    pub(crate) fn start_core(&mut self, n: usize, log: Vec<Record>, abstain_through: Option<u64>) {
+        let node = &mut self.nodes[n];
         node.log.sync(PersistId(u64::MAX));
-        let log = node.log.read(self.plan.protocol);
         // Persist ids restart with the core, so pending events of the old one must be invalidated.
         node.life += 1;
         node.saved = None;
         node.withheld.clear();
         node.timers.clear();
-        node.forget_reasons();
-        let known: Vec<usize> = node.connected.iter().copied().collect();
-        let abstain_through = Some(through);
-        self.feed(
-            n,
-            Input::Start(Start {
-                head,
-                sealers,
-                log,
-                abstain_through,
-                recovered: None,
-            }),
-        );
-        for other in known {
-            self.notify_peer(n, other, true);
+        let start = Start {
+            head: node.ledger.head(),
+            sealers: self.plan.sealers(node.ledger.epoch()),
+            log,
+            abstain_through,
+            recovered: None,
+        };
+        self.feed(n, Input::Start(start));
+        for other in self.nodes[n].connected.clone() {
+            let id = self.id(other);
+            self.feed(n, Input::Peer { id, up: true });
         }
-        for input in self.work(n) {
-            self.feed(n, input);
-        }
+        self.with_machines(n, |it, _| it.pool_report.restart());
+        self.pool_changed(n);
     }
 
     /// Models an administrator who ends the abstention of nodes that never lost a disk (spec/ledger.md 3). They missed the group's start
     /// because of a crash or a partition, and have never voted.
     pub(crate) fn intervene(&mut self) {
         for n in 0..self.nodes.len() {
-            let Some(node) = self.nodes.get(n).filter(|node| node.up) else {
-                continue;
-            };
-            let abstains = node.core.status().abstaining_through.is_some();
+            let node = &mut self.nodes[n];
+            let abstains = node.up && node.core.status().abstaining_through.is_some();
             if abstains && self.plan.faults.get(node.identity) == Some(&NodeFault::Honest) {
+                node.is_lifted = true;
                 self.oracle.counts.interventions += 1;
-                self.restart_core(n, 0);
+                self.flush(n);
+                self.start_core(n, Vec::new(), Some(0));
             }
         }
     }

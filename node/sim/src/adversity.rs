@@ -1,18 +1,21 @@
 //! Node lifecycle and faults: starts, crashes, restarts, lost logs, connections and partitions.
 
-use althing_consensus::{Input, Record, Start};
+use althing_consensus::{Input, Record};
+use althing_replication::Abstention;
+use althing_replication::gossip::GossipEvent;
+use althing_replication::sync::{SyncEvent, TICK_MS};
 
 use crate::cluster::Cluster;
 use crate::event::Event;
-use crate::sync::STATUS_MS;
+use crate::host::Machines;
 
 impl Cluster {
     /// Starts the nodes and schedules the plan's partitions and crashes.
     pub(crate) fn begin(&mut self) {
         for node in 0..self.nodes.len() {
             self.start(node);
-            let first = self.random.below(STATUS_MS);
-            self.clock.after(first, Event::Status { node });
+            let first = self.random.below(TICK_MS);
+            self.clock.after(first, Event::Tick { node });
         }
         self.links();
         for (at, length) in self.plan.splits.clone() {
@@ -25,34 +28,32 @@ impl Cluster {
         }
     }
 
-    /// Kills the process. Unsynced records may or may not have reached the disk.
+    /// Kills the process for a while. A forgetful node loses its disk.
     pub(crate) fn crash(&mut self, n: usize, down_ms: u64) {
-        if self.is_healed {
+        if self.is_healed || !self.nodes[n].up {
             return;
         }
-        let wiped = self.random.per_mille(400);
-        let Some(node) = self.nodes.get_mut(n).filter(|node| node.up) else {
-            return;
-        };
-        let counts = &mut self.oracle.counts;
+        self.kill(n);
+        if self.nodes[n].forgetful {
+            let wiped = self.random.per_mille(400);
+            self.nodes[n].lose_disk(wiped);
+            self.oracle.counts.lost_logs += 1;
+            self.oracle.counts.lost_ledgers += u64::from(wiped);
+        }
+        self.clock.after(down_ms, Event::Restart { node: n });
+    }
+
+    /// Unsynced records may or may not have reached the disk.
+    pub(crate) fn kill(&mut self, n: usize) {
+        let (node, counts) = (&mut self.nodes[n], &mut self.oracle.counts);
         counts.crashes += 1;
         counts.torn_logs += u64::from(node.log.crash(&mut self.random));
         counts.unwritten_blocks += u64::from(!node.decided.is_empty());
-        if node.forgetful {
-            node.forgetful = false;
-            node.lost = true;
-            node.log.lose();
-            counts.lost_logs += 1;
-            if wiped {
-                counts.lost_ledgers += 1;
-                node.ledger.lose();
-            }
-        }
         node.forget_memory();
+        self.machines[n] = None;
         for other in 0..self.nodes.len() {
             self.connect(other, n, false);
         }
-        self.clock.after(down_ms, Event::Restart { node: n });
     }
 
     pub(crate) fn restart(&mut self, n: usize) {
@@ -82,22 +83,15 @@ impl Cluster {
         let changed = if up {
             node.connected.insert(other)
         } else {
-            node.witnesses.disconnect(&id);
             node.connected.remove(&other)
         };
         if !changed {
             return;
         }
         self.feed(n, Input::Peer { id, up });
+        self.sync_step(n, SyncEvent::Peer { id, up });
         if up {
-            self.on_connect(n, other);
-        }
-    }
-
-    pub(crate) fn notify_peer(&mut self, n: usize, other: usize, up: bool) {
-        let identity = self.nodes.get(other).map(|node| node.identity);
-        if let Some(id) = identity.and_then(|identity| self.plan.ids.get(identity).copied()) {
-            self.feed(n, Input::Peer { id, up });
+            self.gossip_step(n, GossipEvent::Connected(id));
         }
     }
 
@@ -121,23 +115,13 @@ impl Cluster {
 
     /// Starts a node from its disk.
     pub(crate) fn start(&mut self, n: usize) {
-        let Some(node) = self.nodes.get_mut(n) else { return };
+        let (own, fault_model) = (self.id(n), self.plan.protocol.fault_model());
+        let node = &mut self.nodes[n];
         node.up = true;
-        let head = node.ledger.head();
-        let sealers = self.plan.sealers(node.ledger.epoch());
         let log = node.log.read(self.plan.protocol);
         node.voted = log.iter().any(Record::is_signed);
-        node.open = Record::abstention(&log).is_none_or(|through| through == u64::MAX);
-        let abstain_through = node.open.then_some(u64::MAX);
-        self.feed(
-            n,
-            Input::Start(Start {
-                head,
-                sealers,
-                log,
-                abstain_through,
-                recovered: None,
-            }),
-        );
+        self.machines[n] = Some(Machines::new(own, fault_model, &log, node.ledger.head().height));
+        let abstain_through = Abstention::is_open(&log).then_some(u64::MAX);
+        self.start_core(n, log, abstain_through);
     }
 }

@@ -6,6 +6,8 @@ use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
 use althing_consensus::{BlockDecoder, BlockSummary, Candidate, Head};
 use althing_crypto::HashFn;
 
+use crate::transaction;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Block {
     pub height: u64,
@@ -42,6 +44,12 @@ struct WireBlock {
 fn root(transactions: &[u64]) -> u64 {
     let mix = |root: u64, transaction: &u64| root.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ transaction;
     transactions.iter().fold(1, mix)
+}
+
+/// The bytes of the transactions that an encoded block stands for.
+pub(crate) fn content_bytes(block: &[u8]) -> usize {
+    let transactions = alloy_rlp::decode_exact(block).map(|block: WireBlock| block.transactions);
+    transactions.into_iter().flatten().map(transaction::bytes).sum()
 }
 
 impl Block {

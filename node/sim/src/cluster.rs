@@ -1,21 +1,30 @@
 //! The event loop, which passes inputs to the cores and their outputs to the simulated environment.
 
+use std::collections::BTreeSet;
+
 use alloy_primitives::B256;
 use althing_consensus::pbft::Pbft;
 use althing_consensus::{Input, Limits, Now, Settings};
 use althing_crypto::{HashFn, Suite};
+use althing_replication::gossip::GossipEvent;
+use althing_replication::sync::{SyncEvent, TICK_MS};
+use althing_types::NodeId;
 
 use crate::block::{Block, Reader};
 use crate::byzantine::LiarKind;
 use crate::clock::Clock;
 use crate::event::Event;
+use crate::host::Machines;
+use crate::lines::Lines;
 use crate::network::{LinkQuality, Network};
 use crate::node::Node;
+use crate::old_rules::OldRules;
 use crate::oracle::Oracle;
 use crate::plan::{NodeFault, Plan};
 use crate::random::Random;
 use crate::suite::{Crypto, ToySuite};
 use crate::trace::Trace;
+use crate::transaction::PHANTOM;
 use crate::{Options, PlantedBug};
 
 /// The wall clock at the beginning of every run.
@@ -34,19 +43,23 @@ pub(crate) struct Cluster {
     pub(crate) genesis: B256,
     pub(crate) clock: Clock<Event>,
     pub(crate) network: Network,
+    pub(crate) lines: Lines,
     pub(crate) nodes: Vec<Node>,
+    /// By instance; none while it is down.
+    pub(crate) machines: Vec<Option<Machines>>,
+    pub(crate) old_rules: OldRules,
     pub(crate) random: Random,
     pub(crate) oracle: Oracle,
     pub(crate) trace: Trace,
-    pub(crate) submitted: Vec<u64>,
+    pub(crate) submitted: BTreeSet<u64>,
+    pub(crate) next_slot: u64,
     pub(crate) is_healed: bool,
 }
 
 impl Cluster {
     pub(crate) fn new(seed: u64, options: &Options) -> Self {
         let mut random = Random::new(seed);
-        let crypto = options.crypto.clone();
-        let plan = Plan::draw(&mut random.fork(), &crypto, options.protocol);
+        let plan = Plan::draw(&mut random.fork(), &options.crypto, options.protocol);
         let plan = match options.clock_off_ms {
             Some(ms) => {
                 let identity = random.index(plan.ids.len());
@@ -54,6 +67,11 @@ impl Cluster {
             }
             None => plan,
         };
+        Self::with_plan(plan, random, options)
+    }
+
+    pub(crate) fn with_plan(plan: Plan, mut random: Random, options: &Options) -> Self {
+        let crypto = options.crypto.clone();
         let hash = crypto.suite.hash_fn();
         let genesis = Block::genesis().head(hash).hash;
         let identities = plan.ids.len();
@@ -68,6 +86,11 @@ impl Cluster {
         for (second, node) in nodes.iter().enumerate().skip(identities) {
             hide_twins(&mut network, &mut random, identities, node.identity, second);
         }
+        for (a, first) in nodes.iter().enumerate() {
+            let is_apart = |b: &usize| plan.apart.contains(&(first.identity, nodes[*b].identity));
+            (0..nodes.len()).filter(is_apart).for_each(|b| network.hide(a, b));
+        }
+        let lines = Lines::new(nodes.iter().map(|node| plan.lines[node.identity]).collect());
         let suite: std::sync::Arc<dyn Suite> = match options.planted {
             Some(PlantedBug::SignatureUnchecked) => std::sync::Arc::new(ToySuite {
                 accepts_any_signature: true,
@@ -77,7 +100,7 @@ impl Cluster {
         let oracle = Oracle::new(&plan, &crypto, genesis);
         let mut trace = Trace::new(options.trace);
         trace.plan(&plan);
-        let (clock, submitted) = (Clock::default(), Vec::new());
+        let (clock, submitted) = (Clock::default(), BTreeSet::new());
         Self {
             plan,
             crypto,
@@ -85,11 +108,15 @@ impl Cluster {
             genesis,
             clock,
             network,
+            lines,
+            machines: nodes.iter().map(|_| None).collect(),
             nodes,
+            old_rules: OldRules::default(),
             random,
             oracle,
             trace,
             submitted,
+            next_slot: 0,
             skips_body_check: options.planted == Some(PlantedBug::BodyUnchecked),
             is_healed: false,
         }
@@ -97,6 +124,11 @@ impl Cluster {
 
     pub(crate) fn hash(&self) -> HashFn {
         self.crypto.suite.hash_fn()
+    }
+
+    /// The nodeID of an instance.
+    pub(crate) fn id(&self, n: usize) -> NodeId {
+        self.plan.ids[self.nodes[n].identity]
     }
 
     pub(crate) fn reader(&self) -> Reader {
@@ -148,14 +180,25 @@ impl Cluster {
                 slot,
                 parent,
             } if self.alive(node, life) => self.build(node, slot, parent),
-            Event::Gossip { node, transaction } => self.gossip(node, transaction),
-            Event::Submit => self.submit(),
-            Event::Status { node } => self.status(node),
+            Event::Import {
+                node,
+                process,
+                peer,
+                blocks,
+            } if self.nodes[node].process == process => self.import(node, peer, blocks),
+            Event::Phantom { node } => self.accept(node, &[PHANTOM]),
+            Event::Submit => self.submit_any(),
+            Event::Replace { node, times } => self.replace(node, times),
+            Event::Tick { node } => {
+                self.clock.after(TICK_MS, Event::Tick { node });
+                self.sync_step(node, SyncEvent::Tick);
+            }
+            Event::Wake { node } => self.wake(node),
             Event::Links => self.links(),
             Event::Crash { node, down_ms } => self.crash(node, down_ms),
             Event::Restart { node } => self.restart(node),
             Event::Written { node, process } if self.nodes.get(node).is_some_and(|n| n.up && n.process == process) => {
-                self.written(node);
+                self.flush(node);
             }
             Event::Intervention => self.intervene(),
             Event::Split { heal_ms } if !self.is_healed => {
@@ -173,15 +216,45 @@ impl Cluster {
         }
     }
 
+    /// Serves the machines, unless an earlier wake-up has replaced this one.
+    fn wake(&mut self, n: usize) {
+        let now_ms = self.clock.now_ms();
+        let Some(machines) = self.machines[n].as_ref().filter(|it| it.wake_ms == Some(now_ms)) else {
+            return;
+        };
+        let is_due = |wake_ms: Option<u64>| wake_ms.is_some_and(|at_ms| at_ms <= now_ms);
+        let (sync, gossip) = (is_due(machines.sync.wake_ms()), is_due(machines.gossip.wake_ms()));
+        if is_due(machines.pool_report.wake_ms()) {
+            self.pool_changed(n);
+        }
+        if gossip {
+            self.gossip_step(n, GossipEvent::Wake);
+        }
+        if sync {
+            self.sync_step(n, SyncEvent::Wake);
+            self.serve(n);
+        }
+        self.with_machines(n, |machines, _| machines.wake_ms = None);
+    }
+
     /// Steps a core and applies its outputs.
     pub(crate) fn feed(&mut self, n: usize, input: Input) {
-        let monotonic_ms = self.clock.now_ms();
-        let unix_ms = self.unix_ms(n);
+        let (now, is_work) = (self.now(n), matches!(input, Input::Work { .. }));
         let Some(node) = self.nodes.get_mut(n).filter(|node| node.up) else {
             return;
         };
-        for output in node.core.step(Now { monotonic_ms, unix_ms }, input) {
+        let outputs = node.core.step(now, input);
+        let further = self.old_timer_inputs(&outputs).filter(|_| is_work);
+        for output in outputs {
             self.apply_output(n, output);
+        }
+        further.into_iter().flatten().for_each(|input| self.feed(n, input));
+    }
+
+    pub(crate) fn now(&self, n: usize) -> Now {
+        Now {
+            monotonic_ms: self.clock.now_ms(),
+            unix_ms: self.unix_ms(n),
         }
     }
 

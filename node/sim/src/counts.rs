@@ -44,6 +44,9 @@ counts! {
     abstentions: "abstentions through a height",
     /// Abstentions ended because a quorum had not begun.
     beginnings: "votes freed by a quorum that had not begun",
+    /// Signatures of its own that showed a node the loss of its votes.
+    lost_votes: "lost votes found by their signature",
+    lost_votes_in_messages: "of those, in a relayed message",
     /// Manual interventions for nodes that never voted.
     interventions: "abstentions lifted by a person",
     /// Byzantine identities.
@@ -58,6 +61,7 @@ counts! {
     usurpers: "liars that usurp the next view",
     amnesiacs: "liars without memory",
     lying_sync: "liars in sync",
+    withholders: "liars that hide their newest blocks",
     bad_blocks: "liars that propose bad blocks",
     body_swappers: "liars that swap the bodies of blocks",
     /// Blocks sent with another body than their header's.
@@ -68,6 +72,10 @@ counts! {
     equivocations: "equivocations sent",
     /// Forged sync responses.
     sync_lies: "lying answers of sync",
+    false_heights: "false heights announced",
+    withheld_blocks: "blocks withheld from sync",
+    /// Decided blocks that a liar handed over as a round change and a certificate.
+    relayed_certificates: "old certificates relayed",
     /// Proofs of a double signature that honest nodes found.
     evidence: "double signatures proven",
     /// Messages with good signatures that honest nodes refused.
@@ -80,10 +88,22 @@ counts! {
     written: "blocks written",
     /// Blocks that an honest node wrote with a certificate of a view above 0.
     later_views: "blocks written of a later view",
+    /// Blocks that an honest node wrote with 1 MiB of transactions or more.
+    large_blocks: "blocks written of 1 MiB or more",
+    /// Those of which two do not fit one message.
+    largest_blocks: "blocks written of 4 MiB or more",
     /// Heights at which the sealers changed.
     membership_changes: "membership changes",
     /// Transactions submitted before healing.
     submitted: "transactions submitted in the chaos",
+    replacements: "waiting transactions replaced",
+    /// Each copy on each line counts.
+    gossiped: "transactions sent to a peer",
+    passed_on: "frames that an observer asked to pass on",
+    hidden_observers: "observers behind one member",
+    slow_lines: "slow lines",
+    /// Messages that spent a second or more on a line.
+    slow_messages: "messages slowed by a line",
     /// Transactions that one node treats as pending and no leader includes.
     phantoms: "transactions executable on one node only",
 }

@@ -1,5 +1,7 @@
 //! A node's disk: the ledger, and the vote log, in which only synced records are certain to survive a crash.
 
+use std::collections::BTreeSet;
+
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::SignedRecord;
 use althing_consensus::{Head, PersistId, Protocol, Record};
@@ -8,6 +10,7 @@ use althing_types::CommitCertificate;
 
 use crate::block::Block;
 use crate::random::Random;
+use crate::transaction;
 
 #[derive(Debug, Default)]
 pub struct VoteLog {
@@ -90,6 +93,8 @@ pub struct StoredBlock {
 pub struct Ledger {
     genesis: Head,
     blocks: Vec<StoredBlock>,
+    /// The slots of their transactions.
+    slots: BTreeSet<u64>,
 }
 
 impl Ledger {
@@ -98,6 +103,7 @@ impl Ledger {
         Self {
             genesis: Block::genesis().head(hash),
             blocks: Vec::new(),
+            slots: BTreeSet::new(),
         }
     }
 
@@ -117,24 +123,24 @@ impl Ledger {
 
     /// Writes the next block.
     pub fn write(&mut self, stored: StoredBlock) {
+        let included = stored.block.transactions.iter();
+        self.slots.extend(included.map(|it| transaction::slot(*it)));
         self.blocks.push(stored);
     }
 
-    /// Up to 16 blocks above `height`.
-    pub fn above(&self, height: u64) -> Vec<StoredBlock> {
-        let from = usize::try_from(height).unwrap_or(usize::MAX);
-        self.blocks.iter().skip(from).take(16).cloned().collect()
+    /// `None` for block 0.
+    pub fn block(&self, height: u64) -> Option<&StoredBlock> {
+        self.blocks.get(usize::try_from(height.checked_sub(1)?).ok()?)
     }
 
-    /// Whether a transaction is in it.
+    /// Whether a transaction, or another revision of it, is in it.
     pub fn includes(&self, transaction: u64) -> bool {
-        self.blocks
-            .iter()
-            .any(|stored| stored.block.transactions.contains(&transaction))
+        self.slots.contains(&transaction::slot(transaction))
     }
 
     /// Simulates the loss of the database.
     pub fn lose(&mut self) {
         self.blocks.clear();
+        self.slots.clear();
     }
 }

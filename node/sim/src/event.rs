@@ -2,6 +2,8 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::{PersistId, Slot, Timer};
+use althing_replication::sync::SyncedBlock;
+use althing_types::NodeId;
 
 use crate::network::Packet;
 
@@ -32,12 +34,23 @@ pub(crate) enum Event {
         slot: Slot,
         parent: althing_consensus::Head,
     },
-    /// A transaction reaches a node.
-    Gossip { node: usize, transaction: u64 },
+    /// Fetched blocks are verified and written.
+    Import {
+        node: usize,
+        process: u32,
+        peer: NodeId,
+        blocks: Vec<SyncedBlock>,
+    },
+    /// A node gets a transaction that is executable there only.
+    Phantom { node: usize },
     /// A client submits a transaction.
     Submit,
-    /// A node announces its height, and gossip is repeated.
-    Status { node: usize },
+    /// A client replaces waiting transactions, so many times in a row.
+    Replace { node: usize, times: u64 },
+    /// The periodic event of sync.
+    Tick { node: usize },
+    /// A time that sync, gossip or the pool's report has asked for.
+    Wake { node: usize },
     /// Connections are made and lost as the network allows.
     Links,
     /// A node's process is killed.

@@ -1,4 +1,5 @@
-//! A deterministic, seeded simulator. It runs the node's consensus core through the same trait, in a simulated environment.
+//! A deterministic, seeded simulator. It runs the node's consensus core and its rules for sync, abstention, gossip and the pool's report, in a
+//! simulated environment.
 //!
 //! ```text
 //!  seed ─▶ plan ─▶ cluster: cores ◀─ inputs ── clock, network, disk, workload, adversity
@@ -18,25 +19,35 @@ mod cluster;
 pub mod counts;
 pub mod disk;
 mod event;
+mod gossip;
+mod host;
 pub mod invariants;
+mod lines;
 mod liveness;
 pub mod network;
 mod node;
+mod old_rules;
 mod options;
 pub mod oracle;
 mod outputs;
 pub mod plan;
+mod pool;
 pub mod random;
+mod scenario;
 mod shell;
 pub mod suite;
 mod sync;
 mod trace;
+mod transaction;
 mod transport;
 mod workload;
 
 pub use counts::Counts;
 pub use invariants::Violation;
+pub use lines::Line;
+pub use old_rules::OldRules;
 pub use options::{Options, PlantedBug};
+pub use scenario::Scenario;
 pub use suite::Crypto;
 
 /// The result of running one seed.

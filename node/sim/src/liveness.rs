@@ -27,7 +27,7 @@ impl Cluster {
         let progress = Progress::new(self.honest_heights().map(|(_, height)| height));
         let end_ms = self.clock.now_ms() + HEALED_MS;
         while self.clock.now_ms() < end_ms && self.oracle.violation.is_none() {
-            self.submit();
+            self.submit_any();
             let until_ms = (self.clock.now_ms() + WORK_MS).min(end_ms);
             if self.run_until(until_ms, |cluster| {
                 cluster.honest_heights().all(|(_, height)| height >= progress.goal())
@@ -62,6 +62,7 @@ impl Cluster {
     fn heal_everything(&mut self) {
         self.is_healed = true;
         self.network.heal();
+        self.lines.heal();
         self.network.quality = LinkQuality::reliable();
         for node in 0..self.nodes.len() {
             self.handle(Event::Restart { node });

@@ -1,26 +1,27 @@
 //! The simulated network: packet loss, delay, duplication, reordering and partitions.
 
 use alloy_primitives::Bytes;
-use althing_consensus::Standing;
 
 use crate::counts::Counts;
-use crate::disk::StoredBlock;
 use crate::random::Random;
 
 #[derive(Clone, Debug)]
 pub enum Packet {
     /// A consensus message.
     Consensus(Bytes),
-    /// Sync: the sender's height.
-    Status {
-        status: Standing,
+    /// A message that is lost with its connection.
+    OnConnection {
+        module: Module,
+        bytes: Bytes,
         /// Which process of the receiver it was sent to.
         process: u32,
     },
-    /// Sync: a request for the blocks above this height.
-    Request(u64),
-    /// Sync: some blocks.
-    Blocks(Vec<StoredBlock>),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub enum Module {
+    Sync,
+    Gossip,
 }
 
 /// Delays and fault rates of all links.
@@ -112,10 +113,12 @@ impl Network {
         delays
     }
 
-    /// The delay of a packet on a reliable connection; `None` if there is no connection.
-    pub fn send_on_connection(&mut self, from: usize, to: usize) -> Option<u64> {
-        let is_open = self.connected(from, to);
-        is_open.then(|| 1 + self.random.below(2 * self.quality.delay_ms))
+    /// The delay of a packet on a connection; `None` if there is no connection, or the packet `may_drop` and its queue was full.
+    pub fn send_on_connection(&mut self, from: usize, to: usize, may_drop: bool) -> Option<u64> {
+        let is_dropped = may_drop && self.random.per_mille(self.quality.dropped);
+        self.counts.dropped += u64::from(is_dropped);
+        let arrives = self.connected(from, to) && !is_dropped;
+        arrives.then(|| 1 + self.random.below(2 * self.quality.delay_ms))
     }
 
     fn delay(&mut self) -> u64 {

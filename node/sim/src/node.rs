@@ -2,17 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use alloy_primitives::{B256, Bytes};
-use althing_consensus::{Consensus, PersistId, Timer, To, Witnesses, WorkReason};
+use alloy_primitives::Bytes;
+use althing_consensus::{Consensus, PersistId, Timer, To};
 use althing_crypto::HashFn;
 
 use crate::byzantine::Liar;
 use crate::disk::{Ledger, StoredBlock, VoteLog};
-
-/// The number of transactions that are reported to the core as waiting.
-const WAITING: usize = 3;
-/// Transactions from this number on appear executable to one node, but no leader includes them.
-pub(crate) const PHANTOMS_FROM: u64 = 1 << 40;
+use crate::pool::Pool;
 
 #[derive(Debug)]
 pub(crate) struct Node {
@@ -28,9 +24,7 @@ pub(crate) struct Node {
     pub(crate) faulty: bool,
     pub(crate) log: VoteLog,
     pub(crate) ledger: Ledger,
-    /// Received transactions that are not in its ledger.
-    pub(crate) pool: BTreeSet<u64>,
-    waiting: BTreeSet<u64>,
+    pub(crate) pool: Pool,
     /// Which setting of each timer is the current one.
     pub(crate) timers: BTreeMap<Timer, u64>,
     /// The newest record on the disk.
@@ -43,9 +37,8 @@ pub(crate) struct Node {
     pub(crate) process: u32,
     /// Whether it has signed anything in this group, according to its log.
     pub(crate) voted: bool,
-    /// Whether its abstention height is undetermined.
-    pub(crate) open: bool,
-    pub(crate) witnesses: Witnesses,
+    /// Whether a person has ended its abstention.
+    pub(crate) is_lifted: bool,
     /// Blocks decided and not yet written.
     pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
@@ -66,16 +59,14 @@ impl Node {
             faulty: false,
             log: VoteLog::default(),
             ledger: Ledger::new(hash),
-            pool: BTreeSet::new(),
-            waiting: BTreeSet::new(),
+            pool: Pool::default(),
             timers: BTreeMap::new(),
             saved: None,
             withheld: Vec::new(),
             connected: BTreeSet::new(),
             process: 0,
             voted: false,
-            open: false,
-            witnesses: Witnesses::default(),
+            is_lifted: false,
             decided: VecDeque::new(),
             lost: false,
             forgetful: false,
@@ -86,20 +77,22 @@ impl Node {
     pub(crate) fn forget_memory(&mut self) {
         self.up = false;
         self.life += 1;
-        self.pool.clear();
-        self.waiting.clear();
+        self.pool = Pool::default();
         self.timers.clear();
         self.saved = None;
         self.withheld.clear();
         self.connected.clear();
         self.process += 1;
-        self.witnesses = Witnesses::default();
         self.decided.clear();
     }
 
-    /// A restarted core needs all work reasons again.
-    pub(crate) fn forget_reasons(&mut self) {
-        self.waiting.clear();
+    /// Loses the vote log, and perhaps the ledger.
+    pub(crate) fn lose_disk(&mut self, with_ledger: bool) {
+        (self.forgetful, self.lost) = (false, true);
+        self.log.lose();
+        if with_ledger {
+            self.ledger.lose();
+        }
     }
 
     /// Returns the withheld messages whose records are now durable.
@@ -110,39 +103,5 @@ impl Node {
             .extract_if(.., free)
             .map(|(_, to, bytes)| (to, bytes))
             .collect()
-    }
-
-    /// The pooled transactions that a leader puts into a block.
-    pub(crate) fn executable(&self) -> Vec<u64> {
-        self.pool
-            .iter()
-            .copied()
-            .filter(|transaction| *transaction < PHANTOMS_FROM)
-            .take(3)
-            .collect()
-    }
-
-    /// Removes included transactions from the pool, and returns the work reasons to report to the core.
-    pub(crate) fn reasons(&mut self, hash: HashFn) -> Vec<(WorkReason, bool)> {
-        let Self { ledger, pool, .. } = self;
-        pool.retain(|transaction| !ledger.includes(*transaction));
-        let name = |transaction: u64| -> B256 { hash(&transaction.to_be_bytes()) };
-        let mut reasons = vec![
-            (WorkReason::Pool, !self.pool.is_empty()),
-            (WorkReason::Full, self.executable().len() >= 3),
-        ];
-        let waiting: BTreeSet<u64> = self.pool.iter().copied().take(WAITING).collect();
-        reasons.extend(
-            self.waiting
-                .difference(&waiting)
-                .map(|gone| (WorkReason::Waiting(name(*gone)), false)),
-        );
-        reasons.extend(
-            waiting
-                .difference(&self.waiting)
-                .map(|new| (WorkReason::Waiting(name(*new)), true)),
-        );
-        self.waiting = waiting;
-        reasons
     }
 }

@@ -13,6 +13,7 @@ use crate::invariants::{
 };
 use crate::plan::Plan;
 use crate::suite::Crypto;
+use crate::transaction;
 
 /// All invariants but progress, which is judged after the network has healed.
 #[derive(Debug)]
@@ -82,6 +83,14 @@ impl Oracle {
     pub fn committed(&mut self, commitment: Commitment<'_>, plan: &Plan) {
         self.counts.written += 1;
         self.counts.later_views += u64::from(commitment.certificate.view > 0);
+        let bytes: usize = commitment
+            .block
+            .transactions
+            .iter()
+            .map(|it| transaction::bytes(*it))
+            .sum();
+        self.counts.large_blocks += u64::from(bytes >= 1 << 20);
+        self.counts.largest_blocks += u64::from(bytes >= 4 << 20);
         let height = commitment.block.height;
         let before = height
             .checked_sub(1)
@@ -112,6 +121,31 @@ impl Oracle {
         self.counts.refused += 1;
         let verdict = self.no_false_accusation.refused(by, sender, reason);
         self.note(verdict);
+    }
+
+    /// An honest node disconnected a peer for its sync or gossip.
+    pub fn punished(&mut self, by: usize, peer: NodeId) {
+        let verdict = self.no_false_accusation.check(by, peer, "of a bad block or message");
+        self.note(verdict);
+    }
+
+    /// An honest node found its signature above its recorded votes, which only a lost log explains.
+    pub fn found_votes_lost(&mut self, node: usize, height: u64, has_lost_log: bool) {
+        self.counts.lost_votes += 1;
+        if !has_lost_log {
+            self.note(Err(Violation {
+                invariant: "no false accusation",
+                what: format!("node {node} misses its vote at height {height} in a log that it never lost"),
+            }));
+        }
+    }
+
+    /// An honest node built a message that no link carries.
+    pub fn oversized(&mut self, node: usize, bytes: usize) {
+        self.note(Err(Violation {
+            invariant: "frame limit",
+            what: format!("node {node} sends a message of {bytes} bytes"),
+        }));
     }
 
     /// An honest node halted, which no simulated fault justifies.

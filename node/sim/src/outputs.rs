@@ -2,6 +2,7 @@
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::{Candidate, Output, PersistId, Timer};
+use althing_replication::sync::SyncEvent;
 use althing_types::CommitCertificate;
 
 use crate::block::Block;
@@ -53,7 +54,7 @@ impl Cluster {
                 candidate,
                 certificate,
             } => self.commit(n, hash, &candidate, certificate),
-            Output::Fetch { from, .. } => self.fetch(n, &from),
+            Output::Fetch { .. } => self.sync_step(n, SyncEvent::Fetch),
             Output::Evidence(evidence) if honest => self.oracle.accused(n, &evidence),
             Output::Refused { sender, reason } if honest => self.oracle.refused(n, sender, reason),
             Output::Halt { height, reason, .. } if honest => self.oracle.halted(n, height, &reason),
@@ -62,7 +63,7 @@ impl Cluster {
     }
 
     /// How long the disk takes: in the chaos now and then very long.
-    fn disk_ms(&mut self, usual: u64, slow: u64) -> u64 {
+    pub(crate) fn disk_ms(&mut self, usual: u64, slow: u64) -> u64 {
         let most = if self.is_healed || !self.random.per_mille(50) {
             usual
         } else {
@@ -73,9 +74,9 @@ impl Cluster {
 
     fn persist(&mut self, n: usize, id: PersistId, height: u64, record: Bytes) {
         let after = self.disk_ms(3, 400);
+        let is_vote = self.with_machines(n, |it, _| it.abstention.persisted(height));
         let Some(node) = self.nodes.get_mut(n) else { return };
-        // An abstention is of no height, and no vote.
-        node.voted |= height != u64::MAX;
+        node.voted |= is_vote;
         node.log.append(id, height, record);
         let life = node.life;
         self.clock.after(after, Event::Saved { node: n, life, id });

@@ -1,14 +1,17 @@
 //! The plan of a run: all parameters drawn from the seed before it starts.
 
 use althing_consensus::Protocol;
+use althing_types::codec::BLOCK_CONTENT_BYTES_MAX;
 use althing_types::genesis::ConsensusKind;
 use althing_types::{FaultModel, NodeId, SealerSet};
 
 use crate::block::Block;
 use crate::byzantine::LiarKind;
 use crate::counts::Counts;
+use crate::lines::Line;
 use crate::random::Random;
 use crate::suite::{Crypto, IDENTITIES_MAX};
+use crate::{Options, transaction};
 
 /// One in this many transactions changes the members, while the plan has a further set.
 const CHANGE_EVERY: u64 = 6;
@@ -48,6 +51,15 @@ pub struct Plan {
     pub slow_execution_ms: u64,
     /// How far each identity's wall clock is off, in milliseconds.
     pub skews_ms: Vec<i64>,
+    /// The line of each identity during the fault phase.
+    pub lines: Vec<Line>,
+    /// Pairs of identities that never reach each other.
+    pub apart: Vec<(usize, usize)>,
+    /// Whether clients send large transactions.
+    pub has_documents: bool,
+    /// The most transactions of a block, and their most bytes.
+    pub block_transactions: usize,
+    pub block_bytes: usize,
 }
 
 impl Plan {
@@ -71,7 +83,17 @@ impl Plan {
         }
         let chaos_ms = random.between(8_000, 40_000);
         let set = |members: &[usize]| SealerSet::new(members.iter().filter_map(|n| ids.get(*n).copied()).collect());
+        let (has_documents, has_slow_lines) = (random.per_mille(300), random.per_mille(300));
+        let line = |random: &mut Random| {
+            let is_slow = has_slow_lines && random.per_mille(400);
+            if is_slow { Line::slow(random) } else { Line::FAST }
+        };
         Self {
+            lines: (0..count).map(|_| line(random)).collect(),
+            apart: draw_apart(random, &members, &faults),
+            has_documents,
+            block_transactions: if has_documents { 16 } else { 3 },
+            block_bytes: [1 << 20, 4 << 20, BLOCK_CONTENT_BYTES_MAX][random.index(3)],
             sets: members.iter().map(|members| set(members)).collect(),
             begins: random.per_mille(500),
             fragile: if random.per_mille(600) {
@@ -87,6 +109,30 @@ impl Plan {
             ids,
             faults,
             chaos_ms,
+        }
+    }
+
+    /// The plan of a [`crate::Scenario`].
+    pub(crate) fn scripted(options: &Options, faults: &[NodeFault], sealers: usize, apart: &[(usize, usize)]) -> Self {
+        let keys = options.crypto.keys.iter().take(faults.len());
+        let ids: Vec<NodeId> = keys.map(|key| NodeId::new(key.public_key())).collect();
+        Self {
+            protocol: options.protocol,
+            sets: vec![SealerSet::new(ids[..sealers].to_vec())],
+            faults: faults.to_vec(),
+            begins: false,
+            fragile: 0,
+            chaos_ms: 0,
+            splits: Vec::new(),
+            crashes: Vec::new(),
+            slow_execution_ms: 1,
+            skews_ms: vec![0; ids.len()],
+            lines: vec![Line::FAST; ids.len()],
+            apart: apart.to_vec(),
+            has_documents: true,
+            block_transactions: 16,
+            block_bytes: 4 << 20,
+            ids,
         }
     }
 
@@ -110,7 +156,7 @@ impl Plan {
         let changes = block
             .transactions
             .iter()
-            .any(|transaction| transaction % CHANGE_EVERY == 2);
+            .any(|it| transaction::slot(*it) % CHANGE_EVERY == 2);
         (epoch + usize::from(changes)).min(self.sets.len().saturating_sub(1))
     }
 
@@ -119,8 +165,10 @@ impl Plan {
         self.ids.iter().position(|known| known == id)
     }
 
-    /// Counts the liars.
+    /// Counts the liars, slow lines and hidden observers.
     pub fn count(&self, counts: &mut Counts) {
+        counts.slow_lines += self.lines.iter().filter(|line| **line != Line::FAST).count() as u64;
+        counts.hidden_observers += u64::from(!self.apart.is_empty());
         for what in &self.faults {
             let NodeFault::Liar(kind) = what else { continue };
             counts.liars += 1;
@@ -132,6 +180,7 @@ impl Plan {
                 LiarKind::Usurper => &mut counts.usurpers,
                 LiarKind::Amnesiac => &mut counts.amnesiacs,
                 LiarKind::LyingSync => &mut counts.lying_sync,
+                LiarKind::Withholder => &mut counts.withholders,
                 LiarKind::BadBlocks => &mut counts.bad_blocks,
                 LiarKind::BodySwapper => &mut counts.body_swappers,
             };
@@ -194,6 +243,17 @@ fn draw_faults(random: &mut Random, members: &[Vec<usize>], count: usize, model:
         }
     }
     faults
+}
+
+/// Sometimes an identity that never seals reaches one honest sealer only.
+fn draw_apart(random: &mut Random, members: &[Vec<usize>], faults: &[NodeFault]) -> Vec<(usize, usize)> {
+    let all = || 0..faults.len();
+    let observer = all().find(|n| members.iter().all(|set| !set.contains(n)));
+    let uplink = all().find(|n| faults[*n] == NodeFault::Honest && members.iter().all(|set| set.contains(n)));
+    match observer.zip(uplink).filter(|_| random.per_mille(500)) {
+        Some((observer, uplink)) => all().filter(|n| *n != uplink).map(|n| (observer, n)).collect(),
+        None => Vec::new(),
+    }
 }
 
 fn draw_splits(random: &mut Random, chaos_ms: u64) -> Vec<(u64, u64)> {

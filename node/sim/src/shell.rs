@@ -2,6 +2,7 @@
 
 use alloy_primitives::Bytes;
 use althing_consensus::{BuiltBlock, Input, Outcome, Slot};
+use althing_replication::sync::SyncEvent;
 
 use crate::block::Block;
 use crate::cluster::Cluster;
@@ -30,45 +31,29 @@ impl Cluster {
             );
         }
         self.trace.committed(self.clock.now_ms(), n, &stored);
-        node.decided.push_back(stored);
+        // A restarted core can decide a height again.
+        if stored.block.height > node.ledger.head().height + node.decided.len() as u64 {
+            node.decided.push_back(stored);
+        }
     }
 
     /// Writes the decided blocks. The real executor runs jobs in order, so later jobs must see them.
     pub(crate) fn flush(&mut self, n: usize) {
-        let Some(node) = self.nodes.get_mut(n) else { return };
-        while let Some(stored) = node.decided.pop_front() {
+        while let Some(stored) = self.nodes[n].decided.pop_front() {
+            let (node, transactions) = (&mut self.nodes[n], stored.block.transactions.len());
             node.log.prune(stored.block.height);
+            node.pool.included(&stored.block.transactions);
             node.ledger.write(stored);
-        }
-    }
-
-    /// Handles the completion of a block write.
-    pub(crate) fn written(&mut self, n: usize) {
-        self.flush(n);
-        for input in self.work(n) {
-            self.feed(n, input);
-        }
-    }
-
-    pub(crate) fn work(&mut self, n: usize) -> Vec<Input> {
-        let hash = self.hash();
-        let reasons = self.nodes.get_mut(n).map(|node| node.reasons(hash)).unwrap_or_default();
-        reasons
-            .into_iter()
-            .map(|(reason, on)| Input::Work { reason, on })
-            .collect()
-    }
-
-    pub(crate) fn gossip(&mut self, n: usize, transaction: u64) {
-        let Some(node) = self.nodes.get_mut(n).filter(|node| node.up) else {
-            return;
-        };
-        if node.pool.contains(&transaction) || node.ledger.includes(transaction) {
-            return;
-        }
-        node.pool.insert(transaction);
-        for input in self.work(n) {
-            self.feed(n, input);
+            let is_writing = !node.decided.is_empty();
+            let restart = self.with_machines(n, |machines, _| {
+                machines.pool_report.written(transactions);
+                machines.abstention.written(is_writing)
+            });
+            if restart.is_some() {
+                self.start_core(n, Vec::new(), restart);
+            }
+            self.sync_step(n, SyncEvent::Committed);
+            self.pool_changed(n);
         }
     }
 
@@ -106,7 +91,7 @@ impl Cluster {
         let hash = self.hash();
         self.flush(n);
         let Some(node) = self.nodes.get(n) else { return };
-        let transactions = node.executable();
+        let transactions = node.pool.offer(&self.plan);
         let current = node.ledger.head() == parent && parent.height + 1 == slot.height;
         let empty = transactions.is_empty() && slot.view == 0;
         let built = (current && !empty).then(|| {

@@ -1,109 +1,168 @@
-//! Block sync: nodes announce heights, and request, verify and import missing blocks.
+//! Carries out the outputs of the node's own sync, and imports blocks as its executor does.
 
-use althing_consensus::{Input, Outcome};
+use std::time::Duration;
+
+use alloy_primitives::Bytes;
+use althing_consensus::{BlockDecoder, Input, Outcome, To};
+use althing_replication::import::{check_place, height_signed_by};
+use althing_replication::sync::{SyncEvent, SyncMessage, SyncOutput, SyncedBlock};
 use althing_types::NodeId;
 
-use crate::byzantine::Recipient;
+use crate::block::{self, Block, Reader};
 use crate::cluster::Cluster;
 use crate::disk::StoredBlock;
 use crate::event::Event;
-use crate::network::Packet;
-
-/// The interval between status announcements.
-pub(crate) const STATUS_MS: u64 = 1_000;
+use crate::lines::Lane;
+use crate::network::Module;
 
 impl Cluster {
-    /// Announces a node's height to its peers, and gossips the recent transactions to it again.
-    pub(crate) fn status(&mut self, n: usize) {
-        self.clock.after(STATUS_MS, Event::Status { node: n });
-        if !self.nodes.get(n).is_some_and(|node| node.up) {
-            return;
-        }
-        let others: Vec<usize> = self
-            .nodes
-            .get(n)
-            .map(|node| node.connected.iter().copied().collect())
-            .unwrap_or_default();
-        for other in others {
-            self.on_connect(n, other);
-        }
-        for transaction in self.recent() {
-            self.gossip(n, transaction);
+    pub(crate) fn sync_step(&mut self, n: usize, event: SyncEvent) {
+        let now = self.now(n);
+        let outputs = self.with_machines(n, |it, host| it.sync.step(now, host, event));
+        self.apply_sync(n, outputs);
+    }
+
+    pub(crate) fn sync_message(&mut self, from: usize, to: usize, bytes: &Bytes) {
+        let (now, peer) = (self.now(to), self.id(from));
+        let outputs = self.with_machines(to, |it, host| it.sync.receive(now, host, peer, bytes));
+        self.apply_sync(to, outputs);
+        if self.nodes[to].liar.is_some()
+            && let Ok(SyncMessage::Status(status)) = SyncMessage::decode(bytes)
+        {
+            let identity = self.nodes[from].identity;
+            let lies = self.lie(to, |liar, context| liar.heard(context, identity, status));
+            self.send_all(to, lies.unwrap_or_default());
         }
     }
 
-    /// Requests the missing blocks from a random peer of `from`.
-    pub(crate) fn fetch(&mut self, n: usize, from: &[NodeId]) {
-        let asked = from
-            .get(self.random.index(from.len()))
-            .and_then(|id| self.plan.identity(id));
-        let mine = self.nodes.get(n).map(|node| node.ledger.head().height);
-        if let (Some(identity), Some(mine)) = (asked, mine) {
-            self.send(n, Recipient::One(identity), &Packet::Request(mine));
+    pub(crate) fn serve(&mut self, n: usize) {
+        let now_ms = self.clock.now_ms();
+        let answer = self.with_machines(n, |it, host| it.sync.serve(now_ms, host, &|| Duration::ZERO));
+        self.apply_sync(n, answer.into_iter().collect());
+    }
+
+    fn apply_sync(&mut self, n: usize, mut outputs: Vec<SyncOutput>) {
+        self.apply_old_sync_rules(n, &mut outputs);
+        for output in outputs {
+            match output {
+                SyncOutput::Send { to, message } => {
+                    for other in self.peers(n, to) {
+                        self.send_sync(n, other, message.clone());
+                    }
+                }
+                SyncOutput::Import { peer, blocks } => {
+                    let (after, process) = (self.disk_ms(15, 500), self.nodes[n].process);
+                    let event = Event::Import {
+                        node: n,
+                        process,
+                        peer,
+                        blocks,
+                    };
+                    self.clock.after(after, event);
+                }
+                SyncOutput::AbstainThrough(through) => self.abstain_through(n, through),
+                SyncOutput::NotDue => {}
+                SyncOutput::Malformed { peer, .. } | SyncOutput::Punish(peer) => self.punish(n, peer),
+            }
         }
     }
 
-    pub(crate) fn ask(&mut self, n: usize, other: usize, above: u64) {
-        if let Some(identity) = self.nodes.get(other).map(|node| node.identity) {
-            self.send(n, Recipient::One(identity), &Packet::Request(above));
-        }
+    /// Sends a message, after any Byzantine alteration.
+    fn send_sync(&mut self, n: usize, to: usize, message: SyncMessage) {
+        let message = match message {
+            SyncMessage::Status(status) => {
+                let told = self.lie(n, |liar, context| liar.status(context, status));
+                let told = told.unwrap_or(status);
+                self.oracle.counts.false_heights += u64::from(told.height != status.height);
+                SyncMessage::Status(told)
+            }
+            SyncMessage::Blocks(blocks) if self.nodes[n].liar.is_some() => {
+                let count = blocks.len();
+                let told = self.lie(n, |liar, context| liar.blocks(context, blocks)).flatten();
+                self.oracle.counts.withheld_blocks += (count - told.as_ref().map_or(0, Vec::len)) as u64;
+                let Some(told) = told else { return };
+                SyncMessage::Blocks(told)
+            }
+            other => other,
+        };
+        let (lane, content) = match &message {
+            SyncMessage::Status(_) => (Lane::Consensus, 0),
+            SyncMessage::Request(_) => (Lane::Bulk, 0),
+            SyncMessage::Blocks(blocks) => (
+                Lane::Bulk,
+                blocks.iter().map(|it| block::content_bytes(&it.block)).sum(),
+            ),
+        };
+        self.send_on_connection(n, to, (lane, Module::Sync), message.encode(), content);
     }
 
-    /// Verifies each block's certificate, executes and writes the block, and notifies the core.
-    pub(crate) fn import(&mut self, n: usize, blocks: Vec<StoredBlock>) {
-        let reader = self.hash();
+    /// Closes the connections to a peer, which dials again.
+    pub(crate) fn punish(&mut self, n: usize, peer: NodeId) {
+        if !self.nodes[n].faulty {
+            self.oracle.punished(n, peer);
+        }
+        for other in self.peers(n, To::One(peer)) {
+            self.connect(n, other, false);
+            self.connect(other, n, false);
+        }
+        let again = self.random.between(100, 2_000);
+        self.clock.after(again, Event::Links);
+    }
+
+    /// Writes blocks up to the first bad one, and tells the core of the last.
+    pub(crate) fn import(&mut self, n: usize, peer: NodeId, blocks: Vec<SyncedBlock>) {
         self.flush(n);
-        for mut stored in blocks {
-            let Some(node) = self.nodes.get(n) else { return };
-            let (head, epoch) = (node.ledger.head(), node.ledger.epoch());
-            let bytes = stored.block.encode();
-            let sealers = self.plan.sealers(epoch);
-            let next = stored.block.height == head.height + 1 && stored.block.hash(reader) == stored.hash;
-            let is_for_block =
-                stored.certificate.block == stored.hash && stored.certificate.height == stored.block.height;
-            let suite = self.suite.as_ref();
-            let certified =
-                self.plan
-                    .protocol
-                    .verify_certificate(&stored.certificate, suite, self.genesis.into(), &sealers);
-            if !next || !is_for_block || certified.is_err() {
+        let (mut last, mut signed, mut is_refused) = (None, None, false);
+        for synced in blocks {
+            let ledger = &self.nodes[n].ledger;
+            if synced.certificate.height <= ledger.head().height {
                 continue;
             }
-            let Outcome::Valid { next_sealers } = self.execute(n, &bytes) else {
-                continue;
+            let sealers = self.plan.sealers(ledger.epoch());
+            let Some(stored) = self.verified(n, synced) else {
+                is_refused = true;
+                break;
             };
-            stored.epoch = self.plan.epoch_after(epoch, &stored.block);
-            let head = stored.block.head(reader);
-            let certificate = stored.certificate.clone();
-            self.oracle.counts.imported += u64::from(self.nodes.get(n).is_some_and(|node| !node.faulty));
+            signed = height_signed_by(&self.id(n), &stored.certificate, &sealers).or(signed);
+            last = Some(Input::Imported {
+                head: stored.block.head(self.hash()),
+                certificate: stored.certificate.clone(),
+                sealers,
+                next_sealers: self.plan.sealers(stored.epoch),
+                recovery: None,
+            });
+            self.oracle.counts.imported += u64::from(!self.nodes[n].faulty);
             self.decide(n, stored);
             self.flush(n);
-            self.feed(
-                n,
-                Input::Imported {
-                    head,
-                    certificate,
-                    sealers,
-                    next_sealers,
-                    recovery: None,
-                },
-            );
-            for input in self.work(n) {
-                self.feed(n, input);
-            }
         }
+        if let Some(imported) = last {
+            self.detect_lost_votes(n, signed);
+            self.feed(n, imported);
+            self.pool_changed(n);
+        }
+        if is_refused {
+            self.sync_step(n, SyncEvent::Refused { peer });
+        }
+        self.sync_step(n, SyncEvent::ImportDone);
     }
 
-    pub(crate) fn answer(&mut self, from: usize, to: usize, above: u64) {
-        let blocks = self
-            .nodes
-            .get(to)
-            .map(|node| node.ledger.above(above))
-            .unwrap_or_default();
-        let lied = self.lie(to, |liar, context| liar.blocks(context, blocks.clone()));
-        let recipient = self.nodes.get(from).map(|node| Recipient::One(node.identity));
-        if let Some(recipient) = recipient {
-            self.send(to, recipient, &Packet::Blocks(lied.unwrap_or(blocks)));
+    fn verified(&mut self, n: usize, SyncedBlock { block, certificate }: SyncedBlock) -> Option<StoredBlock> {
+        let (head, epoch) = (self.nodes[n].ledger.head(), self.nodes[n].ledger.epoch());
+        let summary = Reader::new(self.hash()).describe(&block)?;
+        check_place((head.height, head.hash), &summary, &certificate).ok()?;
+        let (protocol, sealers) = (self.plan.protocol, self.plan.sealers(epoch));
+        let certified = protocol.verify_certificate(&certificate, self.suite.as_ref(), self.genesis.into(), &sealers);
+        certified.ok()?;
+        if let Outcome::Invalid { reason } = self.execute(n, &block) {
+            self.oracle.halted(n, summary.height, &reason);
+            return None;
         }
+        let block = Block::decode(&block)?;
+        Some(StoredBlock {
+            epoch: self.plan.epoch_after(epoch, &block),
+            block,
+            hash: summary.hash,
+            certificate,
+        })
     }
 }

@@ -1,8 +1,10 @@
 //! The trace of a run, as a hash and optionally as text.
 
+use althing_replication::sync::SyncMessage;
+
 use crate::disk::StoredBlock;
 use crate::event::Event;
-use crate::network::Packet;
+use crate::network::{Module, Packet};
 use crate::plan::Plan;
 
 const PRIME: u64 = 0x0000_0100_0000_01B3;
@@ -43,15 +45,7 @@ impl Trace {
 
     fn packet(&mut self, packet: &Packet) {
         match packet {
-            Packet::Consensus(bytes) => self.mix_bytes(bytes),
-            Packet::Status { status, process } => {
-                self.mix_all(1, &[status.height, u64::from(status.begun), u64::from(*process)]);
-            }
-            Packet::Request(above) => self.mix_all(2, &[*above]),
-            Packet::Blocks(blocks) => {
-                self.mix_all(3, &[blocks.len() as u64]);
-                blocks.iter().for_each(|stored| self.mix_bytes(stored.hash.as_slice()));
-            }
+            Packet::Consensus(bytes) | Packet::OnConnection { bytes, .. } => self.mix_bytes(bytes),
         }
     }
 
@@ -65,7 +59,10 @@ impl Trace {
                     .filter(|(_, set)| id.is_some_and(|id| set.contains(id)))
                     .map(|(n, _)| n)
                     .collect();
-                self.line(format!("node {identity}: {what:?}, seals in the sets {seals:?}"));
+                let line = plan.lines[identity];
+                self.line(format!(
+                    "node {identity}: {what:?}, seals in the sets {seals:?}, {line:?}"
+                ));
             }
         }
     }
@@ -86,16 +83,19 @@ impl Trace {
                 self.mix_bytes(hash.as_slice());
             }
             Event::Build { node, slot, .. } => self.mix_all(4, &[*node as u64, slot.height, slot.view]),
-            Event::Gossip { node, transaction } => self.mix_all(5, &[*node as u64, *transaction]),
+            Event::Phantom { node } => self.mix_all(5, &[*node as u64]),
             Event::Crash { node, down_ms } => self.mix_all(6, &[*node as u64, *down_ms]),
             Event::Restart { node } => self.mix_all(7, &[*node as u64]),
             Event::Written { node, .. } => self.mix_all(8, &[*node as u64]),
-            Event::Status { node } => self.mix_all(9, &[*node as u64]),
+            Event::Tick { node } => self.mix_all(9, &[*node as u64]),
             Event::Split { heal_ms } => self.mix_all(10, &[*heal_ms]),
             Event::Submit => self.mix(11),
             Event::Links => self.mix(12),
             Event::Heal => self.mix(13),
             Event::Intervention => self.mix(14),
+            Event::Import { node, blocks, .. } => self.mix_all(15, &[*node as u64, blocks.len() as u64]),
+            Event::Replace { node, times } => self.mix_all(16, &[*node as u64, *times]),
+            Event::Wake { node } => self.mix_all(17, &[*node as u64]),
         }
         if self.lines.is_some() {
             self.line(describe(now_ms, event));
@@ -143,6 +143,19 @@ fn describe(now_ms: u64, event: &Event) -> String {
         } => {
             format!("{now_ms:>7} {from} -> {to} {}", describe_message(bytes))
         }
+        Event::Packet {
+            from,
+            to,
+            packet:
+                Packet::OnConnection {
+                    module: Module::Sync,
+                    bytes,
+                    ..
+                },
+        } => match SyncMessage::decode(bytes) {
+            Ok(SyncMessage::Blocks(blocks)) => format!("{now_ms:>7} {from} -> {to} {} blocks", blocks.len()),
+            other => format!("{now_ms:>7} {from} -> {to} {other:?}"),
+        },
         other => {
             let text = format!("{other:?}");
             format!("{now_ms:>7} {}", text.chars().take(160).collect::<String>())

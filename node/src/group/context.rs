@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
+use althing_replication::gossip::GossipEvent;
 use althing_rpc::backend::GroupEvent;
 use althing_types::NodeId;
 use arc_swap::ArcSwap;
@@ -42,6 +43,7 @@ pub(super) struct Context {
     pub(super) driver: Sender<DriverEvent>,
     pub(super) jobs: Sender<Job>,
     pub(super) sync: Sender<SyncEvent>,
+    pub(super) gossip: Sender<GossipEvent>,
     pub(super) events: broadcast::Sender<GroupEvent>,
 
     /// Written by the consensus thread.

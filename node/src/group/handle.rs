@@ -8,6 +8,7 @@ use althing_consensus::ConsensusStatus;
 use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::{NetworkHandle, ServedGroup};
+use althing_replication::gossip::GossipEvent;
 use althing_rpc::backend::GroupEvent;
 use althing_types::{B256, GroupId, NodeId};
 use tokio::sync::broadcast;
@@ -73,6 +74,9 @@ impl Group {
     pub fn peer(&self, id: NodeId, up: bool) {
         let _ = self.context.driver.send(DriverEvent::Peer { id, up });
         let _ = self.context.sync.send(SyncEvent::Peer { id, up });
+        if up {
+            let _ = self.context.gossip.send(GossipEvent::Connected(id));
+        }
     }
 
     /// Passes the current contents of `group.N.recovery` to the consensus thread.
@@ -146,16 +150,12 @@ impl Group {
         &self.context.metrics
     }
 
-    /// Whether clients are served: the group runs, is in sync and is connected to a quorum (spec/ledger.md 8). A sealer must also have
+    /// Whether clients are served: the group runs, is in sync and reaches a quorum (spec/ledger.md 8). A sealer must also have
     /// determined its abstention height.
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
-            None => unreadiness(
-                self.context.ledger.head().height,
-                self.sync().highest,
-                &self.consensus(),
-            ),
+            None => unreadiness(self.context.ledger.head().height, &self.sync(), &self.consensus()),
         };
         reason.map_or(Ok(()), |reason| Err(format!("group {} {reason}", self.id)))
     }
@@ -170,7 +170,8 @@ impl Group {
     pub fn stop(&self) {
         self.context.stopping.store(true, Ordering::Relaxed);
         let _ = self.context.driver.send(DriverEvent::Stop);
-        let _ = self.context.sync.send(SyncEvent::Stop);
+        let _ = self.context.sync.send(SyncEvent::Wake);
+        let _ = self.context.gossip.send(GossipEvent::Wake);
         self.threads.join(|| drop(self.context.jobs.send(Job::Stop)));
         self.context.pool.save(&self.pool_file);
         self.notify_stopped();

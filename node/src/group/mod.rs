@@ -4,7 +4,7 @@
 //! consensus thread (driver) ◀───events─────▶ executor thread (the only writer of the ledger)
 //!        ▲    └─ vote log                        ▲ blocks to import
 //!   network frames                          sync thread ◀── statuses, requests ── network
-//!                                           gossip threads ◀── transactions ──── network, pool
+//!                                           gossip thread ◀─── transactions ──── network, pool
 //! ```
 
 mod active_config;
@@ -16,7 +16,7 @@ mod context;
 mod driver;
 mod event;
 mod executor;
-pub(crate) mod gossip;
+mod gossip;
 mod halt;
 mod handle;
 mod job;
@@ -59,4 +59,3 @@ pub(crate) use audience::Audience;
 pub(crate) use event::DriverEvent;
 pub(crate) use job::Job;
 pub(crate) use open::report_genesis_edits;
-pub(crate) use outlet::Outlet;

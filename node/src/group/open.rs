@@ -8,6 +8,7 @@ use althing_crypto::Suite;
 use althing_execution::{PROTOCOL_VERSION_MAX, UnknownProtocolVersion, genesis_changes};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
+use althing_replication::Abstention;
 use althing_types::config::GroupConfig;
 use althing_types::genesis::{ConsensusKind, Cryptography, GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
@@ -112,8 +113,7 @@ impl OpenGroup {
         // Block 0 wins over an edited file.
         let protocol = protocol(ledger.genesis())?;
         let records = decode_records(&file, &votes.records, protocol)?;
-        // A new log is indistinguishable from a lost one, and the node may have crashed before the peers' statuses resolved that.
-        let abstention_open = Record::abstention(&records).is_none_or(|through| through == u64::MAX);
+        let abstention_open = Abstention::is_open(&records);
         let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|what| OpenGroupError::Unsupported {
             group: spec.genesis.group_id,
             what,

@@ -8,9 +8,6 @@ use althing_types::{Bytes, GroupId, NodeId};
 use super::Audience;
 use crate::metrics::Metrics;
 
-/// A queue to a peer that holds more than this is not drained in a moment.
-const CONGESTED_BYTES: usize = 256 * 1024;
-
 /// The modules of a group on the network.
 pub(crate) mod module {
     /// Proposals and votes.
@@ -69,9 +66,9 @@ impl Outlet {
         self.network.received_bytes(peer, Lane::Bulk)
     }
 
-    /// Whether blocks or transactions, of any group, still wait for the line to this peer.
-    pub(crate) fn is_congested(&self, peer: &NodeId) -> bool {
-        self.network.queued_bytes(peer, Lane::Bulk) > CONGESTED_BYTES
+    /// The bytes of blocks and transactions, of any group, that still wait for the line to this peer.
+    pub(crate) fn queued_bytes(&self, peer: &NodeId) -> usize {
+        self.network.queued_bytes(peer, Lane::Bulk)
     }
 
     /// Reserves connection slots for the current members.
@@ -151,5 +148,14 @@ impl<F: Fn() + Send + Sync + 'static> Listener for MembersOnly<F> {
 
     fn wake(&self) {
         (self.wake)();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn rules_and_network_agree_on_the_longest_message() {
+        let carried = althing_network::Limits::default().payload_bytes;
+        assert_eq!(althing_replication::MESSAGE_LIMIT_BYTES, carried);
     }
 }

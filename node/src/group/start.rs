@@ -8,8 +8,9 @@ use althing_consensus::{ConsensusStatus, Head, Record, Settings};
 use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::NetworkHandle;
+use althing_replication::gossip::GossipEvent;
 use althing_rpc::backend::GroupEvent;
-use althing_types::{NodeId, RecoveredTransaction};
+use althing_types::NodeId;
 use arc_swap::ArcSwap;
 use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
 use tokio::sync::broadcast;
@@ -20,7 +21,7 @@ use super::context::Context;
 use super::driver::Driver;
 use super::event::DriverEvent;
 use super::executor::Executor;
-use super::gossip::{self, GossipReceiver};
+use super::gossip::{GossipTask, carried};
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
 use super::liveness::Liveness;
@@ -30,7 +31,7 @@ use super::own_account::OwnAccount;
 use super::recovery::AdoptedRecovery;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
-use super::txpool::{Admission, OnEntered, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
+use super::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
 use crate::clock::Clock;
 
 /// The capacity of the event queues, which is allocated in full for each group. Peers' messages wait in the network's own bounded queues.
@@ -45,7 +46,7 @@ struct Queues {
     driver: Receiver<DriverEvent>,
     jobs: Receiver<Job>,
     sync: Receiver<SyncEvent>,
-    entered: Receiver<Vec<(Origin, RecoveredTransaction)>>,
+    gossip: Receiver<GossipEvent>,
 }
 
 pub(super) fn start(
@@ -87,16 +88,17 @@ pub(super) fn start(
     threads.spawn("consensus", move || driver.run(&queues.driver, &inbox, abstain_through))?;
 
     let sync = SyncTask::new(shared(), Liveness::new(shared(), key), open.abstention_open);
-    let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Inbox));
+    let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Wake));
     threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
 
-    let (wakes, woken) = bounded(1);
-    let listener = context.outlet.members_only(&context.metrics, waker(&wakes, || ()));
-    let inbox = network.register(id, module::TRANSACTIONS, listener);
-    let receiver = GossipReceiver { context: shared() };
-    threads.spawn("transactions", move || receiver.run(&inbox, &woken))?;
-    let sender = shared();
-    threads.spawn("gossip", move || gossip::run(&sender, &queues.entered))?;
+    let wake = waker(&context.gossip, || GossipEvent::Wake);
+    let inbox = network.register(
+        id,
+        module::TRANSACTIONS,
+        context.outlet.members_only(&context.metrics, wake),
+    );
+    let gossip = GossipTask::new(shared(), queues.gossip);
+    threads.spawn("gossip", move || gossip.run(&inbox))?;
 
     Ok((context, threads))
 }
@@ -129,7 +131,7 @@ fn connect(
     let (driver, driver_rx) = bounded(EVENTS_MAX);
     let (jobs, jobs_rx) = unbounded();
     let (sync, sync_rx) = bounded(EVENTS_MAX);
-    let (entered, entered_rx) = unbounded();
+    let (gossip, gossip_rx) = unbounded();
     let (events, _) = broadcast::channel(GROUP_EVENTS);
     let context = Context {
         own: spec.own,
@@ -139,13 +141,14 @@ fn connect(
         ledger: ledger.clone(),
         assembler: Arc::clone(&open.assembler),
         active_config: open.assembler.active_config().clone(),
-        pool: restored_pool(open, clock, on_entered(driver.clone(), entered, events.clone())),
+        pool: restored_pool(open, clock, on_entered(driver.clone(), gossip.clone(), events.clone())),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
         outlet: Outlet::new(network.clone(), id, audience),
         driver,
         jobs,
         sync,
+        gossip,
         events,
         consensus: ArcSwap::from_pointee(starting_status(ledger, &spec.own, records)),
         voted: AtomicBool::new(records.iter().any(Record::is_signed)),
@@ -159,7 +162,7 @@ fn connect(
         driver: driver_rx,
         jobs: jobs_rx,
         sync: sync_rx,
-        entered: entered_rx,
+        gossip: gossip_rx,
     };
     Ok((Arc::new(context), queues))
 }
@@ -215,7 +218,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
 
 fn on_entered(
     driver: Sender<DriverEvent>,
-    entered: Sender<Vec<(Origin, RecoveredTransaction)>>,
+    gossip: Sender<GossipEvent>,
     events: broadcast::Sender<GroupEvent>,
 ) -> OnEntered {
     Box::new(move |transactions, origin| {
@@ -225,14 +228,10 @@ fn on_entered(
             }
         }
         if origin.is_ours() {
-            let _ = entered.send(
-                transactions
-                    .iter()
-                    .map(|recovered| (origin, recovered.clone()))
-                    .collect(),
-            );
+            let all = transactions.iter().map(|recovered| carried(origin, recovered));
+            let _ = gossip.send(GossipEvent::Submitted(all.collect()));
         }
-        // Safe to drop if the queue is full: the pool is checked again after the next commit.
+        // Safe to drop if the queue is full: a consensus thread that is awake checks the pool twice a second.
         let _ = driver.try_send(DriverEvent::Pool);
     })
 }
@@ -247,7 +246,9 @@ mod tests {
     fn sealer_is_not_ready_at_start_when_its_vote_log_is_new() {
         let fixture = Fixture::new();
         let own = fixture.ledger.genesis().sealers.as_slice()[0];
-        let is_ready = |log: &[Record]| unreadiness(0, None, &starting_status(&fixture.ledger, &own, log)).is_none();
+        let is_ready = |log: &[Record]| {
+            unreadiness(0, &Default::default(), &starting_status(&fixture.ledger, &own, log)).is_none()
+        };
         assert!(!is_ready(&[]));
         assert!(is_ready(&[Record::Abstain { through: 0 }]));
     }

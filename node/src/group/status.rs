@@ -6,7 +6,7 @@ use althing_rpc::backend::{GroupRole, GroupStatus, Head};
 use althing_types::NodeId;
 
 use super::Group;
-use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, Status, SyncView, live};
+use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 
 /// Dial errors in one status; the log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;
@@ -72,13 +72,18 @@ impl Group {
 
 /// The reason why a running group is not ready, as the predicate of a sentence. A sealer with an undetermined abstention height is not
 /// ready: a transaction could make the others begin without it, and it would have to abstain for the first blocks.
-pub(super) fn unreadiness(height: u64, highest: Option<Status>, consensus: &ConsensusStatus) -> Option<String> {
-    if let Some(highest) = highest.filter(|highest| highest.height > height + 1) {
-        return Some(format!("is at block {height}, a peer is at {}", highest.height));
+pub(super) fn unreadiness(height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
+    if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
+        return Some(format!("catches up: it is at block {height} of {}", highest.height));
     }
-    if !consensus.quorum_connected() {
+    if !consensus.quorum_connected() && (consensus.sealing || sync.uplink.is_none()) {
+        let or_through = if consensus.sealing {
+            ""
+        } else {
+            ", and no member that follows the chain"
+        };
         return Some(format!(
-            "reaches {} peers, which is no quorum of its {} sealers",
+            "reaches {} peers, which is no quorum of its {} sealers{or_through}",
             consensus.connected.len(),
             consensus.sealers.len()
         ));
@@ -129,7 +134,7 @@ fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -
     };
     let abstaining = connected.clone().filter(abstains).count();
     let voting = connected.count() - abstaining + usize::from(consensus.sealing);
-    (abstaining > 0 && voting < consensus.quorum()).then(|| {
+    (abstaining > 0 && consensus.quorum_connected() && voting < consensus.quorum()).then(|| {
         format!("{abstaining} of its sealers have lost their votes and abstain; the {voting} that vote are no quorum")
     })
 }
@@ -139,6 +144,7 @@ mod tests {
     use althing_types::B256;
 
     use super::*;
+    use crate::group::sync::Status;
     use crate::group::testing::{consensus, node};
 
     /// A view of peers, each given as (number, height, time of receipt).
@@ -149,6 +155,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
+            distance: None,
         };
         SyncView {
             peers: peers
@@ -194,7 +201,7 @@ mod tests {
             abstaining_through,
             ..consensus()
         };
-        let ready = |consensus: &ConsensusStatus| unreadiness(10, None, consensus);
+        let ready = |consensus: &ConsensusStatus| unreadiness(10, &SyncView::default(), consensus);
         assert_eq!(ready(&abstaining(None)), None);
         assert_eq!(ready(&abstaining(Some(12))), None);
         assert!(ready(&abstaining(Some(u64::MAX))).unwrap().contains("waits"));
@@ -204,6 +211,20 @@ mod tests {
             ..abstaining(Some(u64::MAX))
         };
         assert_eq!(ready(&observer), None);
+    }
+
+    #[test]
+    fn observer_behind_one_member_is_ready_while_it_follows() {
+        let observer = ConsensusStatus {
+            sealing: false,
+            connected: vec![node(2)],
+            ..consensus()
+        };
+        let mut sync = recent_status(&[(2, 11, 0)]);
+        assert!(unreadiness(10, &sync, &observer).unwrap().contains("no member"));
+        (sync.uplink, sync.highest) = (Some(node(2)), Some(sync.peers[0].1));
+        assert_eq!(unreadiness(10, &sync, &observer), None);
+        assert!(unreadiness(9, &sync, &observer).unwrap().contains("block 9 of 11"));
     }
 
     #[test]

@@ -17,8 +17,10 @@ pub enum LiarKind {
     Usurper,
     /// Votes for any block that it receives, and ignores its locks.
     Amnesiac,
-    /// Announces false heights, and answers sync with forged blocks.
+    /// Announces false heights, and answers sync with forged blocks or not at all.
     LyingSync,
+    /// Denies its newest blocks, and relays their certificates to chosen peers.
+    Withholder,
     /// Proposes blocks that fail to execute, have a future timestamp, or have a wrong parent.
     BadBlocks,
     /// Sends one node another body under the header that all others get.
@@ -27,7 +29,7 @@ pub enum LiarKind {
 
 impl LiarKind {
     pub fn draw(random: &mut Random) -> Self {
-        const ALL: [LiarKind; 12] = [
+        const ALL: [LiarKind; 14] = [
             LiarKind::Silent,
             LiarKind::Equivocator,
             LiarKind::Equivocator,
@@ -38,6 +40,8 @@ impl LiarKind {
             LiarKind::Usurper,
             LiarKind::Amnesiac,
             LiarKind::LyingSync,
+            LiarKind::Withholder,
+            LiarKind::Withholder,
             LiarKind::BadBlocks,
             LiarKind::BodySwapper,
         ];

@@ -1,11 +1,10 @@
 //! The interface of a Byzantine behaviour.
 
 use alloy_primitives::Bytes;
-use althing_consensus::Standing;
 use althing_consensus::pbft::Message;
+use althing_replication::sync::{Status, SyncedBlock};
 
 use super::LiarContext;
-use crate::disk::StoredBlock;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recipient {
@@ -32,15 +31,21 @@ pub trait Liar: std::fmt::Debug + Send {
         Vec::new()
     }
 
+    /// Returns the consensus messages to send on receiving the status of an identity.
+    fn heard(&mut self, context: &mut LiarContext<'_>, peer: usize, status: Status) -> Outbox {
+        let _ = (context, peer, status);
+        Vec::new()
+    }
+
     /// Returns the status to announce.
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Standing) -> Standing {
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
         let _ = context;
         status
     }
 
-    /// Returns the blocks to send in reply to a sync request.
-    fn blocks(&mut self, context: &mut LiarContext<'_>, blocks: Vec<StoredBlock>) -> Vec<StoredBlock> {
+    /// Returns the blocks to send in reply to a sync request; `None` for no reply.
+    fn blocks(&mut self, context: &mut LiarContext<'_>, blocks: Vec<SyncedBlock>) -> Option<Vec<SyncedBlock>> {
         let _ = context;
-        blocks
+        Some(blocks)
     }
 }

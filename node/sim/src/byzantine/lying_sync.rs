@@ -1,14 +1,14 @@
-//! Announces false heights, and answers sync with blocks that were never committed.
+//! Announces false heights, and answers sync with blocks that were never committed, or not at all.
 
 use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::Slot;
-use althing_consensus::Standing;
 use althing_consensus::pbft::{Committed, Message, Phase, VoteCertificate, encode_message};
+use althing_replication::sync::{Status, SyncedBlock};
 
 use super::{Liar, LiarContext, Outbox, Recipient};
-use crate::disk::StoredBlock;
+use crate::block::Block;
 
 #[derive(Debug)]
 pub struct LyingSync;
@@ -56,26 +56,33 @@ impl Liar for LyingSync {
         ]
     }
 
-    fn status(&mut self, context: &mut LiarContext<'_>, status: Standing) -> Standing {
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
         let height = match context.random.below(3) {
             0 => status.height,
             1 => status.height + context.random.below(1_000),
             _ => context.random.below(status.height + 1),
         };
         let begun = status.begun ^ context.random.per_mille(300);
-        Standing { height, begun }
+        Status {
+            height,
+            begun,
+            ..status
+        }
     }
 
-    fn blocks(&mut self, context: &mut LiarContext<'_>, mut blocks: Vec<StoredBlock>) -> Vec<StoredBlock> {
-        match context.random.below(4) {
+    fn blocks(&mut self, context: &mut LiarContext<'_>, mut blocks: Vec<SyncedBlock>) -> Option<Vec<SyncedBlock>> {
+        let told = match context.random.below(5) {
             0 => blocks,
             1 => Vec::new(),
-            2 => {
+            2 => return None,
+            3 => {
                 context.counts.sync_lies += 1;
-                if let Some(stored) = blocks.first_mut() {
-                    stored.block.salt ^= 1;
-                    stored.hash = stored.block.hash(context.hash);
-                    stored.certificate.block = stored.hash;
+                if let Some(stored) = blocks.first_mut()
+                    && let Some(mut block) = Block::decode(&stored.block)
+                {
+                    block.salt ^= 1;
+                    stored.block = block.encode();
+                    stored.certificate.block = block.hash(context.hash);
                 }
                 blocks
             }
@@ -92,6 +99,7 @@ impl Liar for LyingSync {
                 }
                 blocks
             }
-        }
+        };
+        Some(told)
     }
 }

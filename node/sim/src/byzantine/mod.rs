@@ -11,6 +11,7 @@ mod liar;
 mod lying_sync;
 mod silent;
 mod usurper;
+mod withholder;
 
 pub use amnesiac::Amnesiac;
 pub use bad_blocks::BadBlocks;
@@ -23,6 +24,7 @@ pub use liar::{Liar, Outbox, Recipient};
 pub use lying_sync::LyingSync;
 pub use silent::Silent;
 pub use usurper::Usurper;
+pub use withholder::Withholder;
 
 use crate::random::Random;
 
@@ -37,6 +39,7 @@ impl LiarKind {
             Self::Usurper => Some(Box::<Usurper>::default()),
             Self::Amnesiac => Some(Box::<Amnesiac>::default()),
             Self::LyingSync => Some(Box::new(LyingSync)),
+            Self::Withholder => Some(Box::<Withholder>::default()),
             Self::BadBlocks => Some(Box::new(BadBlocks)),
             Self::BodySwapper => Some(Box::new(BodySwapper)),
         }

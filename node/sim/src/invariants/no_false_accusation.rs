@@ -54,7 +54,8 @@ impl NoFalseAccusation {
         }
     }
 
-    fn check(&self, by: usize, accused: NodeId, of: &str) -> Verdict {
+    /// A node blamed another for something.
+    pub fn check(&self, by: usize, accused: NodeId, of: &str) -> Verdict {
         if !self.honest.contains(&accused) {
             return Ok(());
         }

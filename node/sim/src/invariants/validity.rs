@@ -7,12 +7,14 @@ use alloy_primitives::B256;
 
 use super::{Commitment, Verdict, Violation};
 use crate::plan::Plan;
+use crate::transaction::slot;
 
 /// The chain so far.
 #[derive(Debug)]
 pub struct Validity {
     chain: BTreeMap<u64, (B256, u64)>,
     submitted: BTreeSet<u64>,
+    /// The height of each slot.
     included: BTreeMap<u64, u64>,
 }
 
@@ -59,7 +61,7 @@ impl Validity {
             if !self.submitted.contains(transaction) {
                 return broken(format!("transaction {transaction} was never submitted"));
             }
-            let first = *self.included.entry(*transaction).or_insert(height);
+            let first = *self.included.entry(slot(*transaction)).or_insert(height);
             if first != height {
                 return broken(format!(
                     "transaction {transaction} is already included at height {first}"

@@ -19,7 +19,8 @@ use std::time::Duration;
 use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, RecoveredHeight, Start, WorkReason};
 use althing_ledger::VoteLog;
 use althing_network::Inbox;
-use althing_types::{B256, NodeId};
+use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, WAITING_REPORTED};
+use althing_types::NodeId;
 use crossbeam_channel::{Receiver, RecvTimeoutError};
 use tracing::{error, info, warn};
 
@@ -37,8 +38,6 @@ use crate::throttle::Throttle;
 
 /// How long the thread waits for an event when no timer runs.
 const IDLE: Duration = Duration::from_secs(3600);
-/// The number of pending transactions that are reported to the consensus.
-const WAITING_REPORTED: usize = 4;
 /// The minimum interval between two blocks from a member that is not a sealer.
 const BLOCK_OF_OTHERS_MS: u64 = 1_000;
 /// The minimum interval between two log lines about one equivocating sealer.
@@ -58,16 +57,10 @@ pub(super) struct Driver {
     /// The records of the vote log that a restart of the consensus begins from.
     records: Vec<Record>,
     peers: BTreeSet<NodeId>,
-    reported: Vec<B256>,
-    full: bool,
-    /// Transactions of the last block that was written.
-    last_block_len: usize,
+    pool_report: PoolReport,
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
-    /// An abstention height that is deferred until the decided block is written.
-    abstain_next: Option<u64>,
-    /// An upper bound on the height of this node's recorded votes.
-    voted_through: u64,
+    abstention: Abstention,
     /// Blocks of members that do not seal.
     blocks_of_others: Throttle<NodeId>,
     block_debts: BlockDebts,
@@ -84,8 +77,7 @@ impl Driver {
         installed: RecoveryFile,
         adopted: Option<AdoptedRecovery>,
     ) -> Self {
-        let signed = records.iter().filter(|record| record.is_signed());
-        let voted_through = signed.map(Record::height).fold(context.ledger.head().height, u64::max);
+        let abstention = Abstention::new(&records, context.ledger.head().height);
         Self {
             domains: context.ledger.genesis_hash().into(),
             timeout_ms: context.active_config.config().timeout_ms,
@@ -97,12 +89,9 @@ impl Driver {
             heartbeat: Heartbeat::default(),
             records,
             peers: BTreeSet::new(),
-            reported: Vec::new(),
-            full: false,
-            last_block_len: 0,
+            pool_report: PoolReport::default(),
             decided: 0,
-            abstain_next: None,
-            voted_through,
+            abstention,
             blocks_of_others: Throttle::new(BLOCK_OF_OTHERS_MS),
             block_debts: BlockDebts::default(),
             accusations: Throttle::new(EVIDENCE_LOG_INTERVAL_MS),
@@ -153,7 +142,8 @@ impl Driver {
     /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
     fn wait(&self, events: &Receiver<DriverEvent>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
         let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
-        let timeout = match self.timers.next().into_iter().chain(heartbeat).min() {
+        let deadlines = [self.timers.next(), heartbeat, self.pool_report.wake_ms()];
+        let timeout = match deadlines.into_iter().flatten().min() {
             _ if !inbox.is_empty() => Duration::ZERO,
             Some(at) => Duration::from_millis(at.saturating_sub(self.context.clock.monotonic_ms())),
             None => IDLE,
@@ -190,8 +180,7 @@ impl Driver {
         };
         self.timers.clear();
         self.heartbeat = Heartbeat::new(self.context.clock.monotonic_ms());
-        self.reported.clear();
-        self.full = false;
+        self.pool_report.restart();
         self.step(Input::Start(start))?;
         let connected: Vec<NodeId> = self.peers.iter().copied().collect();
         for id in connected {
@@ -203,6 +192,9 @@ impl Driver {
     fn wake(&mut self) -> Result<(), HaltReason> {
         while let Some(timer) = self.timers.due(self.context.clock.monotonic_ms()) {
             self.step(Input::Wake(timer))?;
+        }
+        if self.pool_report.is_due(self.context.clock.monotonic_ms()) {
+            self.pool_changed()?;
         }
         let period_ms = self.context.active_config.config().heartbeat_ms;
         match self.heartbeat.update(period_ms, self.context.clock.monotonic_ms()) {
@@ -251,16 +243,19 @@ impl Driver {
                 self.pool_changed()
             }
             DriverEvent::Written { height, transactions } => {
-                self.last_block_len = transactions;
+                self.pool_report.written(transactions);
                 self.vote_log.reset_below(height + 1)?;
                 self.update_timeout()?;
-                if let Some(through) = self.abstain_next.take() {
-                    self.abstain(through)?;
+                if let Some(through) = self.abstention.written(self.is_writing()) {
+                    self.begin(Some(through))?;
                 }
                 self.check_recovery()?;
                 self.pool_changed()
             }
-            DriverEvent::AbstainThrough(height) => self.abstain(height),
+            DriverEvent::AbstainThrough(height) => match self.abstention.determined(height, self.is_writing()) {
+                Some(through) => self.begin(Some(through)),
+                None => Ok(()),
+            },
             DriverEvent::Install(installed) => self.install(installed),
             DriverEvent::Recovering(adopted) => self.adopt(adopted),
             DriverEvent::Inbox | DriverEvent::Halted | DriverEvent::Stop => Ok(()),
@@ -277,80 +272,41 @@ impl Driver {
         self.step(Input::Timeout { timeout_ms })
     }
 
-    /// Restarts the consensus from the ledger. Deferred until the decided block is written, or the consensus would stay behind the ledger.
-    fn abstain(&mut self, through: u64) -> Result<(), HaltReason> {
-        if self.context.ledger.head().height < self.decided {
-            self.abstain_next = Some(through);
-            return Ok(());
-        }
-        self.begin(Some(through))
+    /// Whether the executor has yet to write a decided block.
+    fn is_writing(&self) -> bool {
+        self.context.ledger.head().height < self.decided
     }
 
     /// This node's signature in a certificate or proposal above all logged votes proves that the vote log is outdated, as after restoring a backup. The
     /// node abstains until sync has determined a safe height (spec/ledger.md 3).
     fn detect_lost_votes(&mut self, signed: Option<u64>) -> Result<(), HaltReason> {
-        let Some(height) = signed.filter(|height| *height > self.voted_through) else {
+        let Some(LostVotes { height, known }) = self.abstention.cited(signed, self.is_writing()) else {
             return Ok(());
         };
         error!(
             alarm = "votes_lost",
-            height,
-            known = self.voted_through,
-            "peers hold a vote of this node that its vote log does not: it abstains until it is safe"
+            height, known, "peers hold a vote of this node that its vote log does not: it abstains until it is safe"
         );
-        self.voted_through = height;
         let _ = self.context.sync.send(SyncEvent::VotesLost);
-        // Voting must stop at once, even if a block is still being written. The next restart, in `abstain`, waits for that block.
         self.begin(Some(u64::MAX))
     }
 
     /// Updates the work reasons of the consensus from the pool.
     fn pool_changed(&mut self) -> Result<(), HaltReason> {
         let to_record = self.recovery_to_record();
-        let (size, oldest) = self.context.pool.with(|pool| {
+        let (size, first) = self.context.pool.with(|pool| {
             let waiting = pool.executable().map(|recovered| recovered.transaction.hash());
-            let oldest: Vec<B256> = to_record.into_iter().chain(waiting).take(WAITING_REPORTED).collect();
-            (pool.size(), oldest)
+            let first = to_record.into_iter().chain(waiting).take(WAITING_REPORTED).collect();
+            (pool.size(), first)
         });
         self.context.metrics.pool(size);
-        let removed: Vec<B256> = self
-            .reported
-            .iter()
-            .filter(|hash| !oldest.contains(hash))
-            .copied()
-            .collect();
-        let added: Vec<B256> = oldest
-            .iter()
-            .filter(|hash| !self.reported.contains(hash))
-            .copied()
-            .collect();
-        self.reported = oldest;
-        for hash in removed {
-            self.step(Input::Work {
-                reason: WorkReason::Waiting(hash),
-                on: false,
-            })?;
-        }
-        for hash in added {
-            self.step(Input::Work {
-                reason: WorkReason::Waiting(hash),
-                on: true,
-            })?;
-        }
-        // Five transactions can use all gas of a block in no time. A pool full of those must not make blocks without pause.
-        let limit = self.context.active_config.config().transactions as usize;
-        let full = size.executable >= limit && self.last_block_len >= limit / 2;
-        if full != self.full {
-            self.full = full;
-            self.step(Input::Work {
-                reason: WorkReason::Full,
-                on: full,
-            })?;
-        }
-        self.step(Input::Work {
-            reason: WorkReason::Pool,
-            on: size.executable > 0 || to_record.is_some(),
-        })
+        let pool = PoolState {
+            first,
+            executable: size.executable,
+            block_limit: self.context.active_config.config().transactions as usize,
+        };
+        let inputs = self.pool_report.report(pool, self.context.clock.monotonic_ms());
+        inputs.into_iter().try_for_each(|input| self.step(input))
     }
 
     fn step(&mut self, input: Input) -> Result<(), HaltReason> {

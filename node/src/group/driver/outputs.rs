@@ -12,9 +12,6 @@ use crate::group::Job;
 use crate::group::sync::SyncEvent;
 use crate::halt_reason::HaltReason;
 
-/// The height of an abstention record, which is not a vote.
-const ABSTENTION: u64 = u64::MAX;
-
 impl Driver {
     /// Applies outputs in order. The records of one step share a disk sync, and dependent messages are sent after it.
     pub(super) fn apply(&mut self, outputs: Vec<Output>) -> Result<(), HaltReason> {
@@ -24,9 +21,8 @@ impl Driver {
             match output {
                 Output::Persist { id, height, record } => {
                     self.vote_log.append(height, &record)?;
-                    if height != ABSTENTION {
+                    if self.abstention.persisted(height) {
                         self.context.voted.store(true, Ordering::Relaxed);
-                        self.voted_through = self.voted_through.max(height);
                     }
                     persisted = Some(id);
                     unsynced = true;
@@ -99,7 +95,8 @@ impl Driver {
                 self.job(Job::Commit { candidate, certificate });
             }
             Output::Fetch { height, hash: _, from } => {
-                let _ = self.context.sync.try_send(SyncEvent::Fetch { height, from });
+                debug!(height, peers = from.len(), "consensus asks for blocks");
+                let _ = self.context.sync.try_send(SyncEvent::Fetch);
             }
             Output::Evidence(evidence) => {
                 self.context.metrics.evidence();

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use althing_consensus::{Domains, Head, RecoveredHeight};
-use althing_types::{CommitCertificate, NodeId, SealerSet};
+use althing_consensus::{BlockSummary, Domains, Head, RecoveredHeight};
+use althing_replication::import::{check_place, height_signed_by};
+use althing_types::{NodeId, SealerSet};
 use tracing::{error, warn};
 
 use super::{Executor, NOT_CANCELLED};
@@ -41,15 +42,6 @@ impl Executor {
         let _ = self.context.sync.send(SyncEvent::ImportDone);
     }
 
-    /// Whether this node's signature is in a certificate.
-    fn signed(&self, certificate: &CommitCertificate, sealers: &SealerSet) -> bool {
-        let own = sealers.index_of(&self.context.own).map(|index| index as u64);
-        certificate
-            .signatures
-            .iter()
-            .any(|signature| Some(signature.sealer) == own)
-    }
-
     fn import_one(
         &mut self,
         synced: &SyncedBlock,
@@ -63,19 +55,13 @@ impl Executor {
         let block = read(&synced.block, suite.as_ref()).map_err(|e| ImportError::Peer(e.to_string()))?;
         let hash = block.hash(suite.hash_fn());
         let certificate = &synced.certificate;
-        if block.height() != head.height + 1 || block.header.parent_hash != head.hash {
-            return Err(ImportError::Peer(format!(
-                "block {} does not follow block {}",
-                block.height(),
-                head.height
-            )));
-        }
-        if certificate.block != hash || certificate.height != block.height() {
-            return Err(ImportError::Peer(format!(
-                "the certificate of block {} is another block's",
-                block.height()
-            )));
-        }
+        let summary = BlockSummary {
+            height: block.height(),
+            parent: block.header.parent_hash,
+            hash,
+            unix_ms: block.section.unix_ms,
+        };
+        check_place((head.height, head.hash), &summary, certificate).map_err(|e| ImportError::Peer(e.to_string()))?;
         let carried = self.recovery_of(&block)?;
         let recovery = carried.as_ref().map(|carried| carried.digest);
         let sealers = carried.map_or_else(
@@ -107,10 +93,9 @@ impl Executor {
                 "the block could not be written",
             )));
         }
-        let signed = match (self.signed(certificate, &sealers), before) {
-            (true, _) => Some(head.height),
-            (false, Some(DriverEvent::Imported { signed, .. })) => *signed,
-            (false, _) => None,
+        let signed = match (height_signed_by(&self.context.own, certificate, &sealers), before) {
+            (None, Some(DriverEvent::Imported { signed, .. })) => *signed,
+            (signed, _) => signed,
         };
         Ok(Some(DriverEvent::Imported {
             head,

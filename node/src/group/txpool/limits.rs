@@ -1,6 +1,6 @@
 //! The size of a pool, and the shares of it.
 
-use super::scheduler::CLIENTS_OF_PEER;
+use althing_replication::gossip::CLIENTS_OF_PEER;
 
 /// The memory overhead of an account with pending transactions.
 pub(crate) const SENDER_BYTES: usize = 2048;

@@ -493,45 +493,6 @@ fn transaction_is_banned_after_three_timeouts_alone() {
 }
 
 #[test]
-fn gossip_frames_decode_when_the_largest_follows_many_small() {
-    let mut largest = fisco(1, 0, 9, 0);
-    let mut request = largest.transaction.fisco().unwrap().request.clone();
-    request.input = vec![1; althing_types::codec::TRANSACTION_BYTES_MAX - 100].into();
-    let raw = request
-        .signed(FiscoSignature::recoverable(U256::from(1), U256::from(1), false))
-        .encode();
-    largest.transaction = Arc::new(Transaction::decode(raw, |bytes| keccak256(bytes)).unwrap());
-    let small = transaction(2, 0, 0);
-    // As many as fill a frame of 256 KiB, by their raw length and by their length with the wrapping.
-    for each in [0, 24].map(|wrapping| small.transaction.raw().len() + wrapping) {
-        let clients = (0..((256 << 10) - 1) / each as u64).map(|number| Origin::client(u64::MAX - number));
-        let all = clients
-            .map(|client| (client, small.clone()))
-            .chain([(Origin::OWN, largest.clone())]);
-        for frame in crate::group::gossip::frames(all.collect()) {
-            assert!(crate::group::gossip::decode(&crate::group::gossip::encode(&frame)).is_ok());
-        }
-    }
-}
-
-#[test]
-fn gossip_frame_is_refused_when_it_has_too_many_items() {
-    let small = (Origin::OWN, transaction(2, 0, 0));
-    let decodes =
-        |count| crate::group::gossip::decode(&crate::group::gossip::encode(&vec![small.clone(); count])).is_ok();
-    assert!(decodes(256) && !decodes(257));
-    let empty_client = [0xc2, 0x01, 0xc0];
-    let header = alloy_rlp::Header {
-        list: true,
-        payload_length: 3 * 257,
-    };
-    let mut frame = vec![];
-    header.encode(&mut frame);
-    frame.extend(empty_client.repeat(257));
-    assert!(crate::group::gossip::decode(&frame).is_err());
-}
-
-#[test]
 fn gossip_is_not_read_when_its_client_has_its_share_of_accounts() {
     let mut pool = Pool::new(PoolLimits {
         senders: 8 * 1024,

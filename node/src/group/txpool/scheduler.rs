@@ -10,6 +10,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
+use althing_replication::gossip::{CLIENTS_OF_PEER, FORWARDED_FROM};
 use althing_types::{Address, NodeId};
 
 use super::account::Slot;
@@ -29,8 +30,6 @@ pub(super) const BURST: u64 = 100_000;
 pub(super) const SLOW: u64 = 10_000;
 /// The longest throttling: half of the default round. Each node measures on its own, and the others' round timers run while a leader waits.
 const THROTTLE_MS_MAX: u64 = 1_500;
-/// The number of distinct clients per peer. Bounded, because the peer chooses their numbers.
-pub(super) const CLIENTS_OF_PEER: u64 = 256;
 /// A client counts as active for this long after its last charge.
 const ACTIVE_MS: u64 = 2_000;
 /// The number of clients without transactions whose history is kept.
@@ -93,7 +92,7 @@ impl Origin {
         match (self.peer, self.client) {
             (None, 0) => 0,
             (Some(_), _) => 1,
-            (None, client) => 2 + client % (CLIENTS_OF_PEER - 2),
+            (None, client) => 2 + client % (FORWARDED_FROM - 2),
         }
     }
 }

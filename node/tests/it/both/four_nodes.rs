@@ -114,6 +114,45 @@ fn commit(running: &Running, account: u8) -> Value {
     receipt(running, &hash.unwrap())["blockNumber"].clone()
 }
 
+#[test]
+fn observer_behind_one_sealer_is_served_until_it_is_cut_off() {
+    let folders = folders(5);
+    let addresses = |count: usize| -> Vec<String> {
+        let known = folders.iter().take(count);
+        known.map(|folder| format!("127.0.0.1:{}", folder.ports.p2p)).collect()
+    };
+    for (number, folder) in folders.iter().enumerate() {
+        let known = addresses(if number < 4 { 4 } else { 1 });
+        folder.write("nodes.json", json!({"nodes": known}).to_string());
+    }
+    let mut sealers: Vec<Running> = folders.iter().take(4).map(start).collect();
+    sealers.iter().for_each(is_ready);
+    let node = folders[4].node_id.clone();
+    let hash = Account::new(&sealers[0], 1).send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
+    let height = receipt(&sealers[0], &hash.unwrap())["blockNumber"].clone();
+    let observer = start(&folders[4]);
+    has_block_of(&observer, &sealers[0], &height);
+    is_ready(&observer);
+
+    commit(&observer, 2);
+
+    // A transaction that waits for an earlier nonce is neither announced nor included: it reaches a sealer only if it is passed on.
+    let mut account = Account::new(&observer, 3);
+    account.nonce = 1;
+    let hash = account.send(Address::ZERO, vec![], 21_000).unwrap();
+    for sealer in &sealers {
+        sealer.until("the transaction is passed on", |node| {
+            !node.ask("eth_getTransactionByHash", json!([hash]))["result"].is_null()
+        });
+    }
+
+    // Its sealer still runs, but without a quorum.
+    sealers.truncate(1);
+    observer.until("it is cut off", |node| {
+        node.page("/readyz").contains("no member that follows the chain")
+    });
+}
+
 /// A sealer with a restored disk stands for a liar: it reports an old height.
 #[test]
 fn wiped_sealer_waits_for_the_one_witness_of_its_lost_votes() {

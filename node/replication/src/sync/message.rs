@@ -6,7 +6,7 @@ use althing_types::codec::{BLOCK_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, CommitCertificate, DecodeError};
 
 /// Blocks asked for at once.
-pub const BLOCKS_PER_REQUEST: u64 = 32;
+pub(super) const BLOCKS_PER_REQUEST: u64 = 32;
 /// Bytes of blocks in one answer, unless its only block is larger. Small, so that a slow line completes some answers.
 const ANSWER_BYTES: usize = 1 << 20;
 /// Bytes a message may have: one block of the largest size beside its certificate.
@@ -14,6 +14,7 @@ pub(super) const MESSAGE_BYTES_MAX: usize = BLOCK_BYTES_MAX + 64 * 1024;
 
 /// A node's announcement of its head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 pub struct Status {
     /// Height of its last block.
     pub height: u64,
@@ -24,6 +25,8 @@ pub struct Status {
     pub unix_ms: u64,
     /// The last height at which it does not vote; 0 if there is none or it is undetermined.
     pub abstains_through: u64,
+    /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.
+    pub distance: Option<u8>,
 }
 
 impl Status {
@@ -40,7 +43,7 @@ impl Status {
 pub struct Request {
     /// The first height.
     pub from: u64,
-    /// How many, at most [`BLOCKS_PER_REQUEST`].
+    /// How many, at most 32.
     pub count: u64,
 }
 
@@ -54,10 +57,13 @@ pub struct SyncedBlock {
 
 /// Takes the blocks of one answer: the first, and then as many as fit. The one that does not fit must be left out, or two large
 /// blocks would exceed the frame and could never be fetched.
-pub(super) fn one_answer(blocks: impl Iterator<Item = SyncedBlock>) -> Vec<SyncedBlock> {
+pub(super) fn one_answer(
+    blocks: impl Iterator<Item = SyncedBlock>,
+    size: impl Fn(&SyncedBlock) -> usize,
+) -> Vec<SyncedBlock> {
     let (mut answer, mut bytes) = (Vec::new(), 0);
     for synced in blocks {
-        bytes += synced.length();
+        bytes += size(&synced);
         if bytes <= ANSWER_BYTES || answer.is_empty() {
             answer.push(synced);
         }
@@ -142,6 +148,7 @@ mod tests {
             begun: true,
             unix_ms: 5,
             abstains_through: 9,
+            distance: Some(1),
         }));
         check(SyncMessage::Request(Request { from: 1, count: 32 }));
         let certificate = CommitCertificate {
@@ -177,10 +184,10 @@ mod tests {
             (&[1_000, BLOCK_BYTES_MAX, 1_000], 1),
             (&[1_000; 32], 32),
         ] {
-            let answer = one_answer(sizes.iter().map(block));
+            let answer = one_answer(sizes.iter().map(block), Encodable::length);
             assert_eq!(answer.len(), taken, "{sizes:?}");
             let message = SyncMessage::Blocks(answer);
-            assert!(message.encode().len() <= althing_network::Limits::default().payload_bytes);
+            assert!(message.encode().len() <= crate::MESSAGE_LIMIT_BYTES);
             assert!(SyncMessage::decode(&message.encode()).is_ok());
         }
     }

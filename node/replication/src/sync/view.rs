@@ -1,4 +1,4 @@
-//! The state that the sync thread publishes, and the live sealers that follow from it.
+//! The state that sync publishes, and the live sealers that follow from it.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use althing_types::NodeId;
 
 use super::Status;
 
-/// Ten times the announcement interval, so that a loaded machine does not count as down.
-pub(crate) const STATUS_AGE_MS_MAX: u64 = 5_000;
+/// Five times the longest interval between announcements, so that a loaded machine does not count as down.
+pub const STATUS_AGE_MS_MAX: u64 = 5_000;
 
 /// The tolerated lag of an announcement: the newest block may be in transit.
-pub(crate) const LAG_BLOCKS_MAX: u64 = 1;
+pub const LAG_BLOCKS_MAX: u64 = 1;
 
 /// A snapshot of the sync state, for RPC and readiness.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,8 +20,10 @@ pub struct SyncView {
     pub syncing: bool,
     /// The height this sync began at.
     pub starting_height: u64,
-    /// The highest block that an honest sealer has announced.
+    /// The highest block that an honest sealer has announced; for an observer that reaches too few sealers to know, that of its uplink.
     pub highest: Option<Status>,
+    /// For a node that does not seal: the member that is nearest to a quorum, according to its recent status.
+    pub uplink: Option<NodeId>,
     /// The latest announcement of each connected peer.
     pub peers: Vec<(NodeId, Status)>,
     /// The arrival time of each announcement, on this node's monotonic clock.
@@ -38,7 +40,7 @@ impl SyncView {
 }
 
 /// The sealers that are connected, do not abstain, have a recent status and are at most one block behind this node; ascending.
-pub(crate) fn live(
+pub fn live(
     own: NodeId,
     own_in_sync: bool,
     own_height: u64,

@@ -2,7 +2,7 @@
 //! and a pause after it.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use althing_types::NodeId;
 
@@ -16,36 +16,38 @@ const PAUSE_FACTOR: u32 = 4;
 /// A slow disk must not make the peer's next request time out.
 const PAUSE_MAX: Duration = Duration::from_millis(REQUEST_TIMEOUT_MS / 2);
 
+/// Times are monotonic milliseconds.
 #[derive(Debug, Default)]
 pub(super) struct Requests {
     /// Each with the time from which it is answered.
-    waiting: BTreeMap<NodeId, (Instant, Request)>,
-    paused_until: BTreeMap<NodeId, Instant>,
+    waiting: BTreeMap<NodeId, (u64, Request)>,
+    paused_until: BTreeMap<NodeId, u64>,
 }
 
 impl Requests {
     /// Replaces the peer's earlier request: an honest peer asks again only when it has given that one up.
-    pub(super) fn push(&mut self, peer: NodeId, request: Request, now: Instant) {
+    pub(super) fn push(&mut self, peer: NodeId, request: Request, now: u64) {
         let due = self.paused_until.get(&peer).map_or(now, |until| now.max(*until));
         self.waiting.insert(peer, (due, request));
     }
 
-    pub(super) fn next_due(&self) -> Option<Instant> {
+    pub(super) fn next_due(&self) -> Option<u64> {
         self.waiting.values().map(|(due, _)| *due).min()
     }
 
     /// Takes the request that has been due longest.
-    pub(super) fn take_due(&mut self, now: Instant) -> Option<(NodeId, Request)> {
+    pub(super) fn take_due(&mut self, now: u64) -> Option<(NodeId, Request)> {
         let first = self.next_due().filter(|due| *due <= now)?;
         let (peer, (_, request)) = self.waiting.extract_if(.., |_, (due, _)| *due == first).next()?;
         Some((peer, request))
     }
 
-    /// Begins the pause after an answer of so many bytes.
-    pub(super) fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: Instant) {
+    /// Begins the pause after an answer of so many bytes, which was begun at `now`.
+    pub(super) fn charge(&mut self, peer: NodeId, bytes: usize, took: Duration, now: u64) {
         let pause = Duration::from_micros(bytes as u64 / BYTES_PER_MICROSECOND).max(took * PAUSE_FACTOR);
         self.paused_until.retain(|_, until| *until > now);
-        self.paused_until.insert(peer, now + pause.min(PAUSE_MAX));
+        let busy_micros = u64::try_from((took + pause.min(PAUSE_MAX)).as_micros()).unwrap_or(u64::MAX);
+        self.paused_until.insert(peer, now + busy_micros.div_ceil(1_000));
     }
 }
 
@@ -57,15 +59,15 @@ mod tests {
     fn peer_gets_one_answer_after_its_pause_when_it_floods() {
         let [flooder, other] = [1, 2].map(|byte| NodeId::new([byte; 64]));
         let request = |from| Request { from, count: 1 };
-        let (now, ms) = (Instant::now(), Duration::from_millis);
+        let (now, ms) = (7, Duration::from_millis);
         for (bytes, took, pause) in [(4_000_000, 1, 250), (100, 10, 40), (100, 9_000, 2_000)] {
             let mut requests = Requests::default();
             requests.charge(flooder, bytes, ms(took), now);
             (1..=9).for_each(|from| requests.push(flooder, request(from), now));
             requests.push(other, request(1), now);
             assert_eq!(requests.take_due(now), Some((other, request(1))));
-            assert_eq!(requests.take_due(now + ms(pause - 1)), None);
-            assert_eq!(requests.take_due(now + ms(pause)), Some((flooder, request(9))));
+            assert_eq!(requests.take_due(now + took + pause - 1), None);
+            assert_eq!(requests.take_due(now + took + pause), Some((flooder, request(9))));
             assert_eq!(requests.next_due(), None);
         }
     }

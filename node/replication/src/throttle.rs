@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// Admits each key once per pause.
 #[derive(Debug)]
-pub(crate) struct Throttle<K> {
+pub struct Throttle<K> {
     pause_ms: u64,
     admitted_ms: BTreeMap<K, u64>,
 }
 
 impl<K: Ord> Throttle<K> {
-    pub(crate) const fn new(pause_ms: u64) -> Self {
+    pub const fn new(pause_ms: u64) -> Self {
         Self {
             pause_ms,
             admitted_ms: BTreeMap::new(),
@@ -18,7 +18,7 @@ impl<K: Ord> Throttle<K> {
     }
 
     /// Whether the pause of this key is over; if so, the next begins. A refusal does not prolong it.
-    pub(crate) fn admits(&mut self, key: K, now_ms: u64) -> bool {
+    pub fn admits(&mut self, key: K, now_ms: u64) -> bool {
         let pauses = |since_ms: &u64| now_ms.saturating_sub(*since_ms) < self.pause_ms;
         if self.admitted_ms.get(&key).is_some_and(pauses) {
             return false;
@@ -31,25 +31,29 @@ impl<K: Ord> Throttle<K> {
 
 /// A throttle that postpones a key to the end of its pause instead of refusing it.
 #[derive(Debug)]
-pub(crate) struct ThrottledQueue<K> {
+pub struct ThrottledQueue<K> {
     throttle: Throttle<K>,
     waiting: BTreeSet<K>,
 }
 
 impl<K: Ord + Copy> ThrottledQueue<K> {
-    pub(crate) const fn new(pause_ms: u64) -> Self {
+    pub const fn new(pause_ms: u64) -> Self {
         Self {
             throttle: Throttle::new(pause_ms),
             waiting: BTreeSet::new(),
         }
     }
 
-    pub(crate) fn push(&mut self, key: K) {
+    pub fn push(&mut self, key: K) {
         self.waiting.insert(key);
     }
 
+    pub fn is_empty(&self) -> bool {
+        self.waiting.is_empty()
+    }
+
     /// Takes the keys whose pause is over, each once.
-    pub(crate) fn take_due(&mut self, now_ms: u64) -> impl Iterator<Item = K> {
+    pub fn take_due(&mut self, now_ms: u64) -> impl Iterator<Item = K> {
         let throttle = &mut self.throttle;
         self.waiting.extract_if(.., move |key| throttle.admits(*key, now_ms))
     }

@@ -1,4 +1,4 @@
-//! Tracks peers' announcements to derive this node's lag and the peer to fetch from. Pure; time is passed in.
+//! Tracks peers' announcements to derive this node's lag and the peer to fetch from.
 
 use std::collections::BTreeMap;
 
@@ -34,7 +34,7 @@ impl Pending {
 
 /// The sync state of a group's peers.
 #[derive(Debug, Default)]
-pub struct SyncPeers {
+pub(super) struct SyncPeers {
     fault_model: FaultModel,
     statuses: BTreeMap<NodeId, Status>,
     /// How far each peer's clock is ahead of this node's, milliseconds.
@@ -49,7 +49,7 @@ pub struct SyncPeers {
 }
 
 impl SyncPeers {
-    pub fn new(fault_model: FaultModel) -> Self {
+    pub(super) fn new(fault_model: FaultModel) -> Self {
         Self {
             fault_model,
             ..Self::default()
@@ -57,7 +57,7 @@ impl SyncPeers {
     }
 
     /// Records a peer's status, received at local wall time `unix_ms`.
-    pub fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
+    pub(super) fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         self.offsets
             .insert(peer, signed(status.unix_ms).saturating_sub(signed(unix_ms)));
@@ -66,7 +66,7 @@ impl SyncPeers {
 
     /// The offset of the sealers' median clock, this node's included, from this node's clock. One false or delayed status does not distort
     /// it.
-    pub fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
+    pub(super) fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
         let offsets = self.offsets.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut offsets: Vec<i64> = offsets.map(|(_, offset)| *offset).chain([0]).collect();
         offsets.sort_unstable();
@@ -74,25 +74,25 @@ impl SyncPeers {
     }
 
     /// Handles a disconnection.
-    pub fn lost(&mut self, peer: &NodeId) {
+    pub(super) fn lost(&mut self, peer: &NodeId) {
         self.statuses.remove(peer);
         self.offsets.remove(peer);
         self.pending.remove(peer);
     }
 
     /// Drops the announcements of the peers that `stays` rejects.
-    pub fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
+    pub(super) fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
         self.statuses.retain(|peer, _| stays(peer));
         self.offsets.retain(|peer, _| stays(peer));
     }
 
     /// The latest announcement of each connected peer.
-    pub fn statuses(&self) -> &BTreeMap<NodeId, Status> {
+    pub(super) fn statuses(&self) -> &BTreeMap<NodeId, Status> {
         &self.statuses
     }
 
     /// The (f + 1)-th highest status among the sealers. Up to f may claim a false height, so an honest sealer has reached this one.
-    pub fn highest(&self, sealers: &SealerSet) -> Option<Status> {
+    pub(super) fn highest(&self, sealers: &SealerSet) -> Option<Status> {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
         announced.sort_by_key(|status| std::cmp::Reverse(status.height));
@@ -102,7 +102,7 @@ impl SyncPeers {
     /// The peers that claim more blocks than this node has and are not in back-off. Non-sealers are returned only if no sealer qualifies,
     /// because the sealers may have changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them,
     /// because an agency can create identities at no cost.
-    pub fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
+    pub(super) fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
         let ahead = ahead.filter(|(peer, status)| status.height > own_height && !in_backoff(peer));
@@ -121,7 +121,12 @@ impl SyncPeers {
     }
 
     /// The next request, if this node is behind and no answer is expected in time.
-    pub fn next_request(&mut self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Option<(NodeId, Request)> {
+    pub(super) fn next_request(
+        &mut self,
+        own_height: u64,
+        sealers: &SealerSet,
+        now_ms: u64,
+    ) -> Option<(NodeId, Request)> {
         let stalled = self
             .pending
             .iter()
@@ -165,7 +170,7 @@ impl SyncPeers {
     }
 
     /// Reads the progress of the answers under way. `count` gives the bytes received from a peer so far, from any origin.
-    pub fn measure(&mut self, count: impl Fn(&NodeId) -> u64) {
+    pub(super) fn measure(&mut self, count: impl Fn(&NodeId) -> u64) {
         for (peer, pending) in &mut self.pending {
             let count = count(peer);
             let (first, since) = pending.received.get_or_insert((count, 0));
@@ -174,12 +179,12 @@ impl SyncPeers {
     }
 
     /// Whether this peer was asked for blocks.
-    pub fn is_asked(&self, peer: &NodeId) -> bool {
+    pub(super) fn is_asked(&self, peer: &NodeId) -> bool {
         self.pending.contains_key(peer)
     }
 
     /// Completes the request to this peer and returns whether `heights` match it. A wrong or empty response starts a back-off.
-    pub fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
+    pub(super) fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
         let Some(pending) = self.pending.remove(peer) else {
             return false;
         };
@@ -196,7 +201,7 @@ impl SyncPeers {
     }
 
     /// Starts a back-off after a wrong response or a timeout.
-    pub fn failed(&mut self, peer: &NodeId, now_ms: u64) {
+    pub(super) fn failed(&mut self, peer: &NodeId, now_ms: u64) {
         self.pending.remove(peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
@@ -219,6 +224,7 @@ mod tests {
             begun,
             unix_ms: 0,
             abstains_through: 0,
+            distance: None,
         }
     }
 

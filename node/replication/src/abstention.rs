@@ -1,0 +1,106 @@
+//! Notices that votes are missing from the vote log, and decides when the consensus restarts with an abstention (spec/ledger.md 3).
+//! [`crate::sync::BlockSync`] determines its height.
+
+use althing_consensus::Record;
+
+/// The height of an abstention that is undetermined, and that of its record, which is no vote.
+const OPEN: u64 = u64::MAX;
+
+/// Proof that the vote log is outdated, as after restoring a backup. The host must restart the consensus with an undetermined abstention
+/// before its next step, and tell sync.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LostVotes {
+    /// The height of the signature that peers hold.
+    pub height: u64,
+    /// The last height that the log accounts for.
+    pub known: u64,
+}
+
+#[derive(Debug)]
+pub struct Abstention {
+    /// An upper bound on the height of this node's recorded votes.
+    voted_through: u64,
+    /// A restart that waits until the decided block is written.
+    deferred: Option<u64>,
+}
+
+impl Abstention {
+    /// For a node that starts with this vote log and a ledger of this height.
+    pub fn new(log: &[Record], height: u64) -> Self {
+        let signed = log.iter().filter(|record| record.is_signed());
+        Self {
+            voted_through: signed.map(Record::height).fold(height, u64::max),
+            deferred: None,
+        }
+    }
+
+    /// Whether the height has yet to be determined. A new log is indistinguishable from a lost one, and the node may have crashed before
+    /// the peers' statuses resolved that.
+    pub fn is_open(log: &[Record]) -> bool {
+        Record::abstention(log).is_none_or(|through| through == OPEN)
+    }
+
+    /// Notes a new record of this height, and returns whether it is a vote.
+    pub fn persisted(&mut self, height: u64) -> bool {
+        let is_vote = height != OPEN;
+        if is_vote {
+            self.voted_through = self.voted_through.max(height);
+        }
+        is_vote
+    }
+
+    /// Notes the greatest height at which an imported certificate or a verified message holds this node's signature. `is_writing` says
+    /// that a decided block is not in the ledger yet.
+    pub fn cited(&mut self, signed: Option<u64>, is_writing: bool) -> Option<LostVotes> {
+        let height = signed.filter(|height| *height > self.voted_through)?;
+        // Voting must stop at once. A consensus that restarts below the decided block would find that block invalid, so it restarts again.
+        self.deferred = is_writing.then_some(OPEN);
+        let known = std::mem::replace(&mut self.voted_through, height);
+        Some(LostVotes { height, known })
+    }
+
+    /// Takes the height from sync, and returns it if the consensus is to restart now. Before the decided block is written, it would stay
+    /// behind the ledger.
+    pub fn determined(&mut self, through: u64, is_writing: bool) -> Option<u64> {
+        self.deferred = Some(through);
+        self.written(is_writing)
+    }
+
+    /// Called after each written block. Returns the height to restart with, if a restart has waited for it.
+    pub fn written(&mut self, is_writing: bool) -> Option<u64> {
+        self.deferred.take_if(|_| !is_writing)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_signature_above_log_and_ledger_proves_a_loss() {
+        let mut abstention = Abstention::new(&[Record::Abstain { through: 0 }], 3);
+        assert!(abstention.persisted(4) && !abstention.persisted(OPEN));
+        let found = [None, Some(4), Some(6), Some(6)].map(|signed| abstention.cited(signed, false));
+        assert_eq!(found, [None, None, Some(LostVotes { height: 6, known: 4 }), None]);
+    }
+
+    #[test]
+    fn restart_waits_for_the_decided_block() {
+        let mut abstention = Abstention::new(&[], 3);
+        assert_eq!(abstention.determined(5, true), None);
+        assert_eq!(
+            [true, false, false].map(|it| abstention.written(it)),
+            [None, Some(5), None]
+        );
+    }
+
+    #[test]
+    fn height_that_waits_is_void_when_votes_are_found_lost() {
+        for (is_writing, restart) in [(true, Some(OPEN)), (false, None)] {
+            let mut abstention = Abstention::new(&[], 3);
+            abstention.determined(5, true);
+            abstention.cited(Some(6), is_writing);
+            assert_eq!(abstention.written(false), restart);
+        }
+    }
+}

@@ -1,0 +1,222 @@
+//! The state machine of gossip.
+
+use althing_consensus::To;
+use althing_types::{Bytes, DecodeError, NodeId};
+
+use super::clients::forwarded;
+use super::wire::{HASHES_MAX, Purpose, encode, encode_hashes, frames};
+use super::{Carried, Frame, GossipHost, Wanted, decode, decode_hashes};
+use crate::throttle::{Throttle, ThrottledQueue};
+
+/// The interval between announcements.
+const ANNOUNCE_MS: u64 = 2_000;
+/// The age at which a transaction of this node's clients is announced, in case a peer missed it.
+const OWN_AFTER_MS: u64 = 4_000;
+/// The age at which a peer's transaction is announced: that peer may have crashed before reaching all members.
+const OTHERS_AFTER_MS: u64 = 12_000;
+/// The limit for the answer to one request.
+const ANSWER_BYTES: usize = 1 << 20;
+/// A queue to a peer that holds more than this is not drained in a moment.
+const CONGESTED_BYTES: usize = 256 * 1024;
+/// The minimum interval between two announcements, or two requests, of one peer. A slow line delivers them in bursts, and each would
+/// fetch the same transactions again.
+const HASHES_PAUSE_MS: u64 = 1_000;
+/// The minimum interval between two announcements of the whole pool to one member, which can trigger one by announcing the group again.
+const POOL_PAUSE_MS: u64 = 5_000;
+
+#[derive(Debug)]
+pub enum GossipEvent {
+    /// Only time has passed.
+    Wake,
+    /// A peer of this group has connected.
+    Connected(NodeId),
+    /// These transactions of this node's clients have entered the pool.
+    Submitted(Vec<Carried>),
+    /// The answer to [`GossipOutput::Admit`]: the transactions that were new and have entered the pool. No others are passed on, so none
+    /// can go round in a circle, and a client over its share costs no further line anything.
+    Admitted {
+        peer: NodeId,
+        wanted: Wanted,
+        transactions: Vec<Carried>,
+    },
+}
+
+#[derive(Debug)]
+pub enum GossipOutput {
+    /// To members only.
+    Send { to: To, message: Bytes },
+    /// Offer these transactions to the pool, and answer [`GossipEvent::Admitted`].
+    Admit { peer: NodeId, frame: Frame },
+}
+
+#[derive(Debug)]
+pub struct Gossip {
+    own: NodeId,
+    /// `None` while there is nothing to announce.
+    announce_ms: Option<u64>,
+    hashes: Throttle<(NodeId, Purpose)>,
+    /// Peers that have connected and wait for the announcement of the pool.
+    newcomers: ThrottledQueue<NodeId>,
+    out: Vec<GossipOutput>,
+}
+
+impl Gossip {
+    pub const fn new(own: NodeId) -> Self {
+        Self {
+            own,
+            // The pool may have been restored from its file.
+            announce_ms: Some(0),
+            hashes: Throttle::new(HASHES_PAUSE_MS),
+            newcomers: ThrottledQueue::new(POOL_PAUSE_MS),
+            out: Vec::new(),
+        }
+    }
+
+    /// When the host has to send [`GossipEvent::Wake`]; never in an idle group.
+    pub const fn wake_ms(&self) -> Option<u64> {
+        self.announce_ms
+    }
+
+    pub fn step(&mut self, now_ms: u64, host: &dyn GossipHost, event: GossipEvent) -> Vec<GossipOutput> {
+        if !matches!(event, GossipEvent::Wake) {
+            self.announce_ms.get_or_insert(now_ms + ANNOUNCE_MS);
+        }
+        match event {
+            GossipEvent::Wake => {}
+            GossipEvent::Connected(peer) => self.newcomers.push(peer),
+            GossipEvent::Submitted(transactions) => self.push(host, &transactions),
+            GossipEvent::Admitted {
+                peer,
+                wanted,
+                transactions,
+            } => self.pass_on(host, &peer, wanted, transactions),
+        }
+        let newcomers: Vec<NodeId> = self.newcomers.take_due(now_ms).collect();
+        if !newcomers.is_empty() {
+            self.announce(host, |peer| newcomers.contains(peer), &|_, _| true);
+        }
+        if self.announce_ms.is_some_and(|at| at <= now_ms) {
+            let is_idle = host.is_pool_empty() && self.newcomers.is_empty();
+            self.announce_ms = (!is_idle).then_some(now_ms + ANNOUNCE_MS);
+            let is_due = |is_ours, age_ms| age_ms >= if is_ours { OWN_AFTER_MS } else { OTHERS_AFTER_MS };
+            self.announce(host, |_| true, &is_due);
+        }
+        std::mem::take(&mut self.out)
+    }
+
+    /// Handles the bytes of a member. No honest one causes an error.
+    pub fn receive(
+        &mut self,
+        now_ms: u64,
+        host: &dyn GossipHost,
+        peer: NodeId,
+        payload: &[u8],
+    ) -> Result<Vec<GossipOutput>, DecodeError> {
+        match Purpose::of(payload) {
+            None => self.out.push(GossipOutput::Admit {
+                peer,
+                frame: decode(payload)?,
+            }),
+            Some(purpose) if !self.hashes.admits((peer, purpose), now_ms) => {}
+            Some(Purpose::Announcement) => {
+                let missing = host.missing(decode_hashes(payload)?);
+                if !missing.is_empty() {
+                    self.send(To::One(peer), encode_hashes(Purpose::Request, &missing));
+                }
+            }
+            Some(Purpose::Request) => {
+                let hashes = decode_hashes(payload)?;
+                // The transactions may be in a congested peer's queue, and are announced again once that is empty.
+                if host.queued_bytes(&peer) <= CONGESTED_BYTES {
+                    let wanted = if host.uplink() == Some(peer) {
+                        self.unreached(host, &host.members(), Wanted::ALL)
+                    } else {
+                        Wanted::NONE
+                    };
+                    self.send_frames(host, &[To::One(peer)], wanted, &host.requested(&hashes, ANSWER_BYTES));
+                }
+            }
+        }
+        Ok(std::mem::take(&mut self.out))
+    }
+
+    fn push(&mut self, host: &dyn GossipHost, transactions: &[Carried]) {
+        match host.uplink() {
+            None => self.send_frames(host, &[To::All], Wanted::NONE, transactions),
+            Some(uplink) => {
+                let members = host.members();
+                let rest = self.unreached(host, &members, Wanted::ALL);
+                self.spread(host, &members, Some((uplink, rest)), transactions);
+            }
+        }
+    }
+
+    /// Sends an observer's transactions to the sealers that it asked for. If this node is an observer too, it leaves the rest to its uplink.
+    fn pass_on(&mut self, host: &dyn GossipHost, peer: &NodeId, wanted: Wanted, mut transactions: Vec<Carried>) {
+        if wanted == Wanted::NONE {
+            return;
+        }
+        for carried in &mut transactions {
+            carried.client = forwarded(peer, carried.client);
+        }
+        let (sealers, mut members) = (host.sealers(), host.members());
+        let rest = self.unreached(host, &members, wanted);
+        members.retain(|member| member != peer && wanted.includes(member, &sealers));
+        // A sealer that was not asked for has the transactions already.
+        let lacks = |uplink: &NodeId| members.contains(uplink) || (!sealers.contains(uplink) && rest != Wanted::NONE);
+        let uplink = host.uplink().filter(|uplink| uplink != peer && lacks(uplink));
+        self.spread(host, &members, uplink.map(|uplink| (uplink, rest)), &transactions);
+    }
+
+    /// Those of the wanted sealers that this node is not connected to.
+    fn unreached(&self, host: &dyn GossipHost, members: &[NodeId], wanted: Wanted) -> Wanted {
+        wanted.filter(&host.sealers(), |sealer| {
+            *sealer != self.own && !members.contains(sealer)
+        })
+    }
+
+    /// Sends one copy to each peer and to the uplink. Only the uplink's asks to be passed on.
+    fn spread(
+        &mut self,
+        host: &dyn GossipHost,
+        peers: &[NodeId],
+        uplink: Option<(NodeId, Wanted)>,
+        transactions: &[Carried],
+    ) {
+        if let Some((uplink, rest)) = uplink {
+            self.send_frames(host, &[To::One(uplink)], rest, transactions);
+        }
+        let others = peers.iter().filter(|peer| uplink.is_none_or(|(it, _)| it != **peer));
+        let others: Vec<To> = others.map(|peer| To::One(*peer)).collect();
+        self.send_frames(host, &others, Wanted::NONE, transactions);
+    }
+
+    fn send_frames(&mut self, host: &dyn GossipHost, recipients: &[To], wanted: Wanted, transactions: &[Carried]) {
+        for frame in frames(transactions, |raw| host.transaction_bytes(raw)) {
+            let message = encode(frame, wanted);
+            recipients.iter().for_each(|to| self.send(*to, message.clone()));
+        }
+    }
+
+    fn announce(
+        &mut self,
+        host: &dyn GossipHost,
+        is_told: impl Fn(&NodeId) -> bool,
+        is_due: &dyn Fn(bool, u64) -> bool,
+    ) {
+        let hashes = host.waiting(HASHES_MAX, is_due);
+        if hashes.is_empty() {
+            return;
+        }
+        let message = encode_hashes(Purpose::Announcement, &hashes);
+        for peer in host.members() {
+            if is_told(&peer) && host.queued_bytes(&peer) <= CONGESTED_BYTES {
+                self.send(To::One(peer), message.clone());
+            }
+        }
+    }
+
+    fn send(&mut self, to: To, message: Bytes) {
+        self.out.push(GossipOutput::Send { to, message });
+    }
+}

@@ -1,0 +1,13 @@
+//! Transaction gossip within a group. A node sends its clients' transactions to every member once, at once. An observer that does not reach
+//! all sealers asks one member, its uplink, to pass them on. Those that keep waiting are announced by hash, and a member requests the
+//! ones that it lacks, as in Ethereum's eth/68.
+
+mod clients;
+mod host;
+mod machine;
+mod wire;
+
+pub use clients::{CLIENTS_OF_PEER, FORWARDED_FROM};
+pub use host::GossipHost;
+pub use machine::{Gossip, GossipEvent, GossipOutput};
+pub use wire::{Carried, ClientBatch, Frame, Wanted, decode, decode_hashes};

@@ -1,0 +1,204 @@
+//! The messages of gossip: transactions, and lists of their hashes.
+
+use alloy_rlp::{Decodable, Encodable, Header, RlpDecodable, RlpEncodable};
+use althing_types::codec::{TRANSACTION_BYTES_MAX, bounded};
+use althing_types::{B256, Bytes, DecodeError, NodeId, SealerSet, U256};
+
+/// Bytes of transactions in one frame.
+const FRAME_BYTES: usize = 256 * 1024;
+/// Bytes a frame of transactions may have: the last one may go over [`FRAME_BYTES`].
+const FRAME_BYTES_MAX: usize = FRAME_BYTES + TRANSACTION_BYTES_MAX + 1024;
+/// Transactions in one frame at most. Their signatures take some 15 ms, for which the frames of other peers wait.
+const FRAME_TRANSACTIONS_MAX: usize = 256;
+/// Bytes that RLP puts around one transaction at most: its own header, and the number and two list headers of its client.
+const WRAPPING_BYTES: usize = 24;
+/// Hashes in one message. Repeated every 2 s, they take 130 kbit/s for each peer.
+pub(super) const HASHES_MAX: usize = 1_024;
+/// The first byte of a frame that is to be passed on. 32 bytes of [`Wanted`] follow, and then the transactions.
+const PASS_ON: u8 = 2;
+
+/// The first byte of a list of hashes. Transactions begin with [`PASS_ON`], or as an RLP list with 0xc0 or more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Purpose {
+    /// The sender's pool has them.
+    Announcement = 0,
+    /// The sender's pool lacks them.
+    Request = 1,
+}
+
+impl Purpose {
+    /// `None` for a frame of transactions.
+    pub(super) fn of(payload: &[u8]) -> Option<Self> {
+        [Self::Announcement, Self::Request]
+            .into_iter()
+            .find(|purpose| payload.first() == Some(&(*purpose as u8)))
+    }
+}
+
+pub(super) fn encode_hashes(purpose: Purpose, hashes: &[B256]) -> Bytes {
+    let hashes = hashes.iter().flat_map(|hash| hash.0);
+    [purpose as u8].into_iter().chain(hashes).collect()
+}
+
+pub fn decode_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
+    const WHAT: &str = "a list of transaction hashes";
+    bounded(WHAT, payload, 1 + 32 * HASHES_MAX)?;
+    match payload.get(1..).unwrap_or_default().as_chunks::<32>() {
+        (hashes, []) => Ok(hashes.iter().map(B256::from).collect()),
+        (_, rest) => Err(DecodeError::malformed(WHAT, format!("{} bytes follow it", rest.len()))),
+    }
+}
+
+/// The sealers to which a frame is to be passed on: one bit for each position in the sealer set. While the set changes, sender and
+/// receiver may mean different sealers; announcements repair that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Wanted(U256);
+
+impl Wanted {
+    pub const NONE: Self = Self(U256::ZERO);
+    pub(super) const ALL: Self = Self(U256::MAX);
+
+    pub(super) fn includes(self, node: &NodeId, sealers: &SealerSet) -> bool {
+        sealers.index_of(node).is_some_and(|position| self.0.bit(position))
+    }
+
+    pub(super) fn filter(self, sealers: &SealerSet, stays: impl Fn(&NodeId) -> bool) -> Self {
+        let mut kept = U256::ZERO;
+        for (position, sealer) in sealers.as_slice().iter().enumerate() {
+            kept.set_bit(position, self.0.bit(position) && stays(sealer));
+        }
+        Self(kept)
+    }
+}
+
+/// A transaction with the number of its client in gossip.
+#[derive(Clone, Debug)]
+pub struct Carried {
+    pub client: u64,
+    pub raw: Bytes,
+}
+
+/// One client's transactions in a gossip frame.
+#[derive(Debug, RlpEncodable, RlpDecodable)]
+pub struct ClientBatch {
+    pub client: u64,
+    pub transactions: Vec<Bytes>,
+}
+
+#[derive(Debug)]
+pub struct Frame {
+    pub wanted: Wanted,
+    pub batches: Vec<ClientBatch>,
+}
+
+pub(super) fn encode(transactions: &[Carried], wanted: Wanted) -> Bytes {
+    let clients = transactions.chunk_by(|one, other| one.client == other.client);
+    let of_client = |all: &[Carried]| ClientBatch {
+        client: all.first().map_or(0, |carried| carried.client),
+        transactions: all.iter().map(|carried| carried.raw.clone()).collect(),
+    };
+    let batches: Vec<ClientBatch> = clients.map(of_client).collect();
+    let mut out = Vec::with_capacity(33 + batches.length());
+    if wanted != Wanted::NONE {
+        out.push(PASS_ON);
+        out.extend(wanted.0.to_be_bytes::<32>());
+    }
+    batches.encode(&mut out);
+    out.into()
+}
+
+/// Decodes a frame, rejecting oversized input and trailing bytes. The pool validates the transactions.
+pub fn decode(payload: &[u8]) -> Result<Frame, DecodeError> {
+    const WHAT: &str = "a frame of transactions";
+    bounded(WHAT, payload, FRAME_BYTES_MAX)?;
+    let prefix = payload
+        .strip_prefix(&[PASS_ON])
+        .and_then(<[u8]>::split_first_chunk::<32>);
+    let (wanted, list) = prefix.map_or((Wanted::NONE, payload), |(bits, list)| {
+        (Wanted(U256::from_be_bytes(*bits)), list)
+    });
+    let read = check_count(list).and_then(|()| alloy_rlp::decode_exact(list));
+    let batches = read.map_err(|e| DecodeError::malformed(WHAT, e))?;
+    Ok(Frame { wanted, batches })
+}
+
+/// Counts the transactions of a frame before anything is allocated for them. A client without any counts as one.
+fn check_count(mut payload: &[u8]) -> alloy_rlp::Result<()> {
+    let (mut clients, mut count) = (Header::decode_bytes(&mut payload, true)?, 0);
+    while !clients.is_empty() {
+        let mut fields = Header::decode_bytes(&mut clients, true)?;
+        u64::decode(&mut fields)?;
+        let mut transactions = Header::decode_bytes(&mut fields, true)?;
+        count += usize::from(transactions.is_empty());
+        while !transactions.is_empty() && count <= FRAME_TRANSACTIONS_MAX {
+            Header::decode_bytes(&mut transactions, false)?;
+            count += 1;
+        }
+        if count > FRAME_TRANSACTIONS_MAX {
+            return Err(alloy_rlp::Error::Custom("more transactions than a frame has"));
+        }
+    }
+    Ok(())
+}
+
+/// Splits by encoded bytes and by number: peers cut off the sender of a frame that is too long.
+pub(super) fn frames(transactions: &[Carried], size: impl Fn(&[u8]) -> usize) -> impl Iterator<Item = &[Carried]> {
+    let (mut bytes, mut count) = (0, 0);
+    transactions.chunk_by(move |last, _| {
+        (bytes, count) = (bytes + size(&last.raw) + WRAPPING_BYTES, count + 1);
+        let has_room = bytes < FRAME_BYTES && count < FRAME_TRANSACTIONS_MAX;
+        if !has_room {
+            (bytes, count) = (0, 0);
+        }
+        has_room
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hashes_are_refused_when_too_many_or_cut_short() {
+        let hashes = [B256::repeat_byte(7); HASHES_MAX + 1];
+        let most = encode_hashes(Purpose::Request, &hashes[1..]);
+        assert_eq!(Purpose::of(&most), Some(Purpose::Request));
+        assert_eq!(decode_hashes(&most).unwrap(), hashes[1..]);
+        assert!(decode_hashes(&most[..most.len() - 1]).is_err());
+        assert!(decode_hashes(&encode_hashes(Purpose::Request, &hashes)).is_err());
+        assert_eq!(Purpose::of(&encode(&[], Wanted::ALL)), None);
+    }
+
+    fn carried(client: u64, bytes: usize) -> Carried {
+        let raw = vec![0xee; bytes].into();
+        Carried { client, raw }
+    }
+
+    #[test]
+    fn frames_decode_when_the_largest_follows_many_small() {
+        for (count, bytes) in [
+            (600, 100),
+            (255, 1_003),
+            (255, 1_027),
+            (1, FRAME_BYTES - WRAPPING_BYTES - 1),
+        ] {
+            let small = (0..count).map(|number| carried(u64::MAX - number, bytes));
+            let all: Vec<Carried> = small.chain([carried(0, TRANSACTION_BYTES_MAX)]).collect();
+            let decoded = frames(&all, <[u8]>::len).map(|frame| decode(&encode(frame, Wanted::ALL)).unwrap());
+            let batches = decoded.inspect(|frame| assert_eq!(frame.wanted, Wanted::ALL));
+            assert_eq!(batches.flat_map(|frame| frame.batches).count(), all.len());
+        }
+    }
+
+    #[test]
+    fn frame_is_refused_when_it_has_too_many_items() {
+        let decodes = |count| decode(&encode(&vec![carried(0, 100); count], Wanted::NONE)).is_ok();
+        assert!(decodes(256) && !decodes(257));
+        let empty = |client| ClientBatch {
+            client,
+            transactions: Vec::new(),
+        };
+        assert!(decode(&alloy_rlp::encode((0..257).map(empty).collect::<Vec<_>>())).is_err());
+        assert!(decode(&[PASS_ON, 0xc0]).is_err());
+    }
+}

@@ -1,0 +1,36 @@
+//! The checks on a fetched block before it is executed. [`althing_consensus::Protocol::verify_certificate`] checks the signatures.
+
+use althing_consensus::BlockSummary;
+use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
+
+/// A block that no honest peer sends in answer to this node's request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Misplaced {
+    #[error("block {height} does not follow block {head}")]
+    Parent { height: u64, head: u64 },
+    #[error("the certificate of block {height} is another block's")]
+    Certificate { height: u64 },
+}
+
+/// Checks that a block extends the head with this height and hash, and that the certificate names it.
+pub fn check_place(
+    (head, head_hash): (u64, B256),
+    block: &BlockSummary,
+    certificate: &CommitCertificate,
+) -> Result<(), Misplaced> {
+    let height = block.height;
+    if height != head + 1 || block.parent != head_hash {
+        return Err(Misplaced::Parent { height, head });
+    }
+    if certificate.block != block.hash || certificate.height != height {
+        return Err(Misplaced::Certificate { height });
+    }
+    Ok(())
+}
+
+/// The height of a verified certificate if this node has signed it, for [`crate::Abstention::cited`].
+pub fn height_signed_by(node: &NodeId, certificate: &CommitCertificate, sealers: &SealerSet) -> Option<u64> {
+    let own = sealers.index_of(node)? as u64;
+    let is_signed = certificate.signatures.iter().any(|signature| signature.sealer == own);
+    is_signed.then_some(certificate.height)
+}

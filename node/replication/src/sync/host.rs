@@ -1,0 +1,64 @@
+//! The questions that sync asks its node.
+
+use althing_consensus::{ConsensusStatus, Head};
+use althing_types::{B256, NodeId, SealerSet};
+
+use super::SyncedBlock;
+
+/// The state of the node at one step.
+#[derive(Clone, Debug)]
+pub struct Local {
+    /// The head of the ledger, which can be behind that of the consensus.
+    pub head: Head,
+    /// The sealers of the next block, according to the ledger.
+    pub sealers: SealerSet,
+    /// Whether this node ever voted in this group.
+    pub voted: bool,
+    pub abstaining_through: Option<u64>,
+    /// Whether the group runs here and the consensus gets the votes of a quorum.
+    pub hears_quorum: bool,
+    pub halted: bool,
+}
+
+impl Local {
+    pub fn new(head: Head, sealers: SealerSet, voted: bool, consensus: &ConsensusStatus, halted: bool) -> Self {
+        Self {
+            head,
+            sealers,
+            voted,
+            abstaining_through: consensus.abstaining_through,
+            hears_quorum: consensus.quorum_connected() && !halted,
+            halted,
+        }
+    }
+}
+
+/// No method changes anything.
+pub trait SyncHost {
+    fn local(&self) -> Local;
+
+    /// Whether a peer may read all blocks.
+    fn is_member(&self, peer: &NodeId) -> bool;
+
+    /// Whether a peer was a member when the block of this height was made.
+    fn was_member(&self, peer: &NodeId, height: u64) -> bool;
+
+    /// Whether a peer is told this node's true height.
+    fn receives_status(&self, peer: &NodeId) -> bool;
+
+    /// The connected peers that announce the group, members or not.
+    fn connected(&self) -> Vec<NodeId>;
+
+    /// A running count of the bytes of blocks and transactions from a peer, including those of a message that is still arriving.
+    fn received_bytes(&self, peer: &NodeId) -> u64;
+
+    fn hash(&self, height: u64) -> Option<B256>;
+
+    /// `None` for block 0, which has no certificate.
+    fn block(&self, height: u64) -> Option<SyncedBlock>;
+
+    /// The bytes that an encoded block takes on a line. The simulator's blocks stand for larger ones.
+    fn block_bytes(&self, block: &[u8]) -> usize {
+        block.len()
+    }
+}

@@ -1,0 +1,320 @@
+//! The state machine of sync.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use althing_consensus::{Now, To, Witnesses};
+use althing_types::{FaultModel, NodeId, SealerSet};
+
+use super::peers::SyncPeers;
+use super::requests::Requests;
+use super::{
+    LAG_BLOCKS_MAX, Local, STATUS_AGE_MS_MAX, Status, SyncEvent, SyncHost, SyncMessage, SyncOutput, SyncView, serve,
+};
+use crate::throttle::Throttle;
+
+/// The interval of [`SyncEvent::Tick`].
+pub const TICK_MS: u64 = 500;
+/// The minimum interval between two messages of one kind from a non-member. An honest node sends its status every 500 ms at most, and
+/// requests blocks only after writing the previous ones.
+const NON_MEMBER_PAUSE_MS: u64 = 50;
+/// The time that the consensus gets to commit the next block before sync fetches it.
+const FETCH_DELAY_MS: u64 = 300;
+/// The greatest [`Status::distance`]. Observers that are cut off together take each other for the way to the sealers, and count up to it.
+const DISTANCE_MAX: u8 = 4;
+
+#[derive(Debug)]
+pub struct BlockSync {
+    own: NodeId,
+    fault_model: FaultModel,
+    peers: SyncPeers,
+    received_ms: BTreeMap<NodeId, u64>,
+    witnesses: Witnesses,
+    requests: Requests,
+    /// Messages of each kind from each peer that is no member.
+    non_members: Throttle<(NodeId, Option<u8>)>,
+    /// Set while it is not known through which height to abstain.
+    abstention_open: bool,
+    importing: bool,
+    /// Set while a peer is ahead: the end of the wait for the consensus.
+    fetch_ms: Option<u64>,
+    awaits_consensus: bool,
+    /// The status, without its time, that was sent to all since the last tick began.
+    announced: Option<Status>,
+    highest: Option<Status>,
+    uplink: Option<(NodeId, Status)>,
+    syncing: bool,
+    starting_height: u64,
+    out: Vec<SyncOutput>,
+}
+
+impl BlockSync {
+    /// `abstention_open` is [`crate::Abstention::is_open`] of the vote log.
+    pub fn new(own: NodeId, fault_model: FaultModel, abstention_open: bool) -> Self {
+        Self {
+            own,
+            fault_model,
+            peers: SyncPeers::new(fault_model),
+            received_ms: BTreeMap::new(),
+            witnesses: Witnesses::default(),
+            requests: Requests::default(),
+            non_members: Throttle::new(NON_MEMBER_PAUSE_MS),
+            abstention_open,
+            importing: false,
+            fetch_ms: None,
+            awaits_consensus: false,
+            announced: None,
+            highest: None,
+            uplink: None,
+            syncing: false,
+            starting_height: 0,
+            out: Vec::new(),
+        }
+    }
+
+    pub fn step(&mut self, now: Now, host: &dyn SyncHost, event: SyncEvent) -> Vec<SyncOutput> {
+        let local = host.local();
+        match event {
+            SyncEvent::Wake => {}
+            SyncEvent::Tick => {
+                self.forget_absent(host, &local.sealers);
+                // A status without news is repeated at every second tick.
+                if self.announced.take() != Some(self.status(&local, 0)) {
+                    self.announce(now, &local);
+                }
+            }
+            SyncEvent::Peer { id, up: true } => {
+                if host.receives_status(&id) {
+                    self.send(To::One(id), SyncMessage::Status(self.status(&local, now.unix_ms)));
+                }
+            }
+            SyncEvent::Peer { id, up: false } => {
+                self.received_ms.remove(&id);
+                self.peers.lost(&id);
+                self.witnesses.disconnect(&id);
+            }
+            SyncEvent::Committed => self.announce(now, &local),
+            SyncEvent::Fetch => self.fetch_ms = Some(0),
+            SyncEvent::Refused { peer } => {
+                self.peers.failed(&peer, now.monotonic_ms);
+                self.out.push(SyncOutput::Punish(peer));
+            }
+            SyncEvent::OtherRecovery { peer } => self.peers.failed(&peer, now.monotonic_ms),
+            SyncEvent::ImportDone => self.importing = false,
+            SyncEvent::VotesLost => {
+                self.abstention_open = true;
+                self.witnesses.forget_fresh();
+            }
+        }
+        self.apply_rules(now.monotonic_ms, host, &local)
+    }
+
+    /// Handles the bytes of any peer.
+    pub fn receive(&mut self, now: Now, host: &dyn SyncHost, peer: NodeId, payload: &[u8]) -> Vec<SyncOutput> {
+        if !self.is_due(now.monotonic_ms, host, &peer, payload) {
+            return vec![SyncOutput::NotDue];
+        }
+        let local = host.local();
+        match SyncMessage::decode(payload) {
+            Ok(SyncMessage::Status(status)) => {
+                self.received_ms.insert(peer, now.monotonic_ms);
+                self.peers.announced(peer, status, now.unix_ms);
+                self.witnesses.report(peer, status.standing());
+                self.notify_removed(host, &peer, status.height, self.status(&local, now.unix_ms));
+            }
+            Ok(SyncMessage::Request(request)) => self.requests.push(peer, request, now.monotonic_ms),
+            Ok(SyncMessage::Blocks(blocks)) => {
+                let heights: Vec<u64> = blocks.iter().map(|synced| synced.certificate.height).collect();
+                if self.peers.answered(&peer, &heights, now.monotonic_ms) {
+                    self.importing = true;
+                    self.out.push(SyncOutput::Import { peer, blocks });
+                }
+            }
+            Err(error) => self.out.push(SyncOutput::Malformed { peer, error }),
+        }
+        self.apply_rules(now.monotonic_ms, host, &local)
+    }
+
+    /// Answers one request, if one is due. `elapsed` tells the time since `now_ms`, which is charged to the peer.
+    pub fn serve(&mut self, now_ms: u64, host: &dyn SyncHost, elapsed: &dyn Fn() -> Duration) -> Option<SyncOutput> {
+        let (peer, request) = self.requests.take_due(now_ms)?;
+        let answer = serve::answer(host, &peer, request);
+        let bytes = answer.as_ref().map_or(0, |(_, bytes)| *bytes);
+        self.requests.charge(peer, bytes, elapsed(), now_ms);
+        answer.map(|(blocks, _)| SyncOutput::Send {
+            to: To::One(peer),
+            message: SyncMessage::Blocks(blocks),
+        })
+    }
+
+    /// When the host has to send [`SyncEvent::Wake`] and call [`Self::serve`], apart from the ticks.
+    pub fn wake_ms(&self) -> Option<u64> {
+        let fetch_ms = self.fetch_ms.filter(|_| self.awaits_consensus);
+        self.requests.next_due().into_iter().chain(fetch_ms).min()
+    }
+
+    /// The offset of the sealers' median clock from this node's.
+    pub fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
+        self.peers.clock_offset_ms(sealers)
+    }
+
+    /// [`SyncView::uplink`].
+    pub fn uplink(&self) -> Option<NodeId> {
+        self.uplink.map(|(peer, _)| peer)
+    }
+
+    pub fn view(&self) -> SyncView {
+        let peers = self.peers.statuses().iter();
+        SyncView {
+            syncing: self.syncing,
+            starting_height: self.starting_height,
+            highest: self.highest,
+            uplink: self.uplink(),
+            peers: peers.map(|(peer, status)| (*peer, *status)).collect(),
+            received_ms: self.received_ms.clone(),
+        }
+    }
+
+    fn send(&mut self, to: To, message: SyncMessage) {
+        self.out.push(SyncOutput::Send { to, message });
+    }
+
+    fn announce(&mut self, now: Now, local: &Local) {
+        self.announced = Some(self.status(local, 0));
+        self.send(To::All, SyncMessage::Status(self.status(local, now.unix_ms)));
+    }
+
+    fn status(&self, local: &Local, unix_ms: u64) -> Status {
+        let height = local.head.height;
+        let is_behind = self.highest.is_some_and(|it| it.height > height + LAG_BLOCKS_MAX);
+        let distance = if local.hears_quorum {
+            Some(1)
+        } else {
+            self.uplink.and_then(|(_, status)| Some(status.distance? + 1))
+        };
+        Status {
+            height,
+            hash: local.head.hash,
+            begun: height > 0 || local.voted,
+            unix_ms,
+            abstains_through: local.abstaining_through.filter(|it| *it != u64::MAX).unwrap_or(0),
+            distance: distance.filter(|_| !is_behind && !local.halted),
+        }
+    }
+
+    /// A peer can send a status without announcing the group, and then no event reports its disconnection.
+    fn forget_absent(&mut self, host: &dyn SyncHost, sealers: &SealerSet) {
+        let connected = std::cell::LazyCell::new(|| host.connected());
+        let stays = |peer: &NodeId| sealers.contains(peer) || connected.contains(peer);
+        self.received_ms.retain(|peer, _| stays(peer));
+        self.peers.retain(stays);
+        self.witnesses.retain(stays);
+    }
+
+    /// Whether to decode a message. Blocks must have been requested from this peer. Non-members are rate-limited, because each response
+    /// reads the ledger.
+    fn is_due(&mut self, now_ms: u64, host: &dyn SyncHost, peer: &NodeId, payload: &[u8]) -> bool {
+        if SyncMessage::is_blocks(payload) {
+            return self.peers.is_asked(peer);
+        }
+        // Limited per kind, because an honest peer sends a status and a request back to back.
+        host.is_member(peer) || self.non_members.admits((*peer, payload.first().copied()), now_ms)
+    }
+
+    /// Announces to a peer that was removed while offline the blocks up to its removal, and no later ones. It would otherwise wait forever.
+    fn notify_removed(&mut self, host: &dyn SyncHost, peer: &NodeId, its_height: u64, own: Status) {
+        if host.receives_status(peer) {
+            return;
+        }
+        let last = serve::readable(host, peer, its_height.saturating_add(1)).last();
+        if let Some((height, hash)) = last.and_then(|height| Some((height, host.hash(height)?))) {
+            let status = Status {
+                height,
+                hash,
+                distance: None,
+                ..own
+            };
+            self.send(To::One(*peer), SyncMessage::Status(status));
+        }
+    }
+
+    fn apply_rules(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) -> Vec<SyncOutput> {
+        self.settle_abstention(local);
+        self.catch_up(now_ms, host, local);
+        self.choose_uplink(now_ms, host, local);
+        self.measure_lag(local);
+        std::mem::take(&mut self.out)
+    }
+
+    fn settle_abstention(&mut self, local: &Local) {
+        if !self.abstention_open {
+            return;
+        }
+        let own = self.status(local, 0).standing();
+        if let Some(height) = self
+            .witnesses
+            .abstain_through(&self.own, own, &local.sealers, self.fault_model)
+        {
+            self.abstention_open = false;
+            self.out.push(SyncOutput::AbstainThrough(height));
+        }
+    }
+
+    /// Requests blocks once this node has been behind for longer than the consensus needs to commit them. Without the votes of a quorum it
+    /// never would.
+    fn catch_up(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
+        let (height, sealers) = (local.head.height, &local.sealers);
+        let ahead = self.peers.ahead(height, sealers, now_ms);
+        let Some(highest) = ahead.iter().map(|(_, status)| status.height).max() else {
+            self.fetch_ms = None;
+            return;
+        };
+        let fetch_ms = *self.fetch_ms.get_or_insert(now_ms + FETCH_DELAY_MS);
+        self.awaits_consensus = local.hears_quorum && highest == height + 1 && now_ms < fetch_ms;
+        if self.awaits_consensus || self.importing {
+            return;
+        }
+        let received = |peer: &NodeId| host.received_bytes(peer);
+        self.peers.measure(received);
+        if let Some((peer, request)) = self.peers.next_request(height, sealers, now_ms) {
+            // Counts from before the request is sent.
+            self.peers.measure(received);
+            if self.starting_height == 0 {
+                self.starting_height = height;
+            }
+            self.send(To::One(peer), SyncMessage::Request(request));
+        }
+    }
+
+    /// Among equals the lowest nodeID wins, so that the choice is stable and a client's transactions keep their order.
+    fn choose_uplink(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
+        if local.sealers.contains(&self.own) {
+            self.uplink = None;
+            return;
+        }
+        let is_recent = |peer| {
+            let received_ms = self.received_ms.get(peer);
+            received_ms.is_some_and(|at| now_ms.saturating_sub(*at) <= STATUS_AGE_MS_MAX)
+        };
+        let near = self.peers.statuses().iter().filter(|(peer, status)| {
+            status.distance.is_some_and(|distance| distance < DISTANCE_MAX) && is_recent(*peer) && host.is_member(peer)
+        });
+        let nearest = near.min_by_key(|(peer, status)| (!local.sealers.contains(peer), status.distance));
+        self.uplink = nearest.map(|(peer, status)| (*peer, *status));
+    }
+
+    fn measure_lag(&mut self, local: &Local) {
+        let height = local.head.height;
+        // Too few sealers may be in reach to confirm a height. An observer then has the word of its uplink only.
+        let of_uplink = self.uplink.filter(|_| !local.hears_quorum).map(|(_, status)| status);
+        self.highest = self.peers.highest(&local.sealers).or(of_uplink);
+        let lag = self.highest.map(|status| status.height.saturating_sub(height));
+        // Any peer can trigger an import, so an import counts as syncing only if the sealers' heights do not contradict it. An observer
+        // behind an uplink imports every block.
+        let imports_backlog = self.importing && of_uplink.is_none() && lag != Some(0);
+        self.syncing = lag > Some(LAG_BLOCKS_MAX) || imports_backlog;
+        if !self.syncing {
+            self.starting_height = 0;
+        }
+    }
+}

@@ -1,0 +1,17 @@
+//! Block sync of one group. Nodes announce their heads, and a lagging node requests blocks with their certificates. The announcements also
+//! determine how long a sealer abstains, and through which member an observer reaches the sealers.
+
+mod event;
+mod host;
+mod machine;
+mod message;
+mod peers;
+mod requests;
+mod serve;
+mod view;
+
+pub use event::{SyncEvent, SyncOutput};
+pub use host::{Local, SyncHost};
+pub use machine::{BlockSync, TICK_MS};
+pub use message::{Request, Status, SyncMessage, SyncedBlock};
+pub use view::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};

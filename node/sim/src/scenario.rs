@@ -1,0 +1,87 @@
+//! A run that follows a script instead of a seed: nothing fails unless the script says so. Nodes are numbered in the order of their
+//! nodeIDs, so node `h mod n` leads height `h`.
+
+use alloy_primitives::B256;
+
+use crate::cluster::Cluster;
+use crate::lines::Line;
+use crate::network::LinkQuality;
+use crate::plan::{NodeFault, Plan};
+use crate::random::Random;
+use crate::workload::REPLACE_MS;
+use crate::{Counts, OldRules, Options, Violation};
+
+#[derive(Debug)]
+pub struct Scenario(Cluster);
+
+impl Scenario {
+    /// Starts a group that has begun, with a node for each fault. The first `sealers` seal, and the others observe. The pairs in `apart`
+    /// never reach each other.
+    pub fn new(faults: &[NodeFault], sealers: usize, apart: &[(usize, usize)], old_rules: OldRules) -> Self {
+        let options = Options::toy();
+        let plan = Plan::scripted(&options, faults, sealers, apart);
+        let mut cluster = Cluster::with_plan(plan, Random::new(0), &options);
+        (cluster.old_rules, cluster.is_healed) = (old_rules, true);
+        cluster.network.quality = LinkQuality::reliable();
+        cluster.begin();
+        Self(cluster)
+    }
+
+    /// Goes on after a violation, so that a script can show its consequences.
+    pub fn run(&mut self, ms: u64) {
+        let until_ms = self.0.clock.now_ms() + ms;
+        while let Some(event) = self.0.clock.next(until_ms) {
+            self.0.handle(event);
+        }
+    }
+
+    pub fn stop(&mut self, node: usize) {
+        self.0.kill(node);
+    }
+
+    /// Stops a node and takes its vote log and its ledger.
+    pub fn wipe(&mut self, node: usize) {
+        self.0.kill(node);
+        self.0.nodes[node].lose_disk(true);
+    }
+
+    pub fn start(&mut self, node: usize) {
+        self.0.restart(node);
+    }
+
+    pub fn set_line(&mut self, node: usize, line: Line) {
+        self.0.lines.set(node, line);
+    }
+
+    /// Submits transactions of these sizes together.
+    pub fn submit(&mut self, node: usize, sizes: &[usize]) {
+        self.0.submit(node, sizes);
+    }
+
+    /// Keeps replacing the first transactions of a node while they wait, for up to `ms`.
+    pub fn keep_replacing(&mut self, node: usize, ms: u64) {
+        self.0.replace(node, ms / REPLACE_MS);
+    }
+
+    pub fn heights(&self) -> Vec<u64> {
+        self.0.nodes.iter().map(|node| node.ledger.head().height).collect()
+    }
+
+    pub fn hash(&self, node: usize, height: u64) -> Option<B256> {
+        self.0.nodes[node].ledger.block(height).map(|stored| stored.hash)
+    }
+
+    /// The node through which an observer reaches the sealers.
+    pub fn uplink(&self, node: usize) -> Option<usize> {
+        self.0.plan.identity(&self.0.machines[node].as_ref()?.sync.uplink()?)
+    }
+
+    pub const fn counts(&self) -> &Counts {
+        &self.0.oracle.counts
+    }
+
+    /// The first violation of an invariant.
+    pub const fn violation(&self) -> Option<&Violation> {
+        self.0.oracle.violation.as_ref()
+    }
+}

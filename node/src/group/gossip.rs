@@ -1,0 +1,182 @@
+//! The gossip thread of a group: takes members' transactions into the pool, and sends those of clients. Its rules are those of
+//! [`althing_replication::gossip`].
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use althing_consensus::To;
+use althing_network::{Inbound, Inbox};
+use althing_replication::gossip::{Carried, ClientBatch, Frame, Gossip, GossipEvent, GossipHost, GossipOutput};
+use althing_types::{B256, NodeId, RecoveredTransaction, SealerSet};
+use crossbeam_channel::Receiver;
+use tracing::warn;
+
+use super::context::Context;
+use super::txpool::{Origin, PoolError};
+
+/// The number of a peer's signatures, some 2 ms, for which a transaction of this node's clients may wait.
+const ADMITTED_AT_ONCE: usize = 32;
+
+pub(super) struct GossipTask {
+    context: Arc<Context>,
+    events: Receiver<GossipEvent>,
+    gossip: Gossip,
+}
+
+impl GossipTask {
+    pub(super) fn new(context: Arc<Context>, events: Receiver<GossipEvent>) -> Self {
+        Self {
+            gossip: Gossip::new(context.own),
+            context,
+            events,
+        }
+    }
+
+    /// Runs until it is woken in a group that stops.
+    pub(super) fn run(mut self, inbox: &Inbox) {
+        while !self.context.stopping.load(Ordering::Relaxed) {
+            let first = match self.gossip.wake_ms() {
+                _ if !inbox.is_empty() => None,
+                Some(at) => {
+                    let left_ms = at.saturating_sub(self.context.clock.monotonic_ms());
+                    self.events.recv_timeout(Duration::from_millis(left_ms)).ok()
+                }
+                None => self.events.recv().ok(),
+            };
+            self.handle_events(first);
+            inbox.serve(|inbound| self.receive(&inbound));
+        }
+    }
+
+    /// Transactions that have queued up share their frames.
+    fn handle_events(&mut self, first: Option<GossipEvent>) {
+        let queued = self.events.try_iter().take(self.events.len());
+        let mut submitted = Vec::new();
+        for event in first.into_iter().chain(queued).collect::<Vec<_>>() {
+            match event {
+                GossipEvent::Submitted(transactions) => submitted.extend(transactions),
+                GossipEvent::Wake => {}
+                event => self.step(event),
+            }
+        }
+        self.step(if submitted.is_empty() {
+            GossipEvent::Wake
+        } else {
+            GossipEvent::Submitted(submitted)
+        });
+    }
+
+    fn step(&mut self, event: GossipEvent) {
+        let now_ms = self.context.clock.monotonic_ms();
+        let outputs = self.gossip.step(now_ms, &*self.context, event);
+        self.apply(outputs);
+    }
+
+    fn receive(&mut self, Inbound { peer, payload, .. }: &Inbound) {
+        let now_ms = self.context.clock.monotonic_ms();
+        match self.gossip.receive(now_ms, &*self.context, *peer, payload) {
+            Ok(outputs) => self.apply(outputs),
+            Err(error) => self.punish(peer, &error.into()),
+        }
+    }
+
+    fn apply(&mut self, outputs: Vec<GossipOutput>) {
+        for output in outputs {
+            match output {
+                GossipOutput::Send { to: To::All, message } => self.context.outlet.transactions_to_all(message),
+                GossipOutput::Send {
+                    to: To::One(peer),
+                    message,
+                } => self.context.outlet.transactions_to(&peer, message),
+                GossipOutput::Admit { peer, frame } => self.admit(peer, frame),
+            }
+        }
+    }
+
+    fn admit(&mut self, peer: NodeId, Frame { wanted, batches }: Frame) {
+        let mut transactions = Vec::new();
+        let mut batches = batches.into_iter();
+        if let Err(error) = batches.try_for_each(|batch| self.submit(peer, batch, &mut transactions)) {
+            self.punish(&peer, &error);
+        }
+        self.step(GossipEvent::Admitted {
+            peer,
+            wanted,
+            transactions,
+        });
+    }
+
+    /// Fails only for input that no honest node admits to its pool.
+    fn submit(&mut self, peer: NodeId, mut batch: ClientBatch, entered: &mut Vec<Carried>) -> Result<(), PoolError> {
+        let (client, origin) = (batch.client, Origin::of_peer(peer, batch.client));
+        let room = self.context.pool.with(|pool| pool.room_for_gossip(origin));
+        for _ in batch.transactions.drain(room.min(batch.transactions.len())..) {
+            self.context.metrics.pool_refused(PoolError::Full.reason());
+        }
+        for some in batch.transactions.chunks(ADMITTED_AT_ONCE) {
+            let answers = self.context.pool.submit(some.to_vec(), origin, &self.context.ledger);
+            for (raw, answer) in some.iter().cloned().zip(answers) {
+                match answer {
+                    Ok(_) => entered.push(Carried { client, raw }),
+                    Err(refused @ (PoolError::Decode(_) | PoolError::Sender(_))) => return Err(refused),
+                    Err(refused) => self.context.metrics.pool_refused(refused.reason()),
+                }
+            }
+            self.handle_events(None);
+        }
+        Ok(())
+    }
+
+    fn punish(&self, peer: &NodeId, error: &PoolError) {
+        self.context.metrics.message_refused("malformed");
+        warn!(peer = %peer.short(), "transactions of a peer are malformed: {error}");
+        self.context.outlet.punish(peer);
+    }
+}
+
+pub(super) fn carried(origin: Origin, recovered: &RecoveredTransaction) -> Carried {
+    Carried {
+        client: origin.number(),
+        raw: recovered.transaction.raw().clone(),
+    }
+}
+
+impl GossipHost for Context {
+    fn sealers(&self) -> SealerSet {
+        self.ledger.head().next_sealers.clone()
+    }
+
+    fn members(&self) -> Vec<NodeId> {
+        let mut peers = self.outlet.peers();
+        peers.retain(|peer| self.outlet.audience().receives(peer));
+        peers
+    }
+
+    fn uplink(&self) -> Option<NodeId> {
+        self.view.load().uplink
+    }
+
+    fn queued_bytes(&self, peer: &NodeId) -> usize {
+        self.outlet.queued_bytes(peer)
+    }
+
+    fn is_pool_empty(&self) -> bool {
+        self.pool.size().bytes == 0
+    }
+
+    fn waiting(&self, limit: usize, is_due: &dyn Fn(bool, u64) -> bool) -> Vec<B256> {
+        self.pool
+            .waiting_hashes(limit, |origin, age_ms| is_due(origin.is_ours(), age_ms))
+    }
+
+    fn missing(&self, mut hashes: Vec<B256>) -> Vec<B256> {
+        self.pool.with(|pool| hashes.retain(|hash| !pool.contains(hash)));
+        hashes
+    }
+
+    fn requested(&self, hashes: &[B256], bytes: usize) -> Vec<Carried> {
+        let found = self.pool.with(|pool| pool.requested(hashes, bytes));
+        found.iter().map(|(origin, it)| carried(*origin, it)).collect()
+    }
+}

@@ -1,0 +1,67 @@
+//! Answers the questions of sync from ledger and network.
+
+use std::sync::atomic::Ordering;
+
+use althing_consensus::Head;
+use althing_execution::governance;
+use althing_replication::sync::{Local, SyncHost, SyncedBlock};
+use althing_types::{B256, NodeId};
+use tracing::warn;
+
+use crate::group::context::Context;
+
+impl SyncHost for Context {
+    fn local(&self) -> Local {
+        let stored = self.ledger.head();
+        let head = Head {
+            height: stored.height,
+            hash: stored.hash,
+            unix_ms: stored.unix_ms(),
+        };
+        let (voted, halted) = (self.voted.load(Ordering::Relaxed), self.halt.reason().is_some());
+        Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
+    }
+
+    fn is_member(&self, peer: &NodeId) -> bool {
+        self.outlet.audience().receives(peer)
+    }
+
+    fn was_member(&self, peer: &NodeId, height: u64) -> bool {
+        let ledger = &self.ledger;
+        let sealers = ledger.sealers(height).ok().flatten();
+        if sealers.is_some_and(|sealers| sealers.contains(peer)) {
+            return true;
+        }
+        let before = height.checked_sub(1).and_then(|before| ledger.state_at(before).ok());
+        let before = before.and_then(|state| governance(&state).ok().flatten());
+        before.is_some_and(|before| before.members().contains_key(peer))
+    }
+
+    fn receives_status(&self, peer: &NodeId) -> bool {
+        self.outlet.audience().receives_status(peer)
+    }
+
+    fn connected(&self) -> Vec<NodeId> {
+        self.outlet.peers()
+    }
+
+    fn received_bytes(&self, peer: &NodeId) -> u64 {
+        self.outlet.received_bytes(peer)
+    }
+
+    fn hash(&self, height: u64) -> Option<B256> {
+        self.ledger.header(height).ok().flatten().map(|header| header.hash)
+    }
+
+    fn block(&self, height: u64) -> Option<SyncedBlock> {
+        if height == 0 {
+            return None;
+        }
+        let warn = |error: &_| warn!(height, "a block cannot be read for a peer: {error}");
+        let stored = self.ledger.block(height).inspect_err(warn).ok()??;
+        Some(SyncedBlock {
+            block: stored.block.encode().into(),
+            certificate: self.ledger.certificate(height).inspect_err(warn).ok()??,
+        })
+    }
+}
