@@ -50,7 +50,7 @@ impl Transfer {
         if now_ms >= self.end_ms {
             return self.bytes;
         }
-        self.bytes * now_ms.saturating_sub(self.start_ms) / (self.end_ms - self.start_ms)
+        self.bytes * now_ms.saturating_sub(self.start_ms) / (self.end_ms - self.start_ms).max(1)
     }
 }
 

@@ -3,6 +3,7 @@
 
 use alloy_primitives::B256;
 
+use crate::byzantine::Liar;
 use crate::cluster::Cluster;
 use crate::lines::Line;
 use crate::network::LinkQuality;
@@ -47,6 +48,11 @@ impl Scenario {
 
     pub fn start(&mut self, node: usize) {
         self.0.restart(node);
+    }
+
+    /// Replaces the behaviour that was drawn for a liar.
+    pub fn set_liar(&mut self, node: usize, liar: impl Liar + 'static) {
+        self.0.nodes[node].liar = Some(Box::new(liar));
     }
 
     pub fn set_line(&mut self, node: usize, line: Line) {

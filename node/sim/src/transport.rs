@@ -55,6 +55,7 @@ impl Cluster {
 
     /// Calls this instance's Byzantine behaviour, if it has one.
     pub(crate) fn lie<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> T) -> Option<T> {
+        self.nodes.get(n)?.liar.as_ref()?;
         let unix_ms = self.unix_ms(n);
         let (hash, genesis) = (self.hash(), self.genesis);
         let node = self.nodes.get_mut(n)?;

@@ -39,7 +39,7 @@ impl LiarKind {
             Self::Usurper => Some(Box::<Usurper>::default()),
             Self::Amnesiac => Some(Box::<Amnesiac>::default()),
             Self::LyingSync => Some(Box::new(LyingSync)),
-            Self::Withholder => Some(Box::<Withholder>::default()),
+            Self::Withholder => Some(Box::new(Withholder::new(random.per_mille(700)))),
             Self::BadBlocks => Some(Box::new(BadBlocks)),
             Self::BodySwapper => Some(Box::new(BodySwapper)),
         }

@@ -19,12 +19,21 @@ const HIDDEN: u64 = 3;
 
 #[derive(Debug, Default)]
 pub struct Withholder {
+    /// Whether it hands blocks to every peer that is behind, and often admits its height, so that it is asked for what it withholds.
+    is_eager: bool,
     sealers: BTreeMap<u64, SealerSet>,
     blocks: BTreeMap<B256, Candidate>,
     votes: BTreeMap<(Slot, Phase, B256), BTreeMap<NodeId, SignedBy>>,
 }
 
 impl Withholder {
+    pub fn new(is_eager: bool) -> Self {
+        Self {
+            is_eager,
+            ..Self::default()
+        }
+    }
+
     fn record(&mut self, context: &LiarContext<'_>, message: &Message) {
         let sealers = || context.sealers.clone();
         self.sealers.entry(context.slot.height).or_insert_with(sealers);
@@ -103,10 +112,10 @@ impl Liar for Withholder {
         }
     }
 
-    /// Leads a peer that abstains, or is far behind, towards the block below the head.
+    /// Leads a peer that abstains to the block below the head.
     fn heard(&mut self, context: &mut LiarContext<'_>, peer: usize, status: Status) -> Outbox {
         let (next, head) = (status.height + 1, context.head.height);
-        let is_chosen = next < head && (status.abstains_through >= next || next + HIDDEN <= head);
+        let is_chosen = (self.is_eager && next <= head) || (next < head && status.abstains_through >= next);
         let Some(messages) = is_chosen.then(|| self.handover(context, peer, next)).flatten() else {
             return Vec::new();
         };
@@ -114,7 +123,10 @@ impl Liar for Withholder {
         messages.map(|it| (Recipient::One(peer), encode_message(&it))).into()
     }
 
-    fn status(&mut self, _: &mut LiarContext<'_>, status: Status) -> Status {
+    fn status(&mut self, context: &mut LiarContext<'_>, status: Status) -> Status {
+        if self.is_eager && context.random.per_mille(500) {
+            return status;
+        }
         Status {
             height: status.height.saturating_sub(HIDDEN),
             ..status

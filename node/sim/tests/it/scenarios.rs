@@ -1,6 +1,6 @@
 //! Scripted runs. Those of a fork or a stall also run under the rule that caused it.
 
-use althing_sim::byzantine::LiarKind;
+use althing_sim::byzantine::{LiarKind, Withholder};
 use althing_sim::plan::NodeFault::{Forgetful, Honest, Liar};
 use althing_sim::{Line, OldRules, Scenario};
 
@@ -32,6 +32,7 @@ const LATE: usize = 2;
 fn wiped_sealer_among_liar_and_late_sealer(old_rules: OldRules) -> Scenario {
     let faults = [Forgetful, Honest, Honest, Liar(LiarKind::Withholder)];
     let mut scenario = Scenario::new(&faults, 4, &[], old_rules);
+    scenario.set_liar(3, Withholder::new(false));
     (1..=3).for_each(|_| commit(&mut scenario, TRUTHFUL, &[SMALL]));
     scenario.stop(LATE);
     (4..=6).for_each(|_| commit(&mut scenario, TRUTHFUL, &[SMALL]));
