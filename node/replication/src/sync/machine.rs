@@ -275,10 +275,10 @@ impl BlockSync {
             return;
         }
         let received = |peer: &NodeId| host.received_bytes(peer);
-        self.peers.measure(received);
+        self.peers.measure(now_ms, received);
         if let Some((peer, request)) = self.peers.next_request(height, sealers, now_ms) {
             // Counts from before the request is sent.
-            self.peers.measure(received);
+            self.peers.measure(now_ms, received);
             if self.starting_height == 0 {
                 self.starting_height = height;
             }

@@ -12,24 +12,22 @@ pub(super) const REQUEST_TIMEOUT_MS: u64 = 4_000;
 const SECOND_PEER_MS_MAX: u64 = 60_000;
 /// An answer that arrives more slowly than this, 256 kbit/s, is given up.
 const BYTES_PER_MS_MIN: u64 = 32;
+/// The longest pause within an answer. Otherwise a burst of transactions would pay for minutes of waiting for an answer that was dropped.
+const SILENCE_MS_MAX: u64 = 15_000;
+/// The longest wait for any answer. It ends the request to a peer that sends other things without end.
+const ANSWER_MS_MAX: u64 = REQUEST_TIMEOUT_MS + MESSAGE_BYTES_MAX as u64 / BYTES_PER_MS_MIN;
 
 /// A request under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pending {
     request: Request,
     sent_ms: u64,
-    /// The peer's count of received bytes when it was first read after the request, and its growth since.
-    received: Option<(u64, u64)>,
+    /// Each byte that arrives extends it.
+    deadline_ms: u64,
+    /// The peer's count of received bytes when it was last read, from the request on.
+    received: Option<u64>,
     /// Whether another peer has answered first.
     overtaken: bool,
-}
-
-impl Pending {
-    /// Each byte that arrives extends it. The cap ends the request to a peer that sends other things without end.
-    fn deadline_ms(&self) -> u64 {
-        let received = self.received.map_or(0, |(_, since)| since);
-        self.sent_ms + REQUEST_TIMEOUT_MS + received.min(MESSAGE_BYTES_MAX as u64) / BYTES_PER_MS_MIN
-    }
 }
 
 /// The sync state of a group's peers.
@@ -127,10 +125,7 @@ impl SyncPeers {
         sealers: &SealerSet,
         now_ms: u64,
     ) -> Option<(NodeId, Request)> {
-        let stalled = self
-            .pending
-            .iter()
-            .filter(|(_, pending)| pending.deadline_ms() <= now_ms);
+        let stalled = self.pending.iter().filter(|(_, pending)| pending.deadline_ms <= now_ms);
         for peer in stalled.map(|(peer, _)| *peer).collect::<Vec<_>>() {
             self.failed(&peer, now_ms);
         }
@@ -150,6 +145,7 @@ impl SyncPeers {
         let pending = Pending {
             request,
             sent_ms: now_ms,
+            deadline_ms: now_ms + REQUEST_TIMEOUT_MS,
             received: None,
             overtaken: false,
         };
@@ -170,11 +166,12 @@ impl SyncPeers {
     }
 
     /// Reads the progress of the answers under way. `count` gives the bytes received from a peer so far, from any origin.
-    pub(super) fn measure(&mut self, count: impl Fn(&NodeId) -> u64) {
+    pub(super) fn measure(&mut self, now_ms: u64, count: impl Fn(&NodeId) -> u64) {
         for (peer, pending) in &mut self.pending {
             let count = count(peer);
-            let (first, since) = pending.received.get_or_insert((count, 0));
-            *since = count.saturating_sub(*first);
+            let new = count.saturating_sub(pending.received.replace(count).unwrap_or(count));
+            let latest_ms = (now_ms + SILENCE_MS_MAX).min(pending.sent_ms + ANSWER_MS_MAX);
+            pending.deadline_ms = (pending.deadline_ms + new / BYTES_PER_MS_MIN).min(latest_ms);
         }
     }
 
@@ -275,9 +272,9 @@ mod tests {
     /// The seconds at which requests are sent, while each asked peer delivers so many bytes a second and finishes nothing.
     fn requests_within(peers: &mut SyncPeers, height: u64, seconds: std::ops::Range<u64>, rate: u64) -> Vec<u64> {
         let asks = |second: &u64| {
-            peers.measure(|_| second * rate);
+            peers.measure(second * 1_000, |_| second * rate);
             let asked = peers.next_request(height, &four(), second * 1_000);
-            peers.measure(|_| second * rate);
+            peers.measure(second * 1_000, |_| second * rate);
             asked.is_some()
         };
         seconds.filter(asks).collect()
@@ -313,6 +310,13 @@ mod tests {
     fn request_ends_when_other_bytes_keep_coming_instead() {
         let mut peers = behind(&[2]);
         assert_eq!(requests_within(&mut peers, 0, 0..300, 1 << 20).len(), 2);
+    }
+
+    #[test]
+    fn only_peer_is_asked_again_when_a_burst_came_and_no_answer() {
+        let mut peers = behind(&[2]);
+        assert_eq!(requests_within(&mut peers, 0, 0..2, 7 << 20), [0]);
+        assert_eq!(requests_within(&mut peers, 0, 2..25, 0), [24]);
     }
 
     #[test]

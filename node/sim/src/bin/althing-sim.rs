@@ -122,7 +122,8 @@ struct Totals {
     events: u64,
     blocks: u64,
     counts: Counts,
-    slowest_ms: u64,
+    /// The longest time from healing to progress, and its seed.
+    slowest: (u64, u64),
     /// The wrapping sum of the trace hashes, which a refactoring must leave equal.
     traces: u64,
     /// The seeds that violated an invariant.
@@ -166,7 +167,7 @@ fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> 
     let Totals {
         runs, events, blocks, ..
     } = *sum;
-    let (rate, slowest) = (runs as f64 / seconds, sum.slowest_ms as f64 / 1_000.0);
+    let (rate, slowest) = (runs as f64 / seconds, sum.slowest.0 as f64 / 1_000.0);
     writeln!(
         out,
         "{runs} seeds of 4 to 7 sealers on {threads} threads in {seconds:.1} s ({rate:.0} a second)"
@@ -178,7 +179,11 @@ fn summary(out: &mut impl Write, sum: &Totals, threads: usize, seconds: f64) -> 
         writeln!(out, "{count:>12}  {what}")?;
     }
     writeln!(out, "sum of trace hashes: {:016x}", sum.traces)?;
-    writeln!(out, "slowest healing: {slowest:.1} s of simulated time")?;
+    writeln!(
+        out,
+        "slowest healing: {slowest:.1} s of simulated time, seed {}",
+        sum.slowest.1
+    )?;
     match sum.violations.first() {
         None => writeln!(out, "no violation"),
         Some(first) => writeln!(
@@ -196,7 +201,7 @@ fn add(sum: &Mutex<Totals>, report: &Report, arguments: &Arguments) {
     sum.events += report.events;
     sum.blocks += report.height;
     sum.counts.add(&report.counts);
-    sum.slowest_ms = sum.slowest_ms.max(report.healed_ms);
+    sum.slowest = sum.slowest.max((report.healed_ms, report.seed));
     if report.violation.is_some() {
         sum.violations.insert(report.seed);
         // Printed at once, because a run can be long. A closed pipe does not stop the run.

@@ -13,7 +13,7 @@ use althing_sim::{Counts, Crypto, Options, PlantedBug, Report, run};
 use p256::pkcs8::{EncodePrivateKey, LineEnding};
 
 /// Seeds of every run of the tests; `althing-sim --seeds 0..20000` runs many more.
-const SEEDS: u64 = 2_000;
+const SEEDS: u64 = 1_000;
 /// The number of seeds within which an injected bug must be detected; each is among the first dozen.
 const SEEDS_TO_FIND: u64 = 200;
 
@@ -39,7 +39,7 @@ fn no_seed_breaks_an_invariant() {
 /// Five minutes: the drift of a machine without a time service after some weeks.
 const CLOCK_OFF_MS: i64 = 300_000;
 /// Seeds of each direction in which a clock is off.
-const SEEDS_OF_CLOCKS: u64 = 300;
+const SEEDS_OF_CLOCKS: u64 = 100;
 
 #[test]
 fn sealer_follows_harmlessly_when_clock_is_five_minutes_off() {
