@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::Suite;
 use althing_ledger::Ledger;
+use althing_replication::gossip::GossipEvent;
 use althing_types::NodeId;
 use crossbeam_channel::Sender;
 
@@ -46,6 +47,7 @@ pub(super) struct Context {
     pub(super) driver: Queue<DriverEvent>,
     pub(super) jobs: Sender<Job>,
     pub(super) sync: Queue<SyncEvent>,
+    pub(super) gossip: Sender<GossipEvent>,
     pub(super) subscribers: Arc<Subscribers>,
 
     /// Written by the consensus thread.

@@ -8,6 +8,7 @@ use althing_crypto::Suite;
 use althing_execution::{PROTOCOL_VERSION_MAX, UnknownProtocolVersion, genesis_changes};
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Engines, Ledger, OpenError, VoteLog, vote_log};
+use althing_replication::Abstention;
 use althing_types::config::{GroupConfig, NodeConfig};
 use althing_types::genesis::{ConsensusKind, GenesisDifference, genesis_hash};
 use althing_types::{B256, Genesis, GroupId, HaltCause, NodeId};
@@ -116,8 +117,7 @@ impl OpenGroup {
         let protocol = protocol(ledger.genesis())?;
         refuse_conflicts(&spec, ledger.genesis())?;
         let records = decode_records(&file, &votes.records, protocol)?;
-        // A new log is indistinguishable from a lost one, and the node may have crashed before the peers' statuses resolved that.
-        let abstention_open = Record::abstention(&records).is_none_or(|through| through == u64::MAX);
+        let abstention_open = Abstention::is_open(&records);
         let assembler = Assembler::new(&ledger, Arc::clone(&suite)).map_err(|what| OpenGroupError::Unsupported {
             group: spec.genesis.group_id,
             what,

@@ -8,9 +8,10 @@ use althing_consensus::{ConsensusStatus, Head, Record, Settings};
 use althing_crypto::NodeKey;
 use althing_ledger::Ledger;
 use althing_network::NetworkHandle;
+use althing_replication::gossip::GossipEvent;
 use althing_rpc::backend::GroupEvent;
-use althing_types::{NodeId, RecoveredTransaction};
-use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use althing_types::NodeId;
+use crossbeam_channel::{Receiver, Sender, unbounded};
 
 use super::audience::Audience;
 use super::blocks::BlockCache;
@@ -20,7 +21,7 @@ use super::driver::Driver;
 use super::event::DriverEvent;
 use super::executor::Executor;
 use super::fork::watch::Forks;
-use super::gossip::{self, GossipReceiver};
+use super::gossip::{GossipTask, carried};
 use super::halt::Halt;
 use super::job::{Job, RunningExecution};
 use super::latest::Latest;
@@ -33,7 +34,7 @@ use super::recovery::AdoptedRecovery;
 use super::subscribers::Subscribers;
 use super::sync::{SyncEvent, SyncTask};
 use super::threads::Threads;
-use super::txpool::{Admission, OnEntered, Origin, PoolLimits, SENDER_BYTES, Senders, TxPool};
+use super::txpool::{Admission, OnEntered, PoolLimits, SENDER_BYTES, Senders, TxPool};
 use crate::clock::Clock;
 
 /// The file in a group's data folder that holds its pending transactions while it is stopped.
@@ -44,7 +45,7 @@ struct Queues {
     driver: Receiver<Box<DriverEvent>>,
     jobs: Receiver<Job>,
     sync: Receiver<Box<SyncEvent>>,
-    entered: Receiver<Vec<(Origin, RecoveredTransaction)>>,
+    gossip: Receiver<GossipEvent>,
 }
 
 pub(super) fn start(
@@ -86,18 +87,18 @@ pub(super) fn start(
     threads.spawn("consensus", move || driver.run(&queues.driver, &inbox, abstain_through))?;
 
     let sync = SyncTask::new(shared(), Liveness::new(shared(), key), open.abstention_open);
-    let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Inbox));
+    let inbox = network.register(id, module::SYNC, waker(&context.sync, || SyncEvent::Wake));
     threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
 
-    let (wakes, woken) = bounded(1);
-    let listener = context
-        .outlet
-        .members_only(&context.metrics, move || _ = wakes.try_send(()));
-    let inbox = network.register(id, module::TRANSACTIONS, listener);
-    let receiver = GossipReceiver { context: shared() };
-    threads.spawn("transactions", move || receiver.run(&inbox, &woken))?;
-    let sender = shared();
-    threads.spawn("gossip", move || gossip::run(&sender, &queues.entered))?;
+    let wakes = context.gossip.clone();
+let wake = move || drop(wakes.send(GossipEvent::Wake));
+    let inbox = network.register(
+        id,
+        module::TRANSACTIONS,
+        context.outlet.members_only(&context.metrics, wake),
+    );
+    let gossip = GossipTask::new(shared(), queues.gossip);
+    threads.spawn("gossip", move || gossip.run(&inbox))?;
 
     Ok((context, threads))
 }
@@ -130,7 +131,7 @@ fn connect(
     let (driver, driver_rx) = Queue::new();
     let (jobs, jobs_rx) = unbounded();
     let (sync, sync_rx) = Queue::new();
-    let (entered, entered_rx) = unbounded();
+    let (gossip, gossip_rx) = unbounded();
     let subscribers = Arc::<Subscribers>::default();
     let outlet = Outlet::new(network.clone(), id, audience);
     // Read at each tick of the sync thread, so it needs no waking.
@@ -146,7 +147,7 @@ fn connect(
         assembler: Arc::clone(&open.assembler),
         active_config: open.assembler.active_config().clone(),
         local_settings: LocalSettings::new(spec.own, &spec.node, &spec.config),
-        pool: restored_pool(open, clock, on_entered(driver.clone(), entered, subscribers.clone())),
+        pool: restored_pool(open, clock, on_entered(driver.clone(), gossip.clone(), subscribers.clone())),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
         outlet,
@@ -154,6 +155,7 @@ fn connect(
         driver,
         jobs,
         sync,
+        gossip,
         subscribers,
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
         voted: AtomicBool::new(records.iter().any(Record::is_signed)),
@@ -168,7 +170,7 @@ fn connect(
         driver: driver_rx,
         jobs: jobs_rx,
         sync: sync_rx,
-        entered: entered_rx,
+        gossip: gossip_rx,
     };
     Ok((Arc::new(context), queues))
 }
@@ -224,21 +226,17 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
 
 fn on_entered(
     driver: Queue<DriverEvent>,
-    entered: Sender<Vec<(Origin, RecoveredTransaction)>>,
+    gossip: Sender<GossipEvent>,
     subscribers: Arc<Subscribers>,
 ) -> OnEntered {
     Box::new(move |transactions, origin| {
         let hashes = transactions.iter().map(|recovered| recovered.transaction.hash());
         subscribers.notify(hashes.map(GroupEvent::Pending));
         if origin.is_ours() {
-            let _ = entered.send(
-                transactions
-                    .iter()
-                    .map(|recovered| (origin, recovered.clone()))
-                    .collect(),
-            );
+            let all = transactions.iter().map(|recovered| carried(origin, recovered));
+            let _ = gossip.send(GossipEvent::Submitted(all.collect()));
         }
-        // Safe to drop if the queue is full: the pool is checked again after the next commit.
+        // Safe to drop if the queue is full: a consensus thread that is awake checks the pool twice a second.
         let _ = driver.try_send(DriverEvent::Pool);
     })
 }
@@ -253,7 +251,9 @@ mod tests {
     fn sealer_is_not_ready_at_start_when_its_vote_log_is_new() {
         let fixture = Fixture::new();
         let own = fixture.ledger.genesis().sealers.as_slice()[0];
-        let is_ready = |log: &[Record]| unreadiness(0, None, &starting_status(&fixture.ledger, &own, log)).is_none();
+        let is_ready = |log: &[Record]| {
+            unreadiness(0, &Default::default(), &starting_status(&fixture.ledger, &own, log)).is_none()
+        };
         assert!(!is_ready(&[]));
         assert!(is_ready(&[Record::Abstain { through: 0 }]));
     }

@@ -1,4 +1,4 @@
-//! Tracks peers' announcements to derive this node's lag and the peer to fetch from. Pure; time is passed in.
+//! Tracks peers' announcements to derive this node's lag and the peer to fetch from.
 
 use std::collections::BTreeMap;
 
@@ -12,29 +12,27 @@ pub(super) const REQUEST_TIMEOUT_MS: u64 = 4_000;
 const SECOND_PEER_MS_MAX: u64 = 60_000;
 /// An answer that arrives more slowly than this, 256 kbit/s, is given up.
 const BYTES_PER_MS_MIN: u64 = 32;
+/// The longest pause within an answer. Otherwise a burst of transactions would pay for minutes of waiting for an answer that was dropped.
+const SILENCE_MS_MAX: u64 = 15_000;
+/// The longest wait for any answer. It ends the request to a peer that sends other things without end.
+const ANSWER_MS_MAX: u64 = REQUEST_TIMEOUT_MS + MESSAGE_BYTES_MAX as u64 / BYTES_PER_MS_MIN;
 
 /// A request under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Pending {
     request: Request,
     sent_ms: u64,
-    /// The peer's count of received bytes when it was first read after the request, and its growth since.
-    received: Option<(u64, u64)>,
+    /// Each byte that arrives extends it.
+    deadline_ms: u64,
+    /// The peer's count of received bytes when it was last read, from the request on.
+    received: Option<u64>,
     /// Whether another peer has answered first.
     overtaken: bool,
 }
 
-impl Pending {
-    /// Each byte that arrives extends it. The cap ends the request to a peer that sends other things without end.
-    fn deadline_ms(&self) -> u64 {
-        let received = self.received.map_or(0, |(_, since)| since);
-        self.sent_ms + REQUEST_TIMEOUT_MS + received.min(MESSAGE_BYTES_MAX as u64) / BYTES_PER_MS_MIN
-    }
-}
-
 /// The sync state of a group's peers.
 #[derive(Debug, Default)]
-pub struct SyncPeers {
+pub(super) struct SyncPeers {
     fault_model: FaultModel,
     statuses: BTreeMap<NodeId, Status>,
     /// How far each peer's clock is ahead of this node's, milliseconds.
@@ -49,7 +47,7 @@ pub struct SyncPeers {
 }
 
 impl SyncPeers {
-    pub fn new(fault_model: FaultModel) -> Self {
+    pub(super) fn new(fault_model: FaultModel) -> Self {
         Self {
             fault_model,
             ..Self::default()
@@ -57,7 +55,7 @@ impl SyncPeers {
     }
 
     /// Records a peer's status, received at local wall time `unix_ms`.
-    pub fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
+    pub(super) fn announced(&mut self, peer: NodeId, status: Status, unix_ms: u64) {
         let signed = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
         self.offsets
             .insert(peer, signed(status.unix_ms).saturating_sub(signed(unix_ms)));
@@ -66,7 +64,7 @@ impl SyncPeers {
 
     /// The offset of the sealers' median clock, this node's included, from this node's clock. One false or delayed status does not distort
     /// it.
-    pub fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
+    pub(super) fn clock_offset_ms(&self, sealers: &SealerSet) -> i64 {
         let offsets = self.offsets.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut offsets: Vec<i64> = offsets.map(|(_, offset)| *offset).chain([0]).collect();
         offsets.sort_unstable();
@@ -74,25 +72,25 @@ impl SyncPeers {
     }
 
     /// Handles a disconnection.
-    pub fn lost(&mut self, peer: &NodeId) {
+    pub(super) fn lost(&mut self, peer: &NodeId) {
         self.statuses.remove(peer);
         self.offsets.remove(peer);
         self.pending.remove(peer);
     }
 
     /// Drops the announcements of the peers that `stays` rejects.
-    pub fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
+    pub(super) fn retain(&mut self, stays: impl Fn(&NodeId) -> bool) {
         self.statuses.retain(|peer, _| stays(peer));
         self.offsets.retain(|peer, _| stays(peer));
     }
 
     /// The latest announcement of each connected peer.
-    pub fn statuses(&self) -> &BTreeMap<NodeId, Status> {
+    pub(super) fn statuses(&self) -> &BTreeMap<NodeId, Status> {
         &self.statuses
     }
 
     /// The (f + 1)-th highest status among the sealers. Up to f may claim a false height, so an honest sealer has reached this one.
-    pub fn highest(&self, sealers: &SealerSet) -> Option<Status> {
+    pub(super) fn highest(&self, sealers: &SealerSet) -> Option<Status> {
         let announced = self.statuses.iter().filter(|(peer, _)| sealers.contains(peer));
         let mut announced: Vec<Status> = announced.map(|(_, status)| *status).collect();
         announced.sort_by_key(|status| std::cmp::Reverse(status.height));
@@ -102,7 +100,7 @@ impl SyncPeers {
     /// The peers that claim more blocks than this node has and are not in back-off. Non-sealers are returned only if no sealer qualifies,
     /// because the sealers may have changed. While the sealers confirm this node's height, one failed non-sealer excludes all of them,
     /// because an agency can create identities at no cost.
-    pub fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
+    pub(super) fn ahead(&self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Vec<(NodeId, Status)> {
         let in_backoff = |peer: &NodeId| self.backoff.get(peer).is_some_and(|until| *until > now_ms);
         let ahead = self.statuses.iter().map(|(peer, status)| (*peer, *status));
         let ahead = ahead.filter(|(peer, status)| status.height > own_height && !in_backoff(peer));
@@ -121,11 +119,13 @@ impl SyncPeers {
     }
 
     /// The next request, if this node is behind and no answer is expected in time.
-    pub fn next_request(&mut self, own_height: u64, sealers: &SealerSet, now_ms: u64) -> Option<(NodeId, Request)> {
-        let stalled = self
-            .pending
-            .iter()
-            .filter(|(_, pending)| pending.deadline_ms() <= now_ms);
+    pub(super) fn next_request(
+        &mut self,
+        own_height: u64,
+        sealers: &SealerSet,
+        now_ms: u64,
+    ) -> Option<(NodeId, Request)> {
+        let stalled = self.pending.iter().filter(|(_, pending)| pending.deadline_ms <= now_ms);
         for peer in stalled.map(|(peer, _)| *peer).collect::<Vec<_>>() {
             self.failed(&peer, now_ms);
         }
@@ -145,6 +145,7 @@ impl SyncPeers {
         let pending = Pending {
             request,
             sent_ms: now_ms,
+            deadline_ms: now_ms + REQUEST_TIMEOUT_MS,
             received: None,
             overtaken: false,
         };
@@ -165,21 +166,22 @@ impl SyncPeers {
     }
 
     /// Reads the progress of the answers under way. `count` gives the bytes received from a peer so far, from any origin.
-    pub fn measure(&mut self, count: impl Fn(&NodeId) -> u64) {
+    pub(super) fn measure(&mut self, now_ms: u64, count: impl Fn(&NodeId) -> u64) {
         for (peer, pending) in &mut self.pending {
             let count = count(peer);
-            let (first, since) = pending.received.get_or_insert((count, 0));
-            *since = count.saturating_sub(*first);
+            let new = count.saturating_sub(pending.received.replace(count).unwrap_or(count));
+            let latest_ms = (now_ms + SILENCE_MS_MAX).min(pending.sent_ms + ANSWER_MS_MAX);
+            pending.deadline_ms = (pending.deadline_ms + new / BYTES_PER_MS_MIN).min(latest_ms);
         }
     }
 
     /// Whether this peer was asked for blocks.
-    pub fn is_asked(&self, peer: &NodeId) -> bool {
+    pub(super) fn is_asked(&self, peer: &NodeId) -> bool {
         self.pending.contains_key(peer)
     }
 
     /// Completes the request to this peer and returns whether `heights` match it. A wrong or empty response starts a back-off.
-    pub fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
+    pub(super) fn answered(&mut self, peer: &NodeId, heights: &[u64], now_ms: u64) -> bool {
         let Some(pending) = self.pending.remove(peer) else {
             return false;
         };
@@ -196,7 +198,7 @@ impl SyncPeers {
     }
 
     /// Starts a back-off after a wrong response or a timeout.
-    pub fn failed(&mut self, peer: &NodeId, now_ms: u64) {
+    pub(super) fn failed(&mut self, peer: &NodeId, now_ms: u64) {
         self.pending.remove(peer);
         self.backoff.insert(*peer, now_ms + 2 * REQUEST_TIMEOUT_MS);
     }
@@ -219,6 +221,7 @@ mod tests {
             begun,
             unix_ms: 0,
             abstains_through: 0,
+            distance: None,
         }
     }
 
@@ -269,9 +272,9 @@ mod tests {
     /// The seconds at which requests are sent, while each asked peer delivers so many bytes a second and finishes nothing.
     fn requests_within(peers: &mut SyncPeers, height: u64, seconds: std::ops::Range<u64>, rate: u64) -> Vec<u64> {
         let asks = |second: &u64| {
-            peers.measure(|_| second * rate);
+            peers.measure(second * 1_000, |_| second * rate);
             let asked = peers.next_request(height, &four(), second * 1_000);
-            peers.measure(|_| second * rate);
+            peers.measure(second * 1_000, |_| second * rate);
             asked.is_some()
         };
         seconds.filter(asks).collect()
@@ -307,6 +310,13 @@ mod tests {
     fn request_ends_when_other_bytes_keep_coming_instead() {
         let mut peers = behind(&[2]);
         assert_eq!(requests_within(&mut peers, 0, 0..300, 1 << 20).len(), 2);
+    }
+
+    #[test]
+    fn only_peer_is_asked_again_when_a_burst_came_and_no_answer() {
+        let mut peers = behind(&[2]);
+        assert_eq!(requests_within(&mut peers, 0, 0..2, 7 << 20), [0]);
+        assert_eq!(requests_within(&mut peers, 0, 2..25, 0), [24]);
     }
 
     #[test]
