@@ -126,16 +126,6 @@ pub(crate) struct Senders {
 impl Senders {
     /// Sends each queue to its node, as fast as blocks take them.
     pub(crate) fn start(queues: Vec<Vec<Body>>, nodes: &[Rpc], counter: &Counter) -> anyhow::Result<Self> {
-        Self::with_backlog(UNDER_WAY_MAX, queues, nodes, counter)
-    }
-
-    /// The same with another number of transactions under way.
-    pub(crate) fn with_backlog(
-        backlog: u64,
-        queues: Vec<Vec<Body>>,
-        nodes: &[Rpc],
-        counter: &Counter,
-    ) -> anyhow::Result<Self> {
         let (stop, refused, sent) = (
             Arc::<AtomicBool>::default(),
             Arc::<AtomicU64>::default(),
@@ -144,7 +134,6 @@ impl Senders {
         let mut tasks = Vec::new();
         for (queue, node) in queues.into_iter().zip(nodes) {
             let sender = Sender {
-                backlog,
                 url: node.url().to_owned(),
                 http: reqwest::Client::builder()
                     .no_proxy()
@@ -177,7 +166,6 @@ impl Senders {
 }
 
 struct Sender {
-    backlog: u64,
     url: String,
     http: reqwest::Client,
     stop: Arc<AtomicBool>,
@@ -189,7 +177,7 @@ struct Sender {
 impl Sender {
     async fn run(self, queue: Vec<Body>) -> anyhow::Result<()> {
         for body in queue {
-            while self.under_way() > self.backlog {
+            while self.under_way() > UNDER_WAY_MAX {
                 if self.stop.load(Ordering::Relaxed) {
                     return Ok(());
                 }

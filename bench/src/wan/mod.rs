@@ -119,8 +119,8 @@ async fn measure(
 
     progress("signing")?;
     // Every node executes every transfer on the same cores, so a larger group takes fewer.
-    let [offered, backlog] = [options.offered, UNDER_WAY_MAX].map(|of_four| of_four * SEALERS as u64 / sealers as u64);
-    let count = offered * (WARM_UP + duration).as_secs() + backlog;
+    let offered = options.offered * SEALERS as u64 / sealers as u64;
+    let count = offered * (WARM_UP + duration).as_secs() + UNDER_WAY_MAX;
     let signed = token::sign_all(&chain.accounts, 0, count.div_ceil(options.accounts as u64), chain.token);
     let transfer_bytes = signed.iter().map(|one| one.raw.len() / 2 - 1).sum::<usize>() as f64 / signed.len() as f64;
     let queues = bodies(&signed, options.accounts, sealers, options.batch);
@@ -129,7 +129,7 @@ async fn measure(
     progress("load")?;
     let before = Counts::of_all(&chain.members).await?;
     let counter = Counter::start(chain.clients.first().context("a node")?.clone()).await?;
-    let senders = Senders::with_backlog(backlog, queues, &chain.clients, &counter)?;
+    let senders = Senders::start(queues, &chain.clients, &counter)?;
     load::until(Instant::now() + WARM_UP).await;
     let (began, included, cpu) = (Instant::now(), counter.included(), own_cpu()?);
     load::until(began + duration).await;

@@ -143,6 +143,10 @@ impl SyncHost for Host<'_> {
 }
 
 impl GossipHost for Host<'_> {
+    fn height(&self) -> u64 {
+        self.node().ledger.head().height
+    }
+
     fn sealers(&self) -> SealerSet {
         self.plan.sealers(self.node().ledger.epoch())
     }
@@ -171,7 +175,9 @@ impl GossipHost for Host<'_> {
     }
 
     fn missing(&self, mut hashes: Vec<B256>) -> Vec<B256> {
-        hashes.retain(|hash| self.node().pool.get(transaction::decode(&hash.0)).is_none());
+        let node = self.node();
+        let is_known = |transaction| node.pool.get(transaction).is_some() || node.ledger.includes(transaction);
+        hashes.retain(|hash| !is_known(transaction::decode(&hash.0)));
         hashes
     }
 

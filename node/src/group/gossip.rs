@@ -143,6 +143,10 @@ pub(super) fn carried(origin: Origin, recovered: &RecoveredTransaction) -> Carri
 }
 
 impl GossipHost for Context {
+    fn height(&self) -> u64 {
+        self.ledger.head().height
+    }
+
     fn sealers(&self) -> SealerSet {
         self.ledger.head().next_sealers.clone()
     }
@@ -172,6 +176,7 @@ impl GossipHost for Context {
 
     fn missing(&self, mut hashes: Vec<B256>) -> Vec<B256> {
         self.pool.with(|pool| hashes.retain(|hash| !pool.contains(hash)));
+        hashes.retain(|hash| !matches!(self.ledger.transaction_position(hash), Ok(Some(_))));
         hashes
     }
 

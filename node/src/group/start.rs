@@ -91,7 +91,7 @@ pub(super) fn start(
     threads.spawn("sync", move || sync.run(&queues.sync, &inbox))?;
 
     let wakes = context.gossip.clone();
-let wake = move || drop(wakes.send(GossipEvent::Wake));
+    let wake = move || drop(wakes.send(GossipEvent::Wake));
     let inbox = network.register(
         id,
         module::TRANSACTIONS,
@@ -137,7 +137,7 @@ fn connect(
     // Read at each tick of the sync thread, so it needs no waking.
     let forks = network.register(id, module::FORKS, outlet.members_only(metrics, || ()));
     // An alarm at the start must name its group, as the lines of the group's threads do.
-    let span = tracing::error_span!("ledger", chain = spec.node.chain_id, group = %id);
+    let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
     let context = Context {
         own: spec.own,
         account,
@@ -147,7 +147,11 @@ fn connect(
         assembler: Arc::clone(&open.assembler),
         active_config: open.assembler.active_config().clone(),
         local_settings: LocalSettings::new(spec.own, &spec.node, &spec.config),
-        pool: restored_pool(open, clock, on_entered(driver.clone(), gossip.clone(), subscribers.clone())),
+        pool: restored_pool(
+            open,
+            clock,
+            on_entered(driver.clone(), gossip.clone(), subscribers.clone()),
+        ),
         blocks: BlockCache::new(Arc::clone(suite)),
         execution: RunningExecution::default(),
         outlet,
@@ -224,11 +228,7 @@ fn starting_status(ledger: &Ledger, own: &NodeId, log: &[Record]) -> ConsensusSt
     }
 }
 
-fn on_entered(
-    driver: Queue<DriverEvent>,
-    gossip: Sender<GossipEvent>,
-    subscribers: Arc<Subscribers>,
-) -> OnEntered {
+fn on_entered(driver: Queue<DriverEvent>, gossip: Sender<GossipEvent>, subscribers: Arc<Subscribers>) -> OnEntered {
     Box::new(move |transactions, origin| {
         let hashes = transactions.iter().map(|recovered| recovered.transaction.hash());
         subscribers.notify(hashes.map(GroupEvent::Pending));

@@ -180,7 +180,10 @@ impl Pbft {
         let full = self.settings.round_ms(view);
         let first_rotation = usize::try_from(view).is_ok_and(|view| view < self.sealers.len());
         let short = self.settings.timeout_ms_absent;
-        match self.leader().filter(|leader| *leader != self.me && first_rotation && self.round.accepted.is_none()) {
+        match self
+            .leader()
+            .filter(|leader| *leader != self.me && first_rotation && self.round.accepted.is_none())
+        {
             Some(leader) if !self.connected.contains(&leader) => full.min(short),
             // A leader that is back still pauses between blocks. With less time than that it would miss every later turn too.
             Some(leader) if self.missed.contains(&leader) => full.min(short.max(2 * self.settings.seal_pause_ms)),

@@ -6,6 +6,9 @@ use super::Carried;
 
 /// No method changes anything.
 pub trait GossipHost {
+    /// The height of the ledger.
+    fn height(&self) -> u64;
+
     /// The sealers of the next block, according to the ledger.
     fn sealers(&self) -> SealerSet;
 
@@ -24,7 +27,7 @@ pub trait GossipHost {
     /// milliseconds.
     fn waiting(&self, limit: usize, is_due: &dyn Fn(bool, u64) -> bool) -> Vec<B256>;
 
-    /// Those that the pool lacks.
+    /// Those that are neither in the pool nor in the ledger: an announcement is often a block behind.
     fn missing(&self, hashes: Vec<B256>) -> Vec<B256>;
 
     /// Those that the pool has, up to `bytes`.

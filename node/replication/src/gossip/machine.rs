@@ -54,6 +54,8 @@ pub struct Gossip {
     own: NodeId,
     /// `None` while there is nothing to announce.
     announce_ms: Option<u64>,
+    /// The height at the last announcement, and the number of announcements.
+    announced: (u64, usize),
     hashes: Throttle<(NodeId, Purpose)>,
     /// Peers that have connected and wait for the announcement of the pool.
     newcomers: ThrottledQueue<NodeId>,
@@ -66,6 +68,7 @@ impl Gossip {
             own,
             // The pool may have been restored from its file.
             announce_ms: Some(0),
+            announced: (0, 0),
             hashes: Throttle::new(HASHES_PAUSE_MS),
             newcomers: ThrottledQueue::new(POOL_PAUSE_MS),
             out: Vec::new(),
@@ -99,7 +102,8 @@ impl Gossip {
             let is_idle = host.is_pool_empty() && self.newcomers.is_empty();
             self.announce_ms = (!is_idle).then_some(now_ms + ANNOUNCE_MS);
             let is_due = |is_ours, age_ms| age_ms >= if is_ours { OWN_AFTER_MS } else { OTHERS_AFTER_MS };
-            self.announce(host, |_| true, &is_due);
+            let only = self.sole_recipient(host);
+            self.announce(host, |peer| only.is_none_or(|only| only == *peer), &is_due);
         }
         std::mem::take(&mut self.out)
     }
@@ -198,6 +202,20 @@ impl Gossip {
         }
     }
 
+    /// While blocks are made, waiting means a backlog that all have, and telling all would cost each line more than the transactions do.
+    /// One sealer at a time is enough then, because each leads in its turn.
+    fn sole_recipient(&mut self, host: &dyn GossipHost) -> Option<NodeId> {
+        let (before, turn) = self.announced;
+        self.announced = (host.height(), turn.wrapping_add(1));
+        let (sealers, mut members) = (host.sealers(), host.members());
+        members.retain(|member| sealers.contains(member));
+        members.sort_unstable();
+        // Each node begins elsewhere, or all would tell the same sealer at once.
+        let first = members.partition_point(|member| *member < self.own);
+        let next = members.get(first.wrapping_add(turn) % members.len().max(1));
+        next.copied().filter(|_| host.height() != before)
+    }
+
     fn announce(
         &mut self,
         host: &dyn GossipHost,
@@ -218,5 +236,64 @@ impl Gossip {
 
     fn send(&mut self, to: To, message: Bytes) {
         self.out.push(GossipOutput::Send { to, message });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::{B256, SealerSet};
+
+    use super::*;
+
+    /// A sealer of four with one transaction that keeps waiting, at this height.
+    struct Backlog(u64);
+
+    fn node(byte: u8) -> NodeId {
+        NodeId::new([byte; 64])
+    }
+
+    impl GossipHost for Backlog {
+        fn height(&self) -> u64 {
+            self.0
+        }
+        fn sealers(&self) -> SealerSet {
+            SealerSet::new((1..=4).map(node).collect())
+        }
+        fn members(&self) -> Vec<NodeId> {
+            [1, 3, 4].map(node).into()
+        }
+        fn uplink(&self) -> Option<NodeId> {
+            None
+        }
+        fn queued_bytes(&self, _: &NodeId) -> usize {
+            0
+        }
+        fn is_pool_empty(&self) -> bool {
+            false
+        }
+        fn waiting(&self, _: usize, _: &dyn Fn(bool, u64) -> bool) -> Vec<B256> {
+            vec![B256::ZERO]
+        }
+        fn missing(&self, hashes: Vec<B256>) -> Vec<B256> {
+            hashes
+        }
+        fn requested(&self, _: &[B256], _: usize) -> Vec<Carried> {
+            Vec::new()
+        }
+    }
+
+    #[test]
+    fn backlog_goes_to_one_sealer_in_turn_until_blocks_stop() {
+        let (mut gossip, mut now_ms) = (Gossip::new(node(2)), 0);
+        let told = [1, 2, 3, 3].map(|height| {
+            now_ms += ANNOUNCE_MS;
+            let outputs = gossip.step(now_ms, &Backlog(height), GossipEvent::Wake);
+            let peer = |output: &GossipOutput| match output {
+                GossipOutput::Send { to: To::One(peer), .. } => peer.as_bytes()[0],
+                other => panic!("{other:?}"),
+            };
+            outputs.iter().map(peer).collect::<Vec<_>>()
+        });
+        assert_eq!(told, [vec![3], vec![4], vec![1], vec![1, 3, 4]]);
     }
 }

@@ -19,8 +19,8 @@ pub enum SyncEvent {
     Fetch,
     /// A peer's blocks were refused.
     Refused { peer: NodeId },
-    /// A peer's blocks do not follow this node's recovery.
-    OtherRecovery { peer: NodeId },
+    /// A peer's blocks do not follow this node's recovery or its last block. Both may be honest.
+    OtherBranch { peer: NodeId },
     /// The host has finished a [`SyncOutput::Import`].
     ImportDone,
     /// Peers have proved that votes of this node are missing from its vote log.

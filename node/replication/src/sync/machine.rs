@@ -99,7 +99,7 @@ impl BlockSync {
                 self.peers.failed(&peer, now.monotonic_ms);
                 self.out.push(SyncOutput::Punish(peer));
             }
-            SyncEvent::OtherRecovery { peer } => self.peers.failed(&peer, now.monotonic_ms),
+            SyncEvent::OtherBranch { peer } => self.peers.failed(&peer, now.monotonic_ms),
             SyncEvent::ImportDone => self.importing = false,
             SyncEvent::VotesLost => {
                 self.abstention_open = true;

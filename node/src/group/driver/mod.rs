@@ -148,7 +148,12 @@ impl Driver {
     /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
     fn wait(&self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
         let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
-        let due = [self.timers.next(), heartbeat, self.rebuilds.wake_ms(), self.pool_report.wake_ms()];
+        let due = [
+            self.timers.next(),
+            heartbeat,
+            self.rebuilds.wake_ms(),
+            self.pool_report.wake_ms(),
+        ];
         let timeout = match due.into_iter().flatten().min() {
             _ if !inbox.is_empty() => Duration::ZERO,
             Some(at) => Duration::from_millis(at.saturating_sub(self.context.clock.monotonic_ms())),

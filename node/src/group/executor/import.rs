@@ -27,17 +27,17 @@ impl Executor {
                 }
                 Err(ImportError::OtherRecovery(why)) => {
                     error!(alarm = "recovery_apart", peer = %peer.short(), "a peer continued without the recovery that this node follows: {why}");
-                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    let _ = self.context.sync.send(SyncEvent::OtherBranch { peer });
                     break;
                 }
                 Err(ImportError::NotInstalled(offered)) => {
                     self.notify(DriverEvent::RecoveryOffered { peer, offered });
-                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    let _ = self.context.sync.send(SyncEvent::OtherBranch { peer });
                     break;
                 }
                 Err(ImportError::OtherParent(height)) => {
                     warn!(peer = %peer.short(), "a peer's block {height} does not follow this node's last block");
-                    let _ = self.context.sync.send(SyncEvent::OtherRecovery { peer });
+                    let _ = self.context.sync.send(SyncEvent::OtherBranch { peer });
                     break;
                 }
                 Err(ImportError::Fatal(why)) => {
@@ -72,9 +72,9 @@ impl Executor {
             unix_ms: block.section.unix_ms,
         };
         check_place((head.height, head.hash), &summary, certificate).map_err(|fault| match fault {
- Misplaced::Parent { height } => ImportError::OtherParent(height),
- other => ImportError::Peer(other.to_string()),
-})?;
+            Misplaced::Parent { height } => ImportError::OtherParent(height),
+            other => ImportError::Peer(other.to_string()),
+        })?;
         let carried = self.recovery_of(&block)?;
         let recovery = carried.as_ref().map(|carried| carried.digest);
         let sealers = carried.map_or_else(

@@ -46,7 +46,7 @@ pub(super) fn tick(context: &Context) {
     while began.elapsed() < TICK_BUDGET && forks.inbox.serve(&mut take) {}
 
     let (head, now_ms) = (context.ledger.head(), context.clock.monotonic_ms());
-    for (peer, status) in &context.view.load_full().peers {
+    for (peer, status) in &context.view.load().peers {
         let may_differ = status.hash != head.hash && status.height <= head.height;
         let is_due =
             may_differ && context.outlet.audience().receives(peer) && forks.compared.lock().admits(*peer, now_ms);

@@ -177,8 +177,16 @@ fn leader_gets_300_ms_to_propose_after_a_missed_turn() {
 #[test]
 fn leader_has_time_for_its_pause_after_a_missed_turn() {
     let mut harness = Harness::follower(4, 1);
-    let settings = Settings { seal_pause_ms: 1_000, ..Settings::default() };
-    harness.core = Pbft::new(harness.keys[harness.me].clone(), super::suite().hash_fn(), GENESIS, settings);
+    let settings = Settings {
+        seal_pause_ms: 1_000,
+        ..Settings::default()
+    };
+    harness.core = Pbft::new(
+        harness.keys[harness.me].clone(),
+        super::suite().hash_fn(),
+        GENESIS,
+        settings,
+    );
     harness.start(vec![], None);
     harness.step(waiting(1));
     harness.wake(Timer::Round, 3_000);
