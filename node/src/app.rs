@@ -99,6 +99,7 @@ impl Node {
         };
         let starter = Arc::new(starter);
         starter.start(files.group_ids(&config)?);
+        let mut unless_started = StopGroups(Some(Arc::clone(&groups)));
         groups.follow_peers(network.clone(), stop.clone());
 
         let backend = NodeRpc::new(NodeFacts {
@@ -134,6 +135,7 @@ impl Node {
             rpc_tls: tls,
         };
         watcher.watch(reloaded, stop.clone());
+        unless_started.0 = None;
         info!(
             node = %own, p2p = %network.local_address(), rpc = %rpc.local_addr, metrics = %admin, version = VERSION,
             "node started"
@@ -174,6 +176,17 @@ impl Node {
         }
         self.network.shutdown().await;
         info!("node stopped");
+    }
+}
+
+/// Stops the groups when the start fails after theirs. They have read and deleted their saved pools, and only a stop writes those again.
+struct StopGroups(Option<Arc<Groups>>);
+
+impl Drop for StopGroups {
+    fn drop(&mut self) {
+        if let Some(groups) = &self.0 {
+            groups.stop();
+        }
     }
 }
 

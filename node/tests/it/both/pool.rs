@@ -49,6 +49,10 @@ fn accepted_transactions_are_included_after_an_orderly_restart() {
         .map(|_| account.send(Address::ZERO, vec![], 21_000).unwrap())
         .collect();
     running.stop();
+    // A start that fails after it has read the pool must not cost it.
+    let holder = std::net::TcpListener::bind(("127.0.0.1", folders[0].ports.rpc)).unwrap();
+    assert_eq!(folders[0].start().code, Some(1));
+    drop(holder);
     let [running, _other] = folders
         .each_ref()
         .map(|folder| Running::start(&folder.file("config.ini"), folder.ports));
