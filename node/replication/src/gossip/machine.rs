@@ -1,7 +1,9 @@
 //! The state machine of gossip.
 
+use std::collections::BTreeSet;
+
 use althing_consensus::To;
-use althing_types::{Bytes, DecodeError, NodeId};
+use althing_types::{B256, Bytes, DecodeError, NodeId};
 
 use super::clients::forwarded;
 use super::wire::{HASHES_MAX, Purpose, encode, encode_hashes, frames};
@@ -123,13 +125,13 @@ impl Gossip {
             }),
             Some(purpose) if !self.hashes.admits((peer, purpose), now_ms) => {}
             Some(Purpose::Announcement) => {
-                let missing = host.missing(decode_hashes(payload)?);
+                let missing = host.missing(distinct_hashes(payload)?);
                 if !missing.is_empty() {
                     self.send(To::One(peer), encode_hashes(Purpose::Request, &missing));
                 }
             }
             Some(Purpose::Request) => {
-                let hashes = decode_hashes(payload)?;
+                let hashes = distinct_hashes(payload)?;
                 // The transactions may be in a congested peer's queue, and are announced again once that is empty.
                 if host.queued_bytes(&peer) <= CONGESTED_BYTES {
                     let wanted = if host.uplink() == Some(peer) {
@@ -239,9 +241,16 @@ impl Gossip {
     }
 }
 
+/// A repeated hash would draw its transaction each time. The order stays, because it is that of the nonces.
+fn distinct_hashes(payload: &[u8]) -> Result<Vec<B256>, DecodeError> {
+    let (mut hashes, mut seen) = (decode_hashes(payload)?, BTreeSet::new());
+    hashes.retain(|hash| seen.insert(*hash));
+    Ok(hashes)
+}
+
 #[cfg(test)]
 mod tests {
-    use althing_types::{B256, SealerSet};
+    use althing_types::SealerSet;
 
     use super::*;
 
@@ -277,8 +286,25 @@ mod tests {
         fn missing(&self, hashes: Vec<B256>) -> Vec<B256> {
             hashes
         }
-        fn requested(&self, _: &[B256], _: usize) -> Vec<Carried> {
-            Vec::new()
+        fn requested(&self, hashes: &[B256], _: usize) -> Vec<Carried> {
+            let raws = hashes.iter().map(|hash| Bytes::from(hash.0));
+            raws.map(|raw| Carried { client: 0, raw }).collect()
+        }
+    }
+
+    #[test]
+    fn repeated_hash_is_requested_and_answered_once() {
+        let (repeated, once) = ([9, 7, 9, 9, 7].map(B256::repeat_byte), [9, 7].map(B256::repeat_byte));
+        for (purpose, expected) in [
+            (Purpose::Announcement, encode_hashes(Purpose::Request, &once)),
+            (Purpose::Request, encode(&Backlog(1).requested(&once, 0), Wanted::NONE)),
+        ] {
+            let payload = encode_hashes(purpose, &repeated);
+            let outputs = Gossip::new(node(2)).receive(0, &Backlog(1), node(1), &payload).unwrap();
+            assert!(
+                matches!(&outputs[..], [GossipOutput::Send { message, .. }] if *message == expected),
+                "{outputs:?}"
+            );
         }
     }
 
