@@ -17,7 +17,7 @@ use crate::group::context::Context;
 use crate::group::liveness::Liveness;
 use crate::group::{DriverEvent, Job, fork};
 
-/// Ticks between two expiry passes over the pool.
+/// Ticks between two expiry passes over the pool. Each also samples the standstill, which is therefore reported up to 10 s late (ADR 0055).
 const EXPIRE_TICKS: u64 = 20;
 /// How far this node's clock may be from the sealers' median, milliseconds (spec/ledger.md 2).
 const CLOCK_OFF_MS: u64 = 5_000;

@@ -213,8 +213,22 @@ fn transaction_is_kept_when_a_live_quorum_makes_no_block() {
         ..limits()
     });
     pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 0).unwrap();
-    let expired: usize = (0..=12).map(|sample| pool.expire(sample * 10_000, 1, true)).sum();
-    assert_eq!((expired, pool.standstill().duration_ms(1)), (0, 120_000));
+    // The count of expired transactions, whether a probe is due, and the seconds of the standstill.
+    let mut sample = |seconds: u64, height| {
+        let expired = pool.expire(seconds * 1_000, height, true);
+        let standstill = pool.standstill();
+        (
+            expired,
+            standstill.needs_probe(height),
+            standstill.duration_ms(height) / 1_000,
+        )
+    };
+    assert_eq!(
+        [10, 20, 30, 40, 120].map(|seconds| sample(seconds, 1)),
+        [(0, false, 0), (0, true, 0), (0, true, 0), (0, true, 30), (0, true, 110)]
+    );
+    // Blocks come again and leave it out: its 45 s count from the end of the standstill.
+    assert_eq!([sample(165, 2), sample(166, 3)], [(0, false, 0), (1, false, 0)]);
 }
 
 #[test]
