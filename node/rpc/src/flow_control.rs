@@ -1,5 +1,5 @@
 //! Back-pressure on one connection: reading pauses while too many of its requests are in flight or its responses are unread. This bounds
-//! the memory that a WebSocket client can occupy. It can also abort the connection.
+//! the memory that a WebSocket client can occupy. It can also close or abort the connection.
 
 use std::io;
 use std::pin::Pin;
@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::permits::Permit;
 use crate::unread::ConnectionBacklog;
-use crate::websocket::Handshake;
+use crate::websocket::{Closing, Handshake};
 
 /// The requests and responses in flight on one connection.
 #[derive(Debug)]
@@ -32,6 +32,7 @@ pub(crate) struct FlowControl {
     /// Its answers that the client has not taken yet.
     pub(crate) unread: ConnectionBacklog,
     pub(crate) handshake: Handshake,
+    pub(crate) closing: Closing,
     /// The permits of long WebSocket messages that are being answered.
     memory: Mutex<Vec<Permit>>,
 }
@@ -50,6 +51,7 @@ impl FlowControl {
             writer: AtomicWaker::new(),
             unread: ConnectionBacklog::default(),
             handshake: Handshake::default(),
+            closing: Closing::default(),
             memory: Mutex::default(),
         }
     }
@@ -70,6 +72,12 @@ impl FlowControl {
         if self.requests.load(Ordering::Acquire) == 0 {
             self.memory.lock().clear();
         }
+    }
+
+    /// Ends a WebSocket connection in order: nothing more is read, and the client gets what is queued and then the reason.
+    pub(crate) fn close(&self, reason: &str) {
+        self.closing.begin(reason);
+        self.reader.wake();
     }
 
     /// Ends the connection: the next read or write fails with `ConnectionAborted`.
@@ -138,6 +146,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for FlowControlled<S> {
         // Registered before the check, so that an opening in between is not lost.
         self.flow.reader.register(cx.waker());
         self.flow.check()?;
+        if self.flow.closing.has_begun() {
+            return Poll::Ready(Ok(()));
+        }
         if self.flow.is_paused() {
             return Poll::Pending;
         }

@@ -6,8 +6,9 @@ use althing_execution::governance;
 use althing_network::NetworkHandle;
 use althing_rpc::backend::{
     AccessListOutcome, AccountProof, BackendError, BlockView, CallContext, CallOutcome, CallRequest, Cancel,
-    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView, LogPage,
-    LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent, PoolStatus, SubmitError, SyncStatus, Totals,
+    ConsensusStatus, EstimateOutcome, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView,
+    LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction, PeerHead, PoolContent,
+    PoolStatus, SubmitError, SyncStatus, Totals,
 };
 use althing_types::{
     Account, Address, B256, Bytes, CommitCertificate, NodeId, Receipt, RecoveredTransaction, StateReader, U256,
@@ -113,6 +114,15 @@ impl GroupBackend for GroupRpc {
 
     fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError> {
         reads::logs(self.group.ledger(), search, cancel)
+    }
+
+    fn block_logs(
+        &self,
+        from: LogCursor,
+        filter: &LogFilter,
+        results: usize,
+    ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
+        reads::block_logs(self.group.ledger(), from, filter, results)
     }
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use althing_ledger::{Ledger, LedgerError, LogQuery};
 use althing_rpc::backend::{
-    AccountProof, BackendError, BlockView, Cancel, HeaderView, LogEntry, LogPage, LogSearch, MinedReceipt,
-    MinedTransaction, PageEnd, SlotProof, TransactionLocation,
+    AccountProof, BackendError, BlockView, Cancel, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch,
+    MinedReceipt, MinedTransaction, PageEnd, SlotProof, TransactionLocation,
 };
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, Receipt, StateError, StateReader, U256};
@@ -79,10 +79,7 @@ pub(super) fn logs(ledger: &Ledger, search: &LogSearch<'_>, cancel: &Cancel) -> 
     let query = LogQuery {
         from: search.from,
         to: search.to,
-        filter: althing_ledger::LogFilter {
-            addresses: search.filter.addresses.clone(),
-            topics: search.filter.topics.clone(),
-        },
+        filter: ledger_filter(search.filter),
         limit: search.results,
         work: search.work,
     };
@@ -98,6 +95,53 @@ pub(super) fn logs(ledger: &Ledger, search: &LogSearch<'_>, cancel: &Cancel) -> 
             althing_ledger::PageEnd::Work(height) => PageEnd::Work(height),
         },
     })
+}
+
+/// Reads each receipt at most once, so the gas of a block bounds the work.
+pub(super) fn block_logs(
+    ledger: &Ledger,
+    from: LogCursor,
+    filter: &LogFilter,
+    results: usize,
+) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
+    let (height, filter) = (from.height, ledger_filter(filter));
+    let view = header(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
+    let (mut entries, mut weight) = (Vec::new(), 0);
+    for index in u32::try_from(from.transaction).unwrap_or(u32::MAX)..u32::MAX {
+        let Some(stored) = ledger.receipt(height, index).map_err(error)? else {
+            break;
+        };
+        let numbered = (stored.first_log_index..).zip(stored.receipt.logs);
+        for (log_index, log) in numbered.filter(|(at, log)| *at >= from.log_index && filter.matches(log)) {
+            let entry = althing_ledger::LogEntry {
+                log,
+                height,
+                block_hash: view.hash,
+                timestamp: view.header.timestamp,
+                transaction_hash: stored.transaction_hash,
+                transaction_index: index,
+                log_index,
+            };
+            weight += entry.weight();
+            if weight > results && !entries.is_empty() {
+                let next = LogCursor {
+                    height,
+                    transaction: index.into(),
+                    log_index,
+                };
+                return Ok((entries, next));
+            }
+            entries.push(log_entry(entry));
+        }
+    }
+    Ok((entries, LogCursor::at(height + 1)))
+}
+
+fn ledger_filter(filter: &LogFilter) -> althing_ledger::LogFilter {
+    althing_ledger::LogFilter {
+        addresses: filter.addresses.clone(),
+        topics: filter.topics.clone(),
+    }
 }
 
 fn log_entry(entry: althing_ledger::LogEntry) -> LogEntry {

@@ -106,6 +106,27 @@ pub enum PageEnd {
     Work(u64),
 }
 
+/// The place from which a filter or a subscription goes on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogCursor {
+    pub height: u64,
+    /// The index of the transaction that has the event. It saves reading the receipts before it for each page.
+    pub transaction: u64,
+    /// The position among the block's events.
+    pub log_index: u64,
+}
+
+impl LogCursor {
+    /// The beginning of a block.
+    pub const fn at(height: u64) -> Self {
+        Self {
+            height,
+            transaction: 0,
+            log_index: 0,
+        }
+    }
+}
+
 /// An event with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {

@@ -23,8 +23,8 @@ pub use call::{
     EstimateOutcome, StateOverrides,
 };
 pub use chain::{
-    AccountProof, BlockView, Head, HeaderView, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt, MinedTransaction,
-    PageEnd, SlotProof, TransactionLocation,
+    AccountProof, BlockView, Head, HeaderView, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, MinedReceipt,
+    MinedTransaction, PageEnd, SlotProof, TransactionLocation,
 };
 pub use lifecycle::{GroupLifecycle, Lifecycle, LifecycleAnswer, LifecycleCode};
 pub use pool::{PoolContent, PoolStatus, SubmitError};
@@ -127,6 +127,14 @@ pub trait GroupBackend: Send + Sync {
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError>;
     /// The events that pass, in order, of as many whole blocks as the search's limits allow.
     fn logs(&self, search: &LogSearch<'_>, cancel: &Cancel) -> Result<LogPage, BackendError>;
+    /// The events that pass in one block from a cursor on, and the cursor after them. They are limited like [`LogSearch::results`], but
+    /// the first is taken whatever its size.
+    fn block_logs(
+        &self,
+        from: LogCursor,
+        filter: &LogFilter,
+        results: usize,
+    ) -> Result<(Vec<LogEntry>, LogCursor), BackendError>;
 
     /// An account; none when it does not exist. Cheap.
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError>;

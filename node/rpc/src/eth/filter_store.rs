@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use serde::Deserialize;
 use tokio::sync::broadcast::Receiver;
 
-use crate::backend::{GroupEvent, LogFilter};
+use crate::backend::{GroupEvent, LogCursor, LogFilter};
 use crate::error::{RpcError, SERVER};
 use crate::limits::Limits;
 use crate::permits::{ClientId, Permit, PermitPool};
@@ -48,7 +48,7 @@ pub(super) enum FilterState {
     Logs {
         range: RangeQuery,
         filter: LogFilter,
-        next: u64,
+        next: LogCursor,
     },
     Blocks {
         next: u64,

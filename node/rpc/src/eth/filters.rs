@@ -6,7 +6,7 @@ use althing_types::B256;
 use parking_lot::Mutex;
 use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
-use crate::backend::{GroupBackend, GroupEvent, LogFilter};
+use crate::backend::{GroupBackend, GroupEvent, LogCursor, LogFilter};
 use crate::error::RpcError;
 use crate::eth::filter_store::{FilterState, Owner, not_found};
 use crate::eth::logs::{next_logs, objects, search};
@@ -28,13 +28,13 @@ pub(super) fn new_filter(call: &Call<'_>) -> Answer {
     let query: LogQuery = call.arguments.required(0, "filter")?;
     let (range, filter) = query.split(call.limits())?;
     let next = call.group()?.head().height + 1;
-    let next = match range {
+    let next = LogCursor::at(match range {
         RangeQuery::Range {
             from: Some(BlockSelector::Height(from)),
             ..
         } => next.max(from),
         _ => next,
-    };
+    });
     install(call, FilterState::Logs { range, filter, next })
 }
 
@@ -78,7 +78,7 @@ fn log_changes(
     group: &dyn GroupBackend,
     range: &RangeQuery,
     filter: &LogFilter,
-    next: &mut u64,
+    next: &mut LogCursor,
 ) -> Answer {
     let last = match range {
         RangeQuery::Range {
@@ -89,13 +89,19 @@ fn log_changes(
         // One block that was there before has no news.
         RangeQuery::Hash(_) => return objects(call, &[]),
     };
-    if *next > last {
+    if next.height > last {
         return objects(call, &[]);
     }
-    let (entries, reached) = next_logs(group, *next, last, filter, call.limits(), &call.cancel)?;
-    let answer = objects(call, &entries)?;
-    *next = reached + 1;
-    Ok(answer)
+    let (entries, after) = next_logs(group, *next, last, filter, call.limits(), &call.cancel)?;
+    *next = after;
+    // Only a page of one event can be too long. The filter passes it, or it would fail there for good.
+    objects(call, &entries).map_err(|error| match entries.as_slice() {
+        [entry] => RpcError::limit(format!(
+            "event {:#x} of block {:#x} is longer than rpc.max_response_bytes and is left out; poll again for those after it",
+            entry.log_index, entry.location.height
+        )),
+        _ => error,
+    })
 }
 
 fn block_changes(call: &Call<'_>, group: &dyn GroupBackend, next: &mut u64) -> Answer {

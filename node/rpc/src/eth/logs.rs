@@ -1,6 +1,6 @@
 //! Events.
 
-use crate::backend::{Cancel, GroupBackend, LogEntry, LogFilter, LogSearch, PageEnd};
+use crate::backend::{Cancel, GroupBackend, LogCursor, LogEntry, LogFilter, LogSearch, PageEnd};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
 use crate::limits::Limits;
@@ -47,10 +47,12 @@ fn within<'a>(limits: &Limits, from: u64, to: u64, filter: &'a LogFilter) -> Log
     }
 }
 
+/// It avoids the words at which indexers shorten their range, since no range helps.
 fn crowded_block(search: &LogSearch<'_>) -> RpcError {
     RpcError::limit(format!(
-        "query returned more than {} results in block {:#x} alone; name addresses or topics, or read the block's receipts",
-        search.results, search.from
+        "block {:#x} alone has more matching events than one answer holds ({}; each full KiB of data counts as one more); \
+         narrow the filter, or call eth_getTransactionReceipt for each of the block's transactions",
+        search.from, search.results
     ))
 }
 
@@ -59,20 +61,24 @@ pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
     call.answer(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
 }
 
-/// The events from one height on that one answer can hold, and the height up to which they reach. Never skips a block.
+/// The events from a cursor up to block `last` that one answer can hold, and the cursor after them. It always gets further and skips
+/// nothing: any client can crowd a block with events that match the filters of others.
 pub(super) fn next_logs(
     group: &dyn GroupBackend,
-    from: u64,
-    head: u64,
+    from: LogCursor,
+    last: u64,
     filter: &LogFilter,
     limits: &Limits,
     cancel: &Cancel,
-) -> Result<(Vec<LogEntry>, u64), RpcError> {
-    let search = within(limits, from, head, filter);
-    let page = group.logs(&search, cancel)?;
-    match page.end {
-        PageEnd::Complete => Ok((page.entries, head)),
-        PageEnd::Full(next) if next == from => Err(crowded_block(&search)),
-        PageEnd::Full(next) | PageEnd::Work(next) => Ok((page.entries, next.saturating_sub(1))),
+) -> Result<(Vec<LogEntry>, LogCursor), RpcError> {
+    let search = within(limits, from.height, last, filter);
+    if from == LogCursor::at(from.height) {
+        let page = group.logs(&search, cancel)?;
+        match page.end {
+            PageEnd::Complete => return Ok((page.entries, LogCursor::at(last + 1))),
+            PageEnd::Full(next) if next == from.height => {}
+            PageEnd::Full(next) | PageEnd::Work(next) => return Ok((page.entries, LogCursor::at(next))),
+        }
     }
+    Ok(group.block_logs(from, filter, search.results)?)
 }

@@ -1,5 +1,6 @@
 //! Subscriptions over WebSocket: `newHeads`, `logs`, `newPendingTransactions`.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use serde_json::value::RawValue;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 use tokio::time::Instant;
 
-use crate::backend::{Cancel, GroupBackend, GroupEvent, LogFilter};
+use crate::backend::{Cancel, GroupBackend, GroupEvent, LogCursor, LogFilter};
 use crate::blocking;
 use crate::error::{INTERNAL, RpcError};
 use crate::eth::logs::next_logs;
@@ -114,16 +115,20 @@ async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, Subs
     // Also while it waits for a permit or reads: a client that has left causes no more work.
     tokio::select! {
         () = subscription.sink.closed() => {}
-        ended = subscription.follow(events, next) => if let Err(reason) = ended {
-            tracing::debug!(reason, "a subscription ended");
-        },
+        Err(reason) = subscription.follow(events, LogCursor::at(next)) => {
+            // A send also fails after `eth_unsubscribe`, which must leave the connection open.
+            if !subscription.sink.is_closed() {
+                tracing::debug!(reason, "a subscription ended");
+                subscription.session.flow.close(reason);
+            }
+        }
     }
 }
 
 /// Blocks that are read for one subscription at a time.
 const CHUNK: u64 = 256;
 
-/// The reason for which a subscription ends.
+/// The reason for which a subscription ends. Ethereum's clients know no message for that, so the connection is closed with it.
 type EndReason = &'static str;
 
 struct Subscription {
@@ -134,13 +139,15 @@ struct Subscription {
 }
 
 impl Subscription {
-    /// Sends notifications, those of blocks from height `next` on, until the group stops: its ledger is held no longer than it runs.
-    async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: u64) -> Result<(), EndReason> {
+    /// Sends notifications, those of blocks from `next` on, until the group stops: its ledger is held no longer than it runs.
+    async fn follow(&self, mut events: Receiver<GroupEvent>, mut next: LogCursor) -> Result<Infallible, EndReason> {
         // Heads may begin before the subscription did.
         self.catch_up(&mut next).await?;
         loop {
             match (&*self.topic, events.recv().await) {
-                (_, Ok(GroupEvent::Stopped) | Err(RecvError::Closed)) => return Ok(()),
+                (_, Ok(GroupEvent::Stopped) | Err(RecvError::Closed)) => {
+                    return Err("the group has stopped on this node");
+                }
                 (Topic::Pending { full }, Ok(GroupEvent::Pending(hash))) => self.send_pending(hash, *full).await?,
                 (Topic::Pending { .. }, _) | (_, Ok(GroupEvent::Pending(_))) => {}
                 // A lost event is made good from the chain itself: heads and events are never skipped.
@@ -165,13 +172,13 @@ impl Subscription {
     }
 
     /// Sends what every block up to the head has for this subscription.
-    async fn catch_up(&self, next: &mut u64) -> Result<(), EndReason> {
-        while *next <= self.group.head().height {
+    async fn catch_up(&self, next: &mut LogCursor) -> Result<(), EndReason> {
+        while next.height <= self.group.head().height {
             let (group, topic, from) = (Arc::clone(&self.group), Arc::clone(&self.topic), *next);
             let read = self.read(move |session, cancel| read_blocks(session, &*group, &topic, from, &cancel));
-            let (messages, reached) = read.await?;
+            let (messages, after) = read.await?;
             self.send(messages).await?;
-            *next = reached + 1;
+            *next = after;
         }
         Ok(())
     }
@@ -193,40 +200,44 @@ impl Subscription {
         let unread = &self.session.flow.unread;
         let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());
         for message in messages {
+            // The transport closes only when its queue is empty.
+            if self.session.flow.closing.has_begun() {
+                return Err("another subscription has ended");
+            }
             let bytes = bytes(&message);
             let sent = self.sink.send_timeout(message, SEND_TIMEOUT).await;
-            sent.map_err(|_| "its reader is gone or too slow")?;
+            sent.map_err(|_| "the client reads its notifications too slowly")?;
             unsent.hand_over(bytes);
         }
         Ok(())
     }
 }
 
-/// The notifications of some blocks from `next` on, and the height that they reach.
+/// The notifications of some blocks from `next` on, and the cursor after them.
 fn read_blocks(
     session: &Session,
     group: &dyn GroupBackend,
     topic: &Topic,
-    next: u64,
+    next: LogCursor,
     cancel: &Cancel,
-) -> Result<(Vec<Box<RawValue>>, u64), RpcError> {
-    let last = group.head().height.min(next.saturating_add(CHUNK - 1));
+) -> Result<(Vec<Box<RawValue>>, LogCursor), RpcError> {
+    let last = group.head().height.min(next.height.saturating_add(CHUNK - 1));
     let mut messages = Vec::new();
     match topic {
         Topic::Heads => {
-            for height in next..=last {
+            for height in next.height..=last {
                 let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
                 messages.push(json(&HeaderObject::new(view.hash, &view.header))?);
             }
-            Ok((messages, last))
+            Ok((messages, LogCursor::at(last + 1)))
         }
         Topic::Logs(filter) => {
-            let (entries, reached) = next_logs(group, next, last, filter, session.limits(), cancel)?;
+            let (entries, after) = next_logs(group, next, last, filter, session.limits(), cancel)?;
             for entry in &entries {
                 messages.push(json(&LogObject::new(entry))?);
             }
-            Ok((messages, reached))
+            Ok((messages, after))
         }
-        Topic::Pending { .. } => Ok((messages, last)),
+        Topic::Pending { .. } => Ok((messages, LogCursor::at(last + 1))),
     }
 }

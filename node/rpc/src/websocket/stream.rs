@@ -131,9 +131,10 @@ impl<S: AsyncRead + Unpin> AsyncRead for WholeMessages<S> {
 }
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for WholeMessages<S> {
-    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        self.flow.handshake.record_write();
-        Pin::new(&mut self.stream).poll_write(cx, bytes)
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        let this = self.get_mut();
+        this.flow.handshake.record_write();
+        this.flow.closing.poll_write(&mut this.stream, cx, bytes)
     }
 
     fn poll_write_vectored(

@@ -84,3 +84,34 @@ fn events_come_from_the_ledger_up_to_the_block_that_is_named() {
     );
     assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 6_000);
 }
+
+#[test]
+fn filter_gets_each_event_once_when_a_block_is_crowded() {
+    let folder = Folder::new();
+    let running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    // A call of this contract emits as many events as its input has bytes.
+    let code = hex!("6f 36 5b 5f5fa0 60019003 80 600157 00 0000 5f52 6010 6010 f3");
+    let deployed = account.send_to(TxKind::Create, code.to_vec(), 500_000).unwrap();
+    let emitter: Address = serde_json::from_value(receipt(&running, &deployed)["contractAddress"].clone()).unwrap();
+    let polled = running.ask("eth_newFilter", json!([{"address": emitter}]))["result"].take();
+    let mut expected = Vec::new();
+    for count in [5, 10_001, 5] {
+        let hash = account.send(emitter, vec![0; count], 10_000_000).unwrap();
+        let height = number(&receipt(&running, &hash)["blockNumber"]);
+        expected.extend((0..count as u64).map(|index| (height, index)));
+    }
+    let mut found = Vec::new();
+    for count in [5, 10_000, 1, 5, 0] {
+        let answer = running.ask("eth_getFilterChanges", json!([polled]));
+        assert_eq!(
+            answer["result"].as_array().map(Vec::len),
+            Some(count),
+            "{}",
+            answer["error"]
+        );
+        let events = answer["result"].as_array().unwrap().iter();
+        found.extend(events.map(|event| (number(&event["blockNumber"]), number(&event["logIndex"]))));
+    }
+    assert_eq!(found, expected);
+}

@@ -252,6 +252,15 @@ impl GroupBackend for MemoryGroup {
         Ok(super::scan::scan(self, search))
     }
 
+    fn block_logs(
+        &self,
+        from: LogCursor,
+        filter: &LogFilter,
+        results: usize,
+    ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
+        Ok(super::scan::part(self, from, filter, results))
+    }
+
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
         Ok(self.read(|chain| {
             let (height, index) = place(chain, hash)?;

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::chain::{LARGE, NEVER_ENDS, RICH, TOKEN, TRANSFER, access_list, legacy};
 use super::server::{PATIENCE, soon, start};
+use super::websocket::Socket;
 
 #[tokio::test]
 async fn an_over_long_body_is_refused() {
@@ -134,13 +135,62 @@ async fn log_query_is_refused_when_one_block_or_its_filter_is_large() {
     let (code, message, _) = server.error("eth_getLogs", json!([{"fromBlock": "0x3"}])).await;
     assert_eq!(code, -32005);
     assert!(
-        message.contains("in block 0x3 alone; name addresses or topics"),
+        message.starts_with("block 0x3 alone") && message.contains("eth_getTransactionReceipt"),
         "{message}"
     );
     let (code, _, _) = server
         .error("eth_getLogs", json!([{"topics": [[TRANSFER, TRANSFER], TRANSFER]}]))
         .await;
     assert_eq!(code, -32005);
+}
+
+#[tokio::test]
+async fn filter_and_subscription_page_through_a_crowded_block() {
+    let server = start(Limits {
+        log_results: 2,
+        ..Limits::default()
+    })
+    .await;
+    let polled = server.result("eth_newFilter", json!([{}])).await;
+    let mut socket = Socket::open(&server).await;
+    let id = socket.ask("eth_subscribe", json!(["logs"])).await["result"].take();
+    for nonces in [30..31, 31..36, 36..37] {
+        server.group.commit(nonces.map(access_list).collect());
+    }
+    let place = |event: &Value| json!([event["blockNumber"], event["logIndex"]]);
+    for page in [
+        &[(3, 0)][..],
+        &[(4, 0), (4, 1)],
+        &[(4, 2), (4, 3)],
+        &[(4, 4)],
+        &[(5, 0)],
+        &[],
+    ] {
+        let hex = |(height, index): &(u8, u8)| json!([format!("{height:#x}"), format!("{index:#x}")]);
+        let expected: Vec<Value> = page.iter().map(hex).collect();
+        let changes = server.result("eth_getFilterChanges", json!([polled])).await;
+        assert_eq!(
+            changes.as_array().unwrap().iter().map(place).collect::<Vec<_>>(),
+            expected
+        );
+        for event in expected {
+            assert_eq!(place(&socket.notification(&id).await), event);
+        }
+    }
+}
+
+#[tokio::test]
+async fn filter_names_and_passes_an_event_that_no_answer_holds() {
+    let server = start(Limits {
+        response_bytes: 400,
+        ..Limits::default()
+    })
+    .await;
+    let polled = server.result("eth_newFilter", json!([{}])).await;
+    server.group.commit(vec![access_list(30)]);
+    let (_, message, _) = server.error("eth_getFilterChanges", json!([polled])).await;
+    assert!(message.starts_with("event 0x0 of block 0x3 is longer"), "{message}");
+    assert_eq!(server.result("eth_getFilterChanges", json!([polled])).await, json!([]));
 }
 
 #[tokio::test]

@@ -1,7 +1,9 @@
 //! The search for events of the chain in memory. Each block costs one read.
 
 use alloy_primitives::{B256, Log};
-use althing_rpc::backend::{GroupBackend, LogEntry, LogFilter, LogPage, LogSearch, PageEnd, TransactionLocation};
+use althing_rpc::backend::{
+    GroupBackend, LogCursor, LogEntry, LogFilter, LogPage, LogSearch, PageEnd, TransactionLocation,
+};
 
 pub(crate) fn scan(group: &dyn GroupBackend, search: &LogSearch<'_>) -> LogPage {
     let mut entries = Vec::new();
@@ -19,6 +21,24 @@ pub(crate) fn scan(group: &dyn GroupBackend, search: &LogSearch<'_>) -> LogPage 
     }
     let end = PageEnd::Complete;
     LogPage { entries, end }
+}
+
+pub(crate) fn part(
+    group: &dyn GroupBackend,
+    from: LogCursor,
+    filter: &LogFilter,
+    results: usize,
+) -> (Vec<LogEntry>, LogCursor) {
+    let mut entries = block_logs(group, from.height, filter);
+    entries.retain(|entry| entry.log_index >= from.log_index);
+    let end = LogCursor::at(from.height + 1);
+    let next = entries.get(results).map_or(end, |entry| LogCursor {
+        height: from.height,
+        transaction: entry.location.index,
+        log_index: entry.log_index,
+    });
+    entries.truncate(results);
+    (entries, next)
 }
 
 fn block_logs(group: &dyn GroupBackend, height: u64, filter: &LogFilter) -> Vec<LogEntry> {

@@ -225,7 +225,7 @@ async fn a_cancelled_listener_closes_open_sockets() {
 }
 
 #[tokio::test]
-async fn a_subscription_lets_go_of_a_group_that_has_stopped() {
+async fn subscriber_is_told_and_lets_go_when_the_group_stops() {
     let server = start(Limits::default()).await;
     let held = std::sync::Arc::strong_count(&server.group);
     let mut socket = Socket::open(&server).await;
@@ -239,8 +239,16 @@ async fn a_subscription_lets_go_of_a_group_that_has_stopped() {
         assert!(tokio::time::Instant::now() < deadline, "it is still held");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
-    // The connection goes on.
-    assert!(socket.ask("eth_chainId", json!([])).await["result"].is_string());
+    let frame = loop {
+        let message = tokio::time::timeout(PATIENCE, socket.0.next()).await.unwrap();
+        if let Message::Close(frame) = message.unwrap().unwrap() {
+            break frame.unwrap();
+        }
+    };
+    assert_eq!(
+        (u16::from(frame.code), frame.reason.as_str()),
+        (1011, "the group has stopped on this node")
+    );
 }
 
 /// The client has a thread of its own, so that it can answer while the listener's thread is still accepting.
