@@ -1,10 +1,12 @@
 //! Recovery of a group that has permanently lost its quorum (ADR 0016), under any order of messages, restarts and returns: nodes that adopt
 //! the recovery never fork, no node signs twice in one domain, and returning nodes follow.
 //!
-//! The model is smaller than the cluster: the real core and vote log, blocks flagged as carrying the recovery, and instantly durable disks.
-//! The node's own rules decide on adoption and import.
+//! The cluster's invariants allow one chain, and a recovery can leave two honest ones. So this model is apart from it, and smaller: the real
+//! core and vote log, blocks flagged as carrying the recovery, and instantly durable disks.
+//! The node's own sync fetches blocks, and its own rules decide on adoption and import.
 
 mod post;
+mod sync;
 mod world;
 
 use std::collections::BTreeSet;
@@ -12,6 +14,7 @@ use std::collections::BTreeSet;
 use alloy_primitives::B256;
 use althing_consensus::Record;
 
+use sync::Refusal;
 use world::{Event, World, carries};
 
 /// Coverage counters, so that the test can assert that every case occurred.
@@ -21,10 +24,12 @@ struct Seen {
     lost_blocks: u64,
     early_returns: u64,
     went_on_without: u64,
+    refusals: BTreeSet<Refusal>,
 }
 
-fn run(seed: u64, seen: &mut Seen) {
+fn run(seed: u64, overlooked: Option<Refusal>, seen: &mut Seen) {
     let mut world = World::new(seed);
+    world.overlooked = overlooked;
     let count = world.peers.len();
     let (quorum, blocks) = (
         althing_types::FaultModel::Byzantine.quorum(world.old_sealers().len()),
@@ -90,6 +95,7 @@ fn run(seed: u64, seen: &mut Seen) {
     seen.lost_blocks += u64::from(!before.is_empty());
     seen.early_returns += u64::from(is_early);
     check(seed, &mut world, live, &before, is_early, seen);
+    seen.refusals.extend(world.refusals.iter().map(|(_, refusal)| refusal));
 }
 
 /// Asserts that nodes that adopted the recovery agree, and that all nodes progress if the lost ones returned only after all had.
@@ -153,7 +159,7 @@ fn check(seed: u64, world: &mut World, live: &[usize], before: &BTreeSet<usize>,
 fn recovery_resumes_group_without_fork_when_nodes_return() {
     let mut seen = Seen::default();
     for seed in 0..160 {
-        run(seed, &mut seen);
+        run(seed, None, &mut seen);
     }
     assert!(
         seen.votes_before > 20,
@@ -175,36 +181,67 @@ fn recovery_resumes_group_without_fork_when_nodes_return() {
         "groups that went on without it: {}",
         seen.went_on_without
     );
+    assert_eq!(
+        seen.refusals.len(),
+        3,
+        "reasons for refused blocks: {:?}",
+        seen.refusals
+    );
+}
+
+#[test]
+#[should_panic(expected = "adopted the recovery and continued without it")]
+fn import_without_the_adopted_recovery_is_caught() {
+    for seed in 0..160 {
+        run(seed, Some(Refusal::WithoutRecovery), &mut Seen::default());
+    }
+}
+
+/// A recovery is signed and abandoned. Later a node with a new disk and no recovery file hears first from the holder of that branch.
+fn holder_dials_first(seed: u64, overlooked: Option<Refusal>) {
+    let mut world = World::new(seed);
+    world.overlooked = overlooked;
+    let (holder, fresh, others) = (0, 1, 1..world.peers.len());
+    assert!(world.run_until(|world| world.head(holder).height >= 2));
+    others.clone().for_each(|node| world.kill(node));
+    world.run_for(1_000);
+    // One node builds on the document, while the others return and go on without it.
+    let height = world.head(holder).height;
+    world.sign_recovery(&[holder]);
+    world.after(0, Event::Install { node: holder });
+    assert!(world.run_until(|world| world.head(holder).height > height + 3));
+    world.kill(holder);
+    others.clone().for_each(|node| world.start(node));
+    assert!(world.run_until(|world| others.clone().all(|node| world.head(node).height > height + 1)));
+
+    others.clone().for_each(|node| world.kill(node));
+    world.peers[fresh].chain.clear();
+    world.peers[fresh].log = vec![Record::Abstain { through: u64::MAX }];
+    world.start(holder);
+    world.start(fresh);
+    world.run_for(10_000);
+    assert!(
+        world.head(fresh).height <= height,
+        "seed {seed}: follows the abandoned branch"
+    );
+    assert_eq!(world.head(fresh).height, height, "seed {seed}: takes the common blocks");
+    assert!(world.refusals.contains(&(fresh, Refusal::NotInstalled)), "seed {seed}");
+    // The holder stays connected and announces the greater height, which must not keep sync from the group's branch.
+    world.start(2);
+    assert!(world.head(holder).height > world.head(2).height, "seed {seed}");
+    assert!(
+        world.run_until(|world| world.head(fresh).hash == world.head(2).hash),
+        "seed {seed}"
+    );
 }
 
 #[test]
 fn new_disk_does_not_follow_an_abandoned_recovery() {
-    for seed in 0..8 {
-        let mut world = World::new(seed);
-        let (holder, fresh, others) = (0, 1, 1..world.peers.len());
-        assert!(world.run_until(|world| world.head(holder).height >= 2));
-        others.clone().for_each(|node| world.kill(node));
-        world.run_for(1_000);
-        // One node builds on the document, while the others return and go on without it.
-        let height = world.head(holder).height;
-        world.sign_recovery(&[holder]);
-        world.after(0, Event::Install { node: holder });
-        assert!(world.run_until(|world| world.head(holder).height > height + 3));
-        world.kill(holder);
-        others.clone().for_each(|node| world.start(node));
-        assert!(world.run_until(|world| others.clone().all(|node| world.head(node).height > height + 1)));
+    (0..8).for_each(|seed| holder_dials_first(seed, None));
+}
 
-        others.clone().for_each(|node| world.kill(node));
-        world.peers[fresh].chain.clear();
-        world.peers[fresh].log = vec![Record::Abstain { through: u64::MAX }];
-        world.start(holder);
-        world.start(fresh);
-        world.run_for(10_000);
-        assert_eq!(world.head(fresh).height, height, "seed {seed}");
-        world.start(2);
-        assert!(
-            world.run_until(|world| world.head(fresh).hash == world.head(2).hash),
-            "seed {seed}"
-        );
-    }
+#[test]
+#[should_panic(expected = "follows the abandoned branch")]
+fn import_of_a_recovery_that_is_not_installed_is_caught() {
+    holder_dials_first(0, Some(Refusal::NotInstalled));
 }

@@ -1,8 +1,8 @@
-//! Delivery of messages between nodes, and of blocks to lagging nodes.
+//! Delivery of messages between nodes.
 
-use alloy_primitives::{B256, Bytes};
-use althing_consensus::pbft::{Message, Phase, decode_message, verify_certificate, verify_message};
-use althing_consensus::{Domains, Input, RecoveredHeight, To, open_envelope};
+use alloy_primitives::Bytes;
+use althing_consensus::pbft::{Message, Phase, decode_message, verify_message};
+use althing_consensus::{Input, To, open_envelope};
 use althing_sim::block::Reader;
 
 use super::world::*;
@@ -66,67 +66,13 @@ impl World {
         self.feed(node, Input::Message(verified));
     }
 
-    /// Fetches the next block from a random peer that is ahead.
-    pub(super) fn sync(&mut self, node: usize) {
-        self.after(500, Event::Sync { node });
-        let height = self.head(node).height;
-        let higher = |other: &usize| self.peers[*other].up && self.head(*other).height > height;
-        let higher: Vec<usize> = (0..self.peers.len()).filter(higher).collect();
-        let Some(other) = higher.get(self.random.index(higher.len().max(1))) else {
-            return;
-        };
-        let stored = self.peers[*other].chain[usize::try_from(height).unwrap()].clone();
-        if stored.block.parent != self.head(node).hash || !self.peers[node].up || self.peers[node].halted {
-            return;
+    /// Sync relies on its connection: nothing is lost or overtaken while both nodes are up.
+    pub(super) fn send_sync(&mut self, from: usize, recipients: To, bytes: &Bytes) {
+        for to in self.others_up(from) {
+            if recipients == To::All || recipients == To::One(self.ids[to]) {
+                let bytes = bytes.clone();
+                self.after(self.sync_delay_ms, Event::SyncPacket { from, to, bytes });
+            }
         }
-        let carried = carries(&stored.block).then(|| self.digest().unwrap());
-        if self.facts(node).check_import(carried).is_err() {
-            return;
-        }
-        let sealers = match carried {
-            Some(_) => self.recovery.as_ref().unwrap().sealers.clone(),
-            None => self.sealers_after(&self.peers[node].chain),
-        };
-        let recovered = carried.map(|digest| RecoveredHeight {
-            height: stored.block.height,
-            digest,
-        });
-        let domains = Domains::new(GENESIS, recovered);
-        let StoredBlock { block, certificate, .. } = stored.clone();
-        verify_certificate(&certificate, self.crypto.suite.as_ref(), domains, &sealers).unwrap();
-        for other in [
-            Domains::from(GENESIS),
-            Domains::new(
-                GENESIS,
-                Some(RecoveredHeight {
-                    height: block.height,
-                    digest: B256::ZERO,
-                }),
-            ),
-        ] {
-            let proves = verify_certificate(&certificate, self.crypto.suite.as_ref(), other, &sealers).is_ok();
-            assert_eq!(
-                proves,
-                other == domains,
-                "a certificate of one domain proves nothing in another"
-            );
-        }
-        let next_sealers = self.next_sealers(node, &block);
-        let head = block.head(self.crypto.suite.hash_fn());
-        self.peers[node].chain.push(stored);
-        self.peers[node].domains = domains;
-        let recovery = carried;
-        self.feed(
-            node,
-            Input::Imported {
-                head,
-                certificate,
-                sealers,
-                next_sealers,
-                recovery,
-            },
-        );
-        self.work(node);
-        self.adopt_if_due(node);
     }
 }

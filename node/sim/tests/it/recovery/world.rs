@@ -1,6 +1,6 @@
 //! The recovery model: nodes with their cores, vote logs and chains, and its event loop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::{Pbft, PbftProtocol, Phase};
@@ -8,10 +8,14 @@ use althing_consensus::{
     Adoption, BuiltBlock, Consensus, Domains, Head, Input, Limits, Now, Outcome, Output, Protocol, Record,
     RecoveredHeight, RecoveryFacts, Settings, Slot, Start, Timer, WorkReason,
 };
+use althing_replication::Abstention;
+use althing_replication::sync::{BlockSync, SyncEvent, TICK_MS};
 use althing_sim::Crypto;
 use althing_sim::block::Block;
 use althing_sim::random::Random;
-use althing_types::{CommitCertificate, GroupId, NodeId, Recovery, SealerSet};
+use althing_types::{CommitCertificate, FaultModel, GroupId, NodeId, Recovery, SealerSet};
+
+use super::sync::Refusal;
 
 pub(super) const LIMITS: Limits = Limits { block_bytes: 4_096 };
 pub(super) const GENESIS: B256 = B256::repeat_byte(9);
@@ -30,6 +34,10 @@ pub(super) struct StoredBlock {
 
 pub(super) struct Peer {
     pub(super) core: Pbft,
+    /// `None` while it is down.
+    pub(super) sync: Option<BlockSync>,
+    /// The time of the next [`Event::WakeSync`].
+    pub(super) wake_ms: Option<u64>,
     pub(super) up: bool,
     pub(super) life: u64,
     pub(super) log: Vec<Record>,
@@ -55,7 +63,19 @@ pub(super) enum Event {
         timer: Timer,
         setting: u64,
     },
+    SyncPacket {
+        from: usize,
+        to: usize,
+        bytes: Bytes,
+    },
     Sync {
+        node: usize,
+        event: SyncEvent,
+    },
+    WakeSync {
+        node: usize,
+    },
+    Tick {
         node: usize,
     },
     Install {
@@ -80,6 +100,11 @@ pub(super) struct World {
     pub(super) recovery: Option<Recovery>,
     /// The messages signed by each node, by domain and round.
     pub(super) signed: BTreeMap<(usize, Option<B256>, Slot, Phase), String>,
+    pub(super) sync_delay_ms: u64,
+    /// The reasons for which each node has refused blocks.
+    pub(super) refusals: BTreeSet<(usize, Refusal)>,
+    /// A planted bug: blocks are imported in spite of this verdict of the rules of recovery.
+    pub(super) overlooked: Option<Refusal>,
 }
 
 pub(super) fn carries(block: &Block) -> bool {
@@ -113,6 +138,8 @@ impl World {
         let hash = crypto.suite.hash_fn();
         let peers = crypto.keys.iter().take(count).map(|key| Peer {
             core: Pbft::new(key.clone(), hash, GENESIS, Settings::default()),
+            sync: None,
+            wake_ms: None,
             up: false,
             life: 0,
             log: vec![Record::Abstain { through: 0 }],
@@ -126,6 +153,7 @@ impl World {
         let peers = peers.collect();
         let mut world = Self {
             crypto,
+            sync_delay_ms: random.between(1, 80),
             random,
             now_ms: 0,
             queue: BTreeMap::new(),
@@ -134,10 +162,12 @@ impl World {
             ids,
             recovery: None,
             signed: BTreeMap::new(),
+            refusals: BTreeSet::new(),
+            overlooked: None,
         };
         for node in 0..count {
             world.start(node);
-            world.after(500, Event::Sync { node });
+            world.after(TICK_MS, Event::Tick { node });
         }
         world
     }
@@ -147,14 +177,30 @@ impl World {
         self.queue.insert((self.now_ms + ms, self.count), event);
     }
 
+    pub(super) fn now(&self) -> Now {
+        Now {
+            monotonic_ms: self.now_ms,
+            unix_ms: UNIX_MS + self.now_ms,
+        }
+    }
+
+    pub(super) fn others_up(&self, node: usize) -> Vec<usize> {
+        (0..self.peers.len())
+            .filter(|other| *other != node && self.peers[*other].up)
+            .collect()
+    }
+
     pub(super) fn old_sealers(&self) -> SealerSet {
         SealerSet::new(self.ids.clone())
     }
 
     pub(super) fn head(&self, node: usize) -> Head {
-        let hash = self.crypto.suite.hash_fn();
-        let head = self.peers[node].chain.last().map(|stored| stored.block.head(hash));
-        head.unwrap_or_else(|| Block::genesis().head(hash))
+        let head = self.peers[node].chain.last().map(|stored| Head {
+            height: stored.block.height,
+            hash: stored.hash,
+            unix_ms: stored.block.unix_ms,
+        });
+        head.unwrap_or_else(|| Block::genesis().head(self.crypto.suite.hash_fn()))
     }
 
     /// The sealers of the block after `chain`, unless that block itself carries a recovery.
@@ -186,7 +232,36 @@ impl World {
         })
     }
 
+    /// Starts a process, which connects to all that run.
     pub(super) fn start(&mut self, node: usize) {
+        let peer = &mut self.peers[node];
+        peer.up = true;
+        peer.sync = Some(BlockSync::new(
+            self.ids[node],
+            FaultModel::Byzantine,
+            Abstention::is_open(&peer.log),
+        ));
+        self.start_core(node);
+        for other in self.others_up(node) {
+            self.sync_step(
+                node,
+                SyncEvent::Peer {
+                    id: self.ids[other],
+                    up: true,
+                },
+            );
+            self.tell_of(node, other, true);
+        }
+    }
+
+    /// Tells another node that this one has come or gone.
+    fn tell_of(&mut self, node: usize, other: usize, up: bool) {
+        let id = self.ids[node];
+        self.feed(other, Input::Peer { id, up });
+        self.sync_step(other, SyncEvent::Peer { id, up });
+    }
+
+    fn start_core(&mut self, node: usize) {
         let head = self.head(node);
         let log = self.peers[node].log.clone();
         self.peers[node].adopted = Record::recovery(&log, head.height + 1).is_some();
@@ -197,7 +272,6 @@ impl World {
         };
         let recovered = recovers.or_else(|| self.recovered_head(node));
         let peer = &mut self.peers[node];
-        peer.up = true;
         peer.life += 1;
         peer.timers.clear();
         peer.domains = Domains::new(GENESIS, recovered);
@@ -209,23 +283,9 @@ impl World {
             recovered,
         };
         self.feed(node, Input::Start(start));
-        for other in (0..self.peers.len()).filter(|other| *other != node) {
-            if self.peers[other].up {
-                self.feed(
-                    node,
-                    Input::Peer {
-                        id: self.ids[other],
-                        up: true,
-                    },
-                );
-                self.feed(
-                    other,
-                    Input::Peer {
-                        id: self.ids[node],
-                        up: true,
-                    },
-                );
-            }
+        for other in self.others_up(node) {
+            let id = self.ids[other];
+            self.feed(node, Input::Peer { id, up: true });
         }
         self.work(node);
     }
@@ -238,29 +298,20 @@ impl World {
 
     pub(super) fn kill(&mut self, node: usize) {
         self.peers[node].up = false;
-        for other in 0..self.peers.len() {
-            self.feed(
-                other,
-                Input::Peer {
-                    id: self.ids[node],
-                    up: false,
-                },
-            );
+        self.peers[node].sync = None;
+        for other in self.others_up(node) {
+            self.tell_of(node, other, false);
         }
     }
 
     pub(super) fn feed(&mut self, node: usize, input: Input) {
         let mut inputs = vec![input];
         while !inputs.is_empty() {
-            let input = inputs.remove(0);
+            let (now, input) = (self.now(), inputs.remove(0));
             let peer = &mut self.peers[node];
             if !peer.up || peer.halted {
                 return;
             }
-            let now = Now {
-                monotonic_ms: self.now_ms,
-                unix_ms: UNIX_MS + self.now_ms,
-            };
             for output in peer.core.step(now, input) {
                 inputs.extend(self.apply_output(node, output));
             }
@@ -321,7 +372,13 @@ impl World {
                     hash,
                     certificate,
                 });
+                let event = SyncEvent::Committed;
+                self.after(0, Event::Sync { node, event });
                 return reasons(height).into();
+            }
+            Output::Fetch { .. } => {
+                let event = SyncEvent::Fetch;
+                self.after(0, Event::Sync { node, event });
             }
             Output::Halt { .. } => self.peers[node].halted = true,
             _ => {}
@@ -377,7 +434,7 @@ impl World {
         if self.peers[node].up && self.facts(node).adoption() == Adoption::Due {
             let recovery = self.recovery.clone().unwrap();
             self.peers[node].log.push(Record::Recovered(Box::new(recovery)));
-            self.start(node);
+            self.start_core(node);
         }
     }
 
@@ -412,7 +469,13 @@ impl World {
                     self.feed(node, Input::Wake(timer));
                 }
             }
-            Event::Sync { node } => self.sync(node),
+            Event::SyncPacket { from, to, bytes } => self.sync_message(from, to, &bytes),
+            Event::Sync { node, event } => self.sync_step(node, event),
+            Event::WakeSync { node } => self.wake_sync(node),
+            Event::Tick { node } => {
+                self.after(TICK_MS, Event::Tick { node });
+                self.sync_step(node, SyncEvent::Tick);
+            }
             Event::Install { node } => {
                 self.peers[node].holds = true;
                 self.adopt_if_due(node);
