@@ -77,6 +77,14 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     findings
 }
 
+fn advice_when_unready(reason: &str) -> &'static str {
+    if reason.contains("reaches no quorum") {
+        "start the sealers that are not connected (a node's conf/node.nodeid begins with these digits), or check the addresses and firewalls between them and this node"
+    } else {
+        "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise"
+    }
+}
+
 async fn not_ready(snapshot: &NodeSnapshot<'_>, client: &NodeClient, pid: u32) -> Finding {
     match client.readiness().await {
         Ok((_, text)) => Finding::problem(
@@ -86,7 +94,7 @@ async fn not_ready(snapshot: &NodeSnapshot<'_>, client: &NodeClient, pid: u32) -
                 "" => "its /readyz gives no reason".to_owned(),
                 reason => format!("its /readyz says: {reason}"),
             },
-            "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise",
+            advice_when_unready(&text),
         ),
         Err(error) => Finding::problem(
             snapshot.name(),

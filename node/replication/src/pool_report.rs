@@ -20,6 +20,7 @@ pub struct PoolState {
 
 #[derive(Debug, Default)]
 pub struct PoolReport {
+    is_released: bool,
     reported: Vec<B256>,
     full: bool,
     has_work: bool,
@@ -29,6 +30,16 @@ pub struct PoolReport {
 }
 
 impl PoolReport {
+    /// Nothing is reported before this call, which answers [`crate::sync::SyncOutput::MayBegin`].
+    pub const fn release(&mut self) {
+        self.is_released = true;
+    }
+
+    /// Whether the consensus may get work of any kind, such as a heartbeat.
+    pub const fn is_released(&self) -> bool {
+        self.is_released
+    }
+
     /// A restarted consensus needs all reasons again.
     pub fn restart(&mut self) {
         self.reported.clear();
@@ -51,6 +62,10 @@ impl PoolReport {
 
     /// The inputs for the consensus, in order.
     pub fn report(&mut self, pool: PoolState, now_ms: u64) -> Vec<Input> {
+        if !self.is_released {
+            self.reported_ms = now_ms;
+            return Vec::new();
+        }
         let work = |reason, on| Input::Work { reason, on };
         let gone = self.reported.iter().filter(|hash| !pool.first.contains(hash));
         let new = pool.first.iter().filter(|hash| !self.reported.contains(hash));

@@ -6,16 +6,10 @@ use althing_replication::sync::SyncEvent;
 use crate::cluster::Cluster;
 use crate::plan::NodeFault;
 
-/// The delay between healing and the manual intervention for nodes that still abstain.
-pub(crate) const INTERVENTION_MS: u64 = 10_000;
-
 impl Cluster {
     /// Handles the height that sync has determined.
     pub(crate) fn abstain_through(&mut self, n: usize, through: u64) {
         let node = &self.nodes[n];
-        if node.is_lifted {
-            return;
-        }
         if through == 0 {
             self.oracle.counts.beginnings += 1;
             if self.plan.faults.get(node.identity) == Some(&NodeFault::Forgetful) && node.lost {
@@ -63,26 +57,43 @@ impl Cluster {
             recovered: None,
         };
         self.feed(n, Input::Start(start));
+        // The node syncs the record of an abstention before it shows the height to anybody.
+        self.nodes[n].log.sync(PersistId(u64::MAX));
         for other in self.nodes[n].connected.clone() {
             let id = self.id(other);
             self.feed(n, Input::Peer { id, up: true });
         }
         self.with_machines(n, |it, _| it.pool_report.restart());
+        if abstain_through.is_some_and(|through| through != u64::MAX) {
+            self.sync_step(n, SyncEvent::Determined);
+        }
         self.pool_changed(n);
     }
 
-    /// Models an administrator who ends the abstention of nodes that never lost a disk (spec/ledger.md 3). They missed the group's start
-    /// because of a crash or a partition, and have never voted.
-    pub(crate) fn intervene(&mut self) {
-        for n in 0..self.nodes.len() {
-            let node = &mut self.nodes[n];
-            let abstains = node.up && node.core.status().abstaining_through.is_some();
-            if abstains && self.plan.faults.get(node.identity) == Some(&NodeFault::Honest) {
-                node.is_lifted = true;
-                self.oracle.counts.interventions += 1;
-                self.flush(n);
-                self.start_core(n, Vec::new(), Some(0));
+    pub(crate) fn release_work(&mut self, n: usize) {
+        self.with_machines(n, |it, _| it.pool_report.release());
+        self.pool_changed(n);
+    }
+
+    /// Whether a new group has the stall that spec/ledger.md 3 accepts. A sealer that has missed the beginning abstains, and so is a fault
+    /// beyond those of the plan: with the liars and the sealers that have lost their disks, too many are down.
+    pub(crate) fn has_failed_to_begin(&self) -> bool {
+        let honest = self.nodes.iter().filter(|node| !node.faulty);
+        let Some(top) = honest.max_by_key(|node| node.ledger.head().height) else {
+            return false;
+        };
+        let (height, sealers) = (top.ledger.head().height, self.plan.sealers(top.ledger.epoch()));
+        let (mut late, mut faulty) = (0, 0);
+        for identity in sealers.as_slice().iter().filter_map(|id| self.plan.identity(id)) {
+            let node = &self.nodes[identity];
+            let abstains = node.core.status().abstaining_through > Some(height);
+            if node.faulty || (abstains && node.lost) {
+                faulty += 1;
+            } else if abstains {
+                late += 1;
             }
         }
+        let quorum = self.plan.protocol.fault_model().quorum(sealers.len());
+        self.plan.begins && late > 0 && faulty > 0 && sealers.len() - late - faulty < quorum
     }
 }

@@ -199,7 +199,6 @@ impl Cluster {
             Event::Written { node, process } if self.nodes.get(node).is_some_and(|n| n.up && n.process == process) => {
                 self.flush(node);
             }
-            Event::Intervention => self.intervene(),
             Event::Split { heal_ms } if !self.is_healed => {
                 self.network.split();
                 let notice = self.random.below(800);

@@ -47,8 +47,8 @@ counts! {
     /// Signatures of its own that showed a node the loss of its votes.
     lost_votes: "lost votes found by their signature",
     lost_votes_in_messages: "of those, in a relayed message",
-    /// Manual interventions for nodes that never voted.
-    interventions: "abstentions lifted by a person",
+    /// Runs without progress, because sealers missed the beginning and others were faulty.
+    failed_beginnings: "new groups stopped by a fault",
     /// Byzantine identities.
     liars: "liars",
     twins: "liars that are twins",

@@ -59,8 +59,6 @@ pub(crate) enum Event {
     Restart { node: usize },
     /// Decided blocks are on the disk.
     Written { node: usize, process: u32 },
-    /// An administrator ends unnecessary abstentions.
-    Intervention,
     /// The network splits.
     Split { heal_ms: u64 },
     /// The network heals.

@@ -1,5 +1,7 @@
 //! Connects the node's own rules for sync, abstention, gossip and the pool's report to a simulated instance.
 
+use std::ops::RangeInclusive;
+
 use alloy_primitives::B256;
 use althing_consensus::Record;
 use althing_replication::gossip::{Carried, Gossip, GossipHost};
@@ -124,6 +126,11 @@ impl SyncHost for Host<'_> {
     fn received_bytes(&self, peer: &NodeId) -> u64 {
         let received = |from| self.lines.progress(self.now_ms, from, self.n).0;
         self.instances(peer).map(received).sum()
+    }
+
+    fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool {
+        let found = self.waiting(1, &|is_ours, age_ms| is_ours && ages_ms.contains(&age_ms));
+        !found.is_empty()
     }
 
     fn hash(&self, height: u64) -> Option<B256> {

@@ -1,6 +1,5 @@
 //! The second phase of a run: the network heals, all nodes restart, and the group must make progress.
 
-use crate::abstention::INTERVENTION_MS;
 use crate::cluster::Cluster;
 use crate::event::Event;
 use crate::invariants::Progress;
@@ -9,6 +8,8 @@ use crate::network::LinkQuality;
 
 /// How long after healing every honest node must have made progress: a few rounds of the longest length.
 const HEALED_MS: u64 = 300_000;
+/// How long after healing a new group that is stopped by a fault is given up.
+const BEGUN_MS: u64 = 60_000;
 /// The interval between transactions after healing.
 const WORK_MS: u64 = 400;
 /// Detects message storms; normal runs stay far below it.
@@ -25,8 +26,12 @@ impl Cluster {
         }
         self.heal_everything();
         let progress = Progress::new(self.honest_heights().map(|(_, height)| height));
-        let end_ms = self.clock.now_ms() + HEALED_MS;
+        let (begun_ms, end_ms) = (self.clock.now_ms() + BEGUN_MS, self.clock.now_ms() + HEALED_MS);
         while self.clock.now_ms() < end_ms && self.oracle.violation.is_none() {
+            if self.clock.now_ms() >= begun_ms && self.has_failed_to_begin() {
+                self.oracle.counts.failed_beginnings += 1;
+                return;
+            }
             self.submit_any();
             let until_ms = (self.clock.now_ms() + WORK_MS).min(end_ms);
             if self.run_until(until_ms, |cluster| {
@@ -68,6 +73,5 @@ impl Cluster {
             self.handle(Event::Restart { node });
         }
         self.links();
-        self.clock.after(INTERVENTION_MS, Event::Intervention);
     }
 }

@@ -162,6 +162,11 @@ impl Network {
         self.blocked.iter_mut().flatten().for_each(|blocked| *blocked = false);
     }
 
+    /// Undoes every [`Self::hide`].
+    pub fn reveal(&mut self) {
+        self.hidden.iter_mut().flatten().for_each(|hidden| *hidden = false);
+    }
+
     /// Disconnects two instances permanently.
     pub fn hide(&mut self, a: usize, b: usize) {
         for (from, to) in [(a, b), (b, a)] {

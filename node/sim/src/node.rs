@@ -37,8 +37,6 @@ pub(crate) struct Node {
     pub(crate) process: u32,
     /// Whether it has signed anything in this group, according to its log.
     pub(crate) voted: bool,
-    /// Whether a person has ended its abstention.
-    pub(crate) is_lifted: bool,
     /// Blocks decided and not yet written.
     pub(crate) decided: VecDeque<StoredBlock>,
     /// Whether it has lost its log.
@@ -66,7 +64,6 @@ impl Node {
             connected: BTreeSet::new(),
             process: 0,
             voted: false,
-            is_lifted: false,
             decided: VecDeque::new(),
             lost: false,
             forgetful: false,

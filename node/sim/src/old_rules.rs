@@ -14,6 +14,8 @@ pub struct OldRules {
     pub counts_itself: bool,
     /// A sealer looks for its own signature in imported blocks only.
     pub ignores_relayed_signatures: bool,
+    /// A sealer of a new group takes up work before a quorum can vote.
+    pub begins_alone: bool,
     /// An answer includes the block that overfills it.
     pub overfills_answers: bool,
     /// A round timer that lost its reason begins anew with the next.
@@ -25,6 +27,9 @@ impl Cluster {
         if self.old_rules.counts_itself {
             outputs.retain(|output| !matches!(output, SyncOutput::AbstainThrough(_)));
             outputs.extend(self.height_with_itself(n).map(SyncOutput::AbstainThrough));
+        }
+        if self.old_rules.begins_alone {
+            self.with_machines(n, |it, _| it.pool_report.release());
         }
         if self.old_rules.overfills_answers {
             self.with_machines(n, |_, host| outputs.iter_mut().for_each(|it| overfill(it, host)));

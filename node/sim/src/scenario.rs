@@ -2,6 +2,7 @@
 //! nodeIDs, so node `h mod n` leads height `h`.
 
 use alloy_primitives::B256;
+use althing_replication::sync::live;
 
 use crate::byzantine::Liar;
 use crate::cluster::Cluster;
@@ -17,10 +18,19 @@ pub struct Scenario(Cluster);
 
 impl Scenario {
     /// Starts a group that has begun, with a node for each fault. The first `sealers` seal, and the others observe. The pairs in `apart`
-    /// never reach each other.
+    /// do not reach each other.
     pub fn new(faults: &[NodeFault], sealers: usize, apart: &[(usize, usize)], old_rules: OldRules) -> Self {
+        Self::of(Plan::scripted(&Options::toy(), faults, sealers, apart), old_rules)
+    }
+
+    /// The same with sealers only, none of which has a vote log yet.
+    pub fn new_group(faults: &[NodeFault], apart: &[(usize, usize)], old_rules: OldRules) -> Self {
+        let plan = Plan::scripted(&Options::toy(), faults, faults.len(), apart);
+        Self::of(Plan { begins: true, ..plan }, old_rules)
+    }
+
+    fn of(plan: Plan, old_rules: OldRules) -> Self {
         let options = Options::toy();
-        let plan = Plan::scripted(&options, faults, sealers, apart);
         let mut cluster = Cluster::with_plan(plan, Random::new(0), &options);
         (cluster.old_rules, cluster.is_healed) = (old_rules, true);
         cluster.network.quality = LinkQuality::reliable();
@@ -48,6 +58,30 @@ impl Scenario {
 
     pub fn start(&mut self, node: usize) {
         self.0.restart(node);
+    }
+
+    /// Connects the pairs that were apart.
+    pub fn mend_links(&mut self) {
+        self.0.network.reveal();
+        self.0.links();
+    }
+
+    /// The sealers that a node takes for live, apart from itself.
+    pub fn live_peers(&self, node: usize) -> Vec<usize> {
+        let (cluster, status) = (&self.0, self.0.nodes[node].core.status());
+        let view = cluster.machines[node]
+            .as_ref()
+            .map(|it| it.sync.view())
+            .unwrap_or_default();
+        let ids = live(
+            cluster.id(node),
+            false,
+            status.head.height,
+            &status,
+            &view,
+            cluster.clock.now_ms(),
+        );
+        ids.iter().filter_map(|id| cluster.plan.identity(id)).collect()
     }
 
     /// Replaces the behaviour that was drawn for a liar.

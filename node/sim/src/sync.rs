@@ -61,6 +61,7 @@ impl Cluster {
                     self.clock.after(after, event);
                 }
                 SyncOutput::AbstainThrough(through) => self.abstain_through(n, through),
+                SyncOutput::MayBegin => self.release_work(n),
                 SyncOutput::NotDue => {}
                 SyncOutput::Malformed { peer, .. } | SyncOutput::Punish(peer) => self.punish(n, peer),
             }

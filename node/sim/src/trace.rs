@@ -92,7 +92,6 @@ impl Trace {
             Event::Submit => self.mix(11),
             Event::Links => self.mix(12),
             Event::Heal => self.mix(13),
-            Event::Intervention => self.mix(14),
             Event::Import { node, blocks, .. } => self.mix_all(15, &[*node as u64, blocks.len() as u64]),
             Event::Replace { node, times } => self.mix_all(16, &[*node as u64, *times]),
             Event::Wake { node } => self.mix_all(17, &[*node as u64]),

@@ -32,6 +32,8 @@ pub(crate) enum DriverEvent {
     Written { height: u64, transactions: usize },
     /// Sync has determined the abstention height.
     AbstainThrough(u64),
+    /// Sync has found that the consensus may get work.
+    MayBegin,
     /// The recovery file has changed.
     Install(RecoveryFile),
     /// The executor now requires this recovery at the next height.

@@ -165,7 +165,12 @@ impl Group {
     pub fn serves(&self) -> Result<(), String> {
         let reason = match self.halted() {
             Some(reason) => Some(format!("has halted: {reason}")),
-            None => unreadiness(self.context.ledger.head().height, &self.sync(), &self.consensus()),
+            None => unreadiness(
+                &self.own(),
+                self.context.ledger.head().height,
+                &self.sync(),
+                &self.consensus(),
+            ),
         };
         reason.map_or(Ok(()), |reason| Err(format!("group {} {reason}", self.id)))
     }

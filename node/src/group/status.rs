@@ -11,6 +11,8 @@ use super::Group;
 use crate::group::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use crate::group::txpool::STANDSTILL_MS;
 
+/// Missing sealers that one status names.
+const MISSING_MAX: usize = 8;
 /// Dial errors in one status; the log has all of them.
 const DIAL_ERRORS_MAX: usize = 3;
 
@@ -119,25 +121,39 @@ impl Group {
 }
 
 /// The reason why a running group is not ready, as the predicate of a sentence. A sealer with an undetermined abstention height is not
-/// ready: a transaction could make the others begin without it, and it would have to abstain for the first blocks.
-pub(super) fn unreadiness(height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
+/// ready: the others could begin without it, and it would have to abstain for the first blocks.
+pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
         return Some(format!("catches up: it is at block {height} of {}", highest.height));
     }
     if !consensus.quorum_connected() && (consensus.sealing || sync.uplink.is_none()) {
-        let or_through = if consensus.sealing {
-            ""
-        } else {
-            ", and no member that follows the chain"
-        };
-        return Some(format!(
-            "reaches {} peers, which is no quorum of its {} sealers{or_through}",
-            consensus.connected.len(),
-            consensus.sealers.len()
-        ));
+        return Some(missing_quorum(own, consensus));
     }
     let waits = consensus.sealing && consensus.abstaining_through == Some(u64::MAX);
     waits.then(|| "waits for a quorum of the other sealers to report their heights before it votes; in a group of up to six that is all of them".to_owned())
+}
+
+fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
+    let sealers = consensus.sealers.as_slice();
+    let (reached, missing): (Vec<&NodeId>, Vec<_>) = sealers
+        .iter()
+        .partition(|sealer| *sealer == own || consensus.connected.contains(sealer));
+    let mut names: Vec<String> = missing.iter().take(MISSING_MAX).map(|sealer| sealer.short()).collect();
+    if missing.len() > MISSING_MAX {
+        names.push(format!("and {} more", missing.len() - MISSING_MAX));
+    }
+    let (itself, or_through) = if consensus.sealing {
+        (", counting this node", "")
+    } else {
+        ("", ", and no member that follows the chain")
+    };
+    format!(
+        "reaches no quorum of its {} sealers{or_through}: {} of the {} needed{itself}; not connected: {}",
+        sealers.len(),
+        reached.len(),
+        consensus.quorum(),
+        names.join(", ")
+    )
 }
 
 /// The failed dials that may be the cause of a missing quorum, as clauses to append.
@@ -189,7 +205,7 @@ fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -
     let abstaining = connected.clone().filter(abstains).count();
     let voting = connected.count() - abstaining + usize::from(consensus.sealing);
     (abstaining > 0 && consensus.quorum_connected() && voting < consensus.quorum()).then(|| {
-        format!("{abstaining} of its sealers have lost their votes and abstain; the {voting} that vote are no quorum")
+        format!("{abstaining} of its sealers are new or have lost their votes, and abstain; the {voting} that vote are no quorum")
     })
 }
 
@@ -255,7 +271,7 @@ mod tests {
             abstaining_through,
             ..consensus()
         };
-        let ready = |consensus: &ConsensusStatus| unreadiness(10, &SyncView::default(), consensus);
+        let ready = |consensus: &ConsensusStatus| unreadiness(&node(1), 10, &SyncView::default(), consensus);
         assert_eq!(ready(&abstaining(None)), None);
         assert_eq!(ready(&abstaining(Some(12))), None);
         assert!(ready(&abstaining(Some(u64::MAX))).unwrap().contains("waits"));
@@ -275,10 +291,30 @@ mod tests {
             ..consensus()
         };
         let mut sync = recent_status(&[(2, 11, 0)]);
-        assert!(unreadiness(10, &sync, &observer).unwrap().contains("no member"));
+        assert!(
+            unreadiness(&node(1), 10, &sync, &observer)
+                .unwrap()
+                .contains("no member")
+        );
         (sync.uplink, sync.highest) = (Some(node(2)), Some(sync.peers[0].1));
-        assert_eq!(unreadiness(10, &sync, &observer), None);
-        assert!(unreadiness(9, &sync, &observer).unwrap().contains("block 9 of 11"));
+        assert_eq!(unreadiness(&node(1), 10, &sync, &observer), None);
+        assert!(
+            unreadiness(&node(1), 9, &sync, &observer)
+                .unwrap()
+                .contains("block 9 of 11")
+        );
+    }
+
+    #[test]
+    fn missing_quorum_counts_and_names_sealers_only() {
+        let among_observers = ConsensusStatus {
+            connected: [2, 5, 6, 7].map(node).into(),
+            ..consensus()
+        };
+        assert_eq!(
+            unreadiness(&node(1), 10, &SyncView::default(), &among_observers).unwrap(),
+            "reaches no quorum of its 4 sealers: 2 of the 3 needed, counting this node; not connected: 03030303, 04040404"
+        );
     }
 
     #[test]

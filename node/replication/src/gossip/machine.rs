@@ -11,7 +11,7 @@ use crate::throttle::{Throttle, ThrottledQueue};
 /// The interval between announcements.
 const ANNOUNCE_MS: u64 = 2_000;
 /// The age at which a transaction of this node's clients is announced, in case a peer missed it.
-const OWN_AFTER_MS: u64 = 4_000;
+pub(crate) const OWN_AFTER_MS: u64 = 4_000;
 /// The age at which a peer's transaction is announced: that peer may have crashed before reaching all members.
 const OTHERS_AFTER_MS: u64 = 12_000;
 /// The limit for the answer to one request.

@@ -15,6 +15,8 @@ pub enum SyncEvent {
     Peer { id: NodeId, up: bool },
     /// A block is durable here.
     Committed,
+    /// The height of the abstention is durable, and [`super::Local`] shows it.
+    Determined,
     /// The consensus cannot commit the next block by itself.
     Fetch,
     /// A peer's blocks were refused.
@@ -35,6 +37,8 @@ pub enum SyncOutput {
     Import { peer: NodeId, blocks: Vec<SyncedBlock> },
     /// The last height at which this node must not vote, for [`crate::Abstention::determined`].
     AbstainThrough(u64),
+    /// The consensus may get work from now on: call [`crate::PoolReport::release`]. Sent once.
+    MayBegin,
     /// A message was dropped unread: blocks that were not requested, or too many messages of a non-member.
     NotDue,
     /// Disconnect a peer for a message that cannot be decoded.

@@ -1,5 +1,7 @@
 //! The questions that sync asks its node.
 
+use std::ops::RangeInclusive;
+
 use althing_consensus::{ConsensusStatus, Head};
 use althing_types::{B256, NodeId, SealerSet};
 
@@ -12,8 +14,11 @@ pub struct Local {
     pub head: Head,
     /// The sealers of the next block, according to the ledger.
     pub sealers: SealerSet,
+    /// The sealers according to the consensus, which follows a recovery before the ledger has it.
+    pub voters: SealerSet,
     /// Whether this node ever voted in this group.
     pub voted: bool,
+    /// A height that the vote log holds durably, because peers rely on it.
     pub abstaining_through: Option<u64>,
     /// Whether the group runs here and the consensus gets the votes of a quorum.
     pub hears_quorum: bool,
@@ -25,11 +30,16 @@ impl Local {
         Self {
             head,
             sealers,
+            voters: consensus.sealers.clone(),
             voted,
             abstaining_through: consensus.abstaining_through,
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
         }
+    }
+
+    pub(super) const fn has_begun(&self) -> bool {
+        self.head.height > 0 || self.voted
     }
 }
 
@@ -51,6 +61,9 @@ pub trait SyncHost {
 
     /// A running count of the bytes of blocks and transactions from a peer, including those of a message that is still arriving.
     fn received_bytes(&self, peer: &NodeId) -> u64;
+
+    /// Whether an executable transaction that was submitted to this node has waited for so many milliseconds.
+    fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool;
 
     fn hash(&self, height: u64) -> Option<B256>;
 

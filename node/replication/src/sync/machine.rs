@@ -6,8 +6,10 @@ use std::time::Duration;
 use althing_consensus::{Now, To, Witnesses};
 use althing_types::{FaultModel, NodeId, SealerSet};
 
+use super::beginning::may_begin;
 use super::peers::SyncPeers;
 use super::requests::Requests;
+use super::uplink::Uplink;
 use super::{
     LAG_BLOCKS_MAX, Local, STATUS_AGE_MS_MAX, Status, SyncEvent, SyncHost, SyncMessage, SyncOutput, SyncView, serve,
 };
@@ -20,8 +22,6 @@ pub const TICK_MS: u64 = 500;
 const NON_MEMBER_PAUSE_MS: u64 = 50;
 /// The time that the consensus gets to commit the next block before sync fetches it.
 const FETCH_DELAY_MS: u64 = 300;
-/// The greatest [`Status::distance`]. Observers that are cut off together take each other for the way to the sealers, and count up to it.
-const DISTANCE_MAX: u8 = 4;
 
 #[derive(Debug)]
 pub struct BlockSync {
@@ -35,6 +35,7 @@ pub struct BlockSync {
     non_members: Throttle<(NodeId, Option<u8>)>,
     /// Set while it is not known through which height to abstain.
     abstention_open: bool,
+    may_begin: bool,
     importing: bool,
     /// Set while a peer is ahead: the end of the wait for the consensus.
     fetch_ms: Option<u64>,
@@ -42,7 +43,7 @@ pub struct BlockSync {
     /// The status, without its time, that was sent to all since the last tick began.
     announced: Option<Status>,
     highest: Option<Status>,
-    uplink: Option<(NodeId, Status)>,
+    uplink: Uplink,
     syncing: bool,
     starting_height: u64,
     out: Vec<SyncOutput>,
@@ -60,12 +61,13 @@ impl BlockSync {
             requests: Requests::default(),
             non_members: Throttle::new(NON_MEMBER_PAUSE_MS),
             abstention_open,
+            may_begin: false,
             importing: false,
             fetch_ms: None,
             awaits_consensus: false,
             announced: None,
             highest: None,
-            uplink: None,
+            uplink: Uplink::default(),
             syncing: false,
             starting_height: 0,
             out: Vec::new(),
@@ -78,6 +80,8 @@ impl BlockSync {
             SyncEvent::Wake => {}
             SyncEvent::Tick => {
                 self.forget_absent(host, &local.sealers);
+                self.uplink
+                    .judge(now.monotonic_ms, |ages_ms| host.has_own_waiting(ages_ms));
                 // A status without news is repeated at every second tick.
                 if self.announced.take() != Some(self.status(&local, 0)) {
                     self.announce(now, &local);
@@ -93,7 +97,7 @@ impl BlockSync {
                 self.peers.lost(&id);
                 self.witnesses.disconnect(&id);
             }
-            SyncEvent::Committed => self.announce(now, &local),
+            SyncEvent::Committed | SyncEvent::Determined => self.announce(now, &local),
             SyncEvent::Fetch => self.fetch_ms = Some(0),
             SyncEvent::Refused { peer } => {
                 self.peers.failed(&peer, now.monotonic_ms);
@@ -160,7 +164,7 @@ impl BlockSync {
 
     /// [`SyncView::uplink`].
     pub fn uplink(&self) -> Option<NodeId> {
-        self.uplink.map(|(peer, _)| peer)
+        self.uplink.chosen().map(|(peer, _)| peer)
     }
 
     pub fn view(&self) -> SyncView {
@@ -190,14 +194,14 @@ impl BlockSync {
         let distance = if local.hears_quorum {
             Some(1)
         } else {
-            self.uplink.and_then(|(_, status)| Some(status.distance? + 1))
+            self.uplink.chosen().and_then(|(_, status)| Some(status.distance? + 1))
         };
         Status {
             height,
             hash: local.head.hash,
-            begun: height > 0 || local.voted,
+            begun: local.has_begun(),
             unix_ms,
-            abstains_through: local.abstaining_through.filter(|it| *it != u64::MAX).unwrap_or(0),
+            abstains_through: local.abstaining_through.unwrap_or(0),
             distance: distance.filter(|_| !is_behind && !local.halted),
         }
     }
@@ -209,6 +213,7 @@ impl BlockSync {
         self.received_ms.retain(|peer, _| stays(peer));
         self.peers.retain(stays);
         self.witnesses.retain(stays);
+        self.uplink.retain(|peer| host.is_member(peer));
     }
 
     /// Whether to decode a message. Blocks must have been requested from this peer. Non-members are rate-limited, because each response
@@ -240,6 +245,10 @@ impl BlockSync {
 
     fn apply_rules(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) -> Vec<SyncOutput> {
         self.settle_abstention(local);
+        if !self.may_begin && may_begin(&self.own, local, self.peers.statuses(), self.fault_model) {
+            self.may_begin = true;
+            self.out.push(SyncOutput::MayBegin);
+        }
         self.catch_up(now_ms, host, local);
         self.choose_uplink(now_ms, host, local);
         self.measure_lag(local);
@@ -286,27 +295,28 @@ impl BlockSync {
         }
     }
 
-    /// Among equals the lowest nodeID wins, so that the choice is stable and a client's transactions keep their order.
     fn choose_uplink(&mut self, now_ms: u64, host: &dyn SyncHost, local: &Local) {
         if local.sealers.contains(&self.own) {
-            self.uplink = None;
+            self.uplink = Uplink::default();
             return;
         }
-        let is_recent = |peer| {
+        let is_recent = |peer: &NodeId| {
             let received_ms = self.received_ms.get(peer);
             received_ms.is_some_and(|at| now_ms.saturating_sub(*at) <= STATUS_AGE_MS_MAX)
         };
-        let near = self.peers.statuses().iter().filter(|(peer, status)| {
-            status.distance.is_some_and(|distance| distance < DISTANCE_MAX) && is_recent(*peer) && host.is_member(peer)
-        });
-        let nearest = near.min_by_key(|(peer, status)| (!local.sealers.contains(peer), status.distance));
-        self.uplink = nearest.map(|(peer, status)| (*peer, *status));
+        let peers = self.peers.statuses().iter().map(|(peer, status)| (*peer, *status));
+        let members = peers.filter(|(peer, _)| is_recent(peer) && host.is_member(peer));
+        self.uplink.choose(members, local.head.height, &local.sealers, now_ms);
     }
 
     fn measure_lag(&mut self, local: &Local) {
         let height = local.head.height;
         // Too few sealers may be in reach to confirm a height. An observer then has the word of its uplink only.
-        let of_uplink = self.uplink.filter(|_| !local.hears_quorum).map(|(_, status)| status);
+        let of_uplink = self
+            .uplink
+            .chosen()
+            .filter(|_| !local.hears_quorum)
+            .map(|(_, status)| status);
         self.highest = self.peers.highest(&local.sealers).or(of_uplink);
         let lag = self.highest.map(|status| status.height.saturating_sub(height));
         // Any peer can trigger an import, so an import counts as syncing only if the sealers' heights do not contradict it. An observer

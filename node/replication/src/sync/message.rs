@@ -23,7 +23,7 @@ pub struct Status {
     pub begun: bool,
     /// Its wall clock, milliseconds since 1970.
     pub unix_ms: u64,
-    /// The last height at which it does not vote; 0 if there is none or it is undetermined.
+    /// The last height at which it does not vote; 0 if there is none, and `u64::MAX` until its vote log says which.
     pub abstains_through: u64,
     /// 1 if it is connected to a quorum, and for an observer that is not, one more than its uplink's. `None` if it is cut off, behind or halted.
     pub distance: Option<u8>,

@@ -1,6 +1,7 @@
 //! Block sync of one group. Nodes announce their heads, and a lagging node requests blocks with their certificates. The announcements also
-//! determine how long a sealer abstains, and through which member an observer reaches the sealers.
+//! determine how long a sealer abstains, when a new group begins, and through which member an observer reaches the sealers.
 
+mod beginning;
 mod event;
 mod host;
 mod machine;
@@ -8,6 +9,7 @@ mod message;
 mod peers;
 mod requests;
 mod serve;
+mod uplink;
 mod view;
 
 pub use event::{SyncEvent, SyncOutput};

@@ -115,7 +115,8 @@ impl Liar for Withholder {
     /// Leads a peer that abstains to the block below the head.
     fn heard(&mut self, context: &mut LiarContext<'_>, peer: usize, status: Status) -> Outbox {
         let (next, head) = (status.height + 1, context.head.height);
-        let is_chosen = (self.is_eager && next <= head) || (next < head && status.abstains_through >= next);
+        let is_chosen =
+            (self.is_eager && next <= head) || (next < head && (next..u64::MAX).contains(&status.abstains_through));
         let Some(messages) = is_chosen.then(|| self.handover(context, peer, next)).flatten() else {
             return Vec::new();
         };

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
+mod beginning;
 mod recovery;
 mod scenarios;
 
@@ -105,14 +106,15 @@ fn every_adversity_really_happens() {
     for seed in 0..500 {
         counts.add(&run(seed, &Options::toy()).counts);
     }
-    // Only manual intervention may be too rare to occur in so few runs.
-    let rare = "abstentions lifted by a person";
+    // Only this may be too rare to occur in so few runs.
+    let rare = "new groups stopped by a fault";
     let absent: Vec<_> = counts
         .rows()
         .into_iter()
         .filter(|(what, count)| *what != rare && *count < 10)
         .collect();
     assert_eq!(absent, [], "in 500 runs");
+    assert!(counts.failed_beginnings < 25, "few runs are excused: {counts:?}");
     assert!(counts.later_views * 10 > counts.written, "leaders fail: {counts:?}");
 }
 

@@ -11,6 +11,7 @@ const DOCUMENT: usize = ((4 << 20) - 256) / 8;
 const NOW: OldRules = OldRules {
     counts_itself: false,
     ignores_relayed_signatures: false,
+    begins_alone: false,
     overfills_answers: false,
     restarts_round_timer: false,
 };
@@ -162,6 +163,25 @@ fn observer_s_transaction_crosses_each_line_once_and_at_once() {
     }
     scenario.run(30_000);
     assert_eq!((scenario.counts().gossiped, scenario.violation()), (8 * 5, None));
+}
+
+#[test]
+fn observer_changes_its_uplink_once_for_a_waiting_transaction() {
+    let faults = [Honest, Honest, Forgetful, Forgetful, Honest];
+    let mut scenario = Scenario::new(&faults, 4, &[(4, 2), (4, 3)], NOW);
+    commit(&mut scenario, 4, &[SMALL]);
+    // These two stay connected and abstain, so nothing is included any more.
+    for node in [2, 3] {
+        scenario.wipe(node);
+        scenario.start(node);
+    }
+    scenario.run(10_000);
+    scenario.submit(4, &[SMALL]);
+    let uplinks = [3_000, 2_000, 4_000, 4_000].map(|ms| {
+        scenario.run(ms);
+        scenario.uplink(4).unwrap()
+    });
+    assert_eq!(uplinks, [0, 1, 1, 1]);
 }
 
 #[test]

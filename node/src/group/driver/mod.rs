@@ -147,7 +147,7 @@ impl Driver {
 
     /// The next event; `None` when a timer is due or a message waits. Fails when all senders are dropped.
     fn wait(&self, events: &Receiver<Box<DriverEvent>>, inbox: &Inbox) -> Result<Option<DriverEvent>, ()> {
-        let heartbeat = self.heartbeat.wake_ms(self.context.active_config.config().heartbeat_ms);
+        let heartbeat = self.heartbeat.wake_ms(self.heartbeat_ms());
         let due = [
             self.timers.next(),
             heartbeat,
@@ -197,7 +197,21 @@ impl Driver {
         for id in connected {
             self.step(Input::Peer { id, up: true })?;
         }
+        if abstain_through.is_some_and(|through| through != u64::MAX) {
+            // Peers of a new group wait for this status. If the queue is full, the next tick sends it.
+            self.context.consensus.store(Arc::new(self.consensus.status()));
+            let _ = self.context.sync.try_send(SyncEvent::Determined);
+        }
         self.pool_changed()
+    }
+
+    /// The period of the heartbeat; 0 for none.
+    fn heartbeat_ms(&self) -> u64 {
+        if self.pool_report.is_released() {
+            self.context.active_config.config().heartbeat_ms
+        } else {
+            0
+        }
     }
 
     fn wake(&mut self) -> Result<(), HaltReason> {
@@ -208,7 +222,7 @@ impl Driver {
         if self.pool_report.is_due(self.context.clock.monotonic_ms()) {
             self.pool_changed()?;
         }
-        let period_ms = self.context.active_config.config().heartbeat_ms;
+        let period_ms = self.heartbeat_ms();
         match self.heartbeat.update(period_ms, self.context.clock.monotonic_ms()) {
             Some(on) => self.step(Input::Work {
                 reason: WorkReason::Heartbeat,
@@ -268,6 +282,10 @@ impl Driver {
                 Some(through) => self.begin(Some(through)),
                 None => Ok(()),
             },
+            DriverEvent::MayBegin => {
+                self.pool_report.release();
+                self.pool_changed()
+            }
             DriverEvent::Install(installed) => self.install(installed),
             DriverEvent::RecoveryOffered { peer, offered } => self.recovery_offered(peer, offered),
             DriverEvent::Recovering(adopted) => self.adopt(adopted),

@@ -1,5 +1,6 @@
 //! Answers the questions of sync from ledger and network.
 
+use std::ops::RangeInclusive;
 use std::sync::atomic::Ordering;
 
 use althing_consensus::Head;
@@ -47,6 +48,13 @@ impl SyncHost for Context {
 
     fn received_bytes(&self, peer: &NodeId) -> u64 {
         self.outlet.received_bytes(peer)
+    }
+
+    fn has_own_waiting(&self, ages_ms: RangeInclusive<u64>) -> bool {
+        let found = self
+            .pool
+            .waiting_hashes(1, |origin, age_ms| origin.is_ours() && ages_ms.contains(&age_ms));
+        !found.is_empty()
     }
 
     fn hash(&self, height: u64) -> Option<B256> {

@@ -152,6 +152,7 @@ impl SyncTask {
             SyncOutput::Send { to, message } => self.send(to, &message),
             SyncOutput::Import { peer, blocks } => drop(context.jobs.send(Job::Import { peer, blocks })),
             SyncOutput::AbstainThrough(height) => drop(context.driver.send(DriverEvent::AbstainThrough(height))),
+            SyncOutput::MayBegin => drop(context.driver.send(DriverEvent::MayBegin)),
             SyncOutput::NotDue => context.metrics.message_refused("not_due"),
             SyncOutput::Malformed { peer, error } => {
                 context.metrics.message_refused("malformed");
