@@ -252,7 +252,13 @@ mod tests {
         let fixture = Fixture::new();
         let own = fixture.ledger.genesis().sealers.as_slice()[0];
         let is_ready = |log: &[Record]| {
-            unreadiness(0, &Default::default(), &starting_status(&fixture.ledger, &own, log)).is_none()
+            unreadiness(
+                &own,
+                0,
+                &Default::default(),
+                &starting_status(&fixture.ledger, &own, log),
+            )
+            .is_none()
         };
         assert!(!is_ready(&[]));
         assert!(is_ready(&[Record::Abstain { through: 0 }]));
