@@ -34,6 +34,10 @@ impl Host<'_> {
 }
 
 impl SyncHost for Host<'_> {
+    fn has_own_waiting(&self, _: std::ops::RangeInclusive<u64>) -> bool {
+        false
+    }
+
     fn local(&self) -> Local {
         let peer = &self.world.peers[self.node];
         let (head, sealers) = (self.world.head(self.node), self.world.sealers_after(&peer.chain));
