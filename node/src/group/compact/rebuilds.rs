@@ -3,13 +3,18 @@
 //! A missing transaction is usually still on its way by gossip, and asking for it would send it twice over a line that is already
 //! full. But one that the pool has refused never comes, and a client can arrange that. So the wait is a small multiple of the time that
 //! asking would take.
+//!
+//! Invariant: the end of a wait is fixed when it begins, within a third of the round. A member decides when transactions arrive, so an
+//! arrival must never prolong it.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use alloy_rlp::{Encodable, Header};
 use althing_consensus::BlockRole;
 use althing_crypto::HashFn;
+use althing_types::codec::SEALERS_MAX;
 use althing_types::{B256, Bytes, DecodeError, NodeId, Transaction};
 
 use super::wire::{Answer, Compact, Message, Request, ShortId, WHAT, digest};
@@ -20,6 +25,8 @@ const WAIT_MIN_MS: u64 = 20;
 const SLOW_BYTES_PER_MS: u64 = 128;
 /// Gossip shares its sender's line with the copies for other members, so it takes longer than an answer.
 const ANSWER_TIMES: u64 = 4;
+/// The wait takes one of so many parts of the round at most. The rest is for the request and the answer.
+const ROUND_PARTS: u64 = 3;
 /// Messages that wait, for each sealer and for all other members together.
 const WAITING_MAX: usize = 3;
 
@@ -45,8 +52,8 @@ pub(crate) enum Step {
 #[derive(Debug, Default)]
 pub(crate) struct Rebuilds {
     waiting: Vec<Rebuild>,
-    /// The bytes of the last answer, and the milliseconds that it took.
-    last_answer: Option<(u64, u64)>,
+    /// The bytes of each sealer's last answer, and the milliseconds that it took. A peer can make its own look slow, and no other's.
+    last_answers: BTreeMap<NodeId, (u64, u64)>,
 }
 
 #[derive(Debug)]
@@ -69,11 +76,9 @@ struct Rebuild {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// For gossip, until `end_ms` at most. The wait ends at `due_ms` unless fewer than `missing` are missing by then.
+    /// For gossip.
     Waiting {
         due_ms: u64,
-        end_ms: u64,
-        missing: usize,
     },
     ToAsk,
     Asked {
@@ -89,14 +94,14 @@ struct Part {
 }
 
 impl Rebuilds {
-    /// Takes a compact message. `decoded` are the transactions of its block, if this node has seen that before. `pause_ms` is the longest
-    /// wait during which no missing transaction arrives.
+    /// Takes a compact message. `decoded` are the transactions of its block, if this node has seen that before. `round_ms` is the time
+    /// that is left of the current round.
     pub(crate) fn begin<'p>(
         &mut self,
         source: Source,
         compact: Compact,
         decoded: &[Arc<Transaction>],
-        (now_ms, pause_ms): (u64, u64),
+        (now_ms, round_ms): (u64, u64),
         find: &impl Fn(ShortId) -> Option<&'p Transaction>,
     ) {
         if let Some(known) = self.waiting.iter_mut().find(|it| it.names_same(&source.peer, &compact)) {
@@ -112,8 +117,9 @@ impl Rebuilds {
             rebuild.put(position, Some(transaction.as_ref().into()));
         }
         rebuild.find_all(find);
-        let wait_ms = self.wait_ms(rebuild.compact.bytes.saturating_sub(rebuild.held) as u64);
-        rebuild.wait(now_ms + pause_ms, now_ms + wait_ms);
+        let wait_ms = self.wait_ms(&source.peer, rebuild.compact.bytes.saturating_sub(rebuild.held) as u64);
+        let due_ms = now_ms + wait_ms.min(round_ms / ROUND_PARTS);
+        rebuild.state = State::Waiting { due_ms };
 
         let shares_room = |it: &Rebuild| it.source.peer == source.peer || !(it.source.is_sealer || source.is_sealer);
         if self.waiting.iter().filter(|it| shares_room(it)).count() >= WAITING_MAX
@@ -124,35 +130,21 @@ impl Rebuilds {
         self.waiting.push(rebuild);
     }
 
-    fn wait_ms(&self, missing_bytes: u64) -> u64 {
-        let as_last = |(bytes, ms): (u64, u64)| ANSWER_TIMES * ms * missing_bytes.div_ceil(bytes);
-        let measured_ms = self.last_answer.map_or(u64::MAX, as_last);
+    fn wait_ms(&self, peer: &NodeId, missing_bytes: u64) -> u64 {
+        let as_last = |&(bytes, ms): &(u64, u64)| ANSWER_TIMES * ms * missing_bytes.div_ceil(bytes);
+        let measured_ms = self.last_answers.get(peer).map_or(u64::MAX, as_last);
         WAIT_MIN_MS + measured_ms.min(missing_bytes / SLOW_BYTES_PER_MS)
     }
 
     /// Takes what has reached the pool since. It runs after every event, so it stops at the first gap unless a wait is over.
-    pub(crate) fn look<'p>(
-        &mut self,
-        (now_ms, pause_ms): (u64, u64),
-        find: &impl Fn(ShortId) -> Option<&'p Transaction>,
-    ) {
+    pub(crate) fn look<'p>(&mut self, now_ms: u64, find: &impl Fn(ShortId) -> Option<&'p Transaction>) {
         for rebuild in self.waiting.iter_mut().filter(|it| it.trusts_pool) {
             while rebuild.cursor < rebuild.parts.len() && rebuild.find(rebuild.cursor, find) {
                 rebuild.cursor += 1;
             }
-            if let State::Waiting {
-                due_ms,
-                end_ms,
-                missing,
-            } = rebuild.state
-                && now_ms >= due_ms
-            {
+            if matches!(rebuild.state, State::Waiting { due_ms } if now_ms >= due_ms) {
                 rebuild.find_all(find);
-                if rebuild.missing < missing && now_ms < end_ms {
-                    rebuild.wait(now_ms + pause_ms, end_ms);
-                } else {
-                    rebuild.state = State::ToAsk;
-                }
+                rebuild.state = State::ToAsk;
             }
         }
     }
@@ -182,9 +174,15 @@ impl Rebuilds {
             };
             rebuild.put(position, Some(part));
         }
-        if let State::Asked { at_ms } = rebuild.state {
-            let bytes = (transactions.len() - rest.len()) as u64;
-            self.last_answer = Some((bytes.max(1), now_ms.saturating_sub(at_ms).max(1)));
+        if let State::Asked { at_ms } = rebuild.state
+            && rebuild.source.is_sealer
+        {
+            // Sealers come and go.
+            if self.last_answers.len() > SEALERS_MAX {
+                self.last_answers.clear();
+            }
+            let (bytes, ms) = ((transactions.len() - rest.len()) as u64, now_ms.saturating_sub(at_ms));
+            self.last_answers.insert(*peer, (bytes.max(1), ms.max(1)));
         }
         Ok(Some(rebuild.source))
     }
@@ -217,7 +215,7 @@ impl Rebuilds {
     /// When [`Self::look`] must be called next.
     pub(crate) fn wake_ms(&self) -> Option<u64> {
         let due = self.waiting.iter().filter_map(|it| match it.state {
-            State::Waiting { due_ms, .. } => Some(due_ms),
+            State::Waiting { due_ms } => Some(due_ms),
             State::ToAsk | State::Asked { .. } => None,
         });
         due.min()
@@ -244,14 +242,6 @@ impl Rebuild {
     fn names_same(&self, peer: &NodeId, other: &Compact) -> bool {
         let own = &self.compact;
         self.source.peer == *peer && (own.digest, own.bytes, &own.ids) == (other.digest, other.bytes, &other.ids)
-    }
-
-    fn wait(&mut self, due_ms: u64, end_ms: u64) {
-        self.state = State::Waiting {
-            due_ms: due_ms.min(end_ms),
-            end_ms,
-            missing: self.missing,
-        };
     }
 
     fn put(&mut self, position: usize, part: Option<Part>) {

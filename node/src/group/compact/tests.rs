@@ -9,7 +9,8 @@ use super::{Answer, Carried, Compact, Message, Offers, Rebuilds, Request, Source
 use crate::group::testing::node;
 
 const HASH: HashFn = |bytes| alloy_primitives::keccak256(bytes);
-const PAUSE_MS: u64 = 1_000;
+const ROUND_MS: u64 = 3_000;
+const WAIT_MAX_MS: u64 = ROUND_MS / 3;
 const HEIGHT: u64 = 7;
 
 type Transactions = Vec<Arc<Transaction>>;
@@ -81,12 +82,12 @@ impl Pair {
     fn send(&mut self, transactions: &[Arc<Transaction>], pool: &[Arc<Transaction>], now_ms: u64) -> Option<Step> {
         let compact = self.offer(transactions, transactions.len()).unwrap();
         self.rebuilds
-            .begin(sealer(1), compact, &[], (now_ms, PAUSE_MS), &find(pool));
+            .begin(sealer(1), compact, &[], (now_ms, ROUND_MS), &find(pool));
         self.at(now_ms, pool)
     }
 
     fn at(&mut self, now_ms: u64, pool: &[Arc<Transaction>]) -> Option<Step> {
-        self.rebuilds.look((now_ms, PAUSE_MS), &find(pool));
+        self.rebuilds.look(now_ms, &find(pool));
         self.rebuilds.step(now_ms, HASH).map(|(_, step)| step)
     }
 
@@ -134,7 +135,7 @@ fn small_blocks_and_unshared_transactions_travel_whole() {
     assert_eq!([pair.offer(&[], 0), pair.offer(&all[..5], 5)], [None, None]);
     let compact = pair.offer(&all, 99).unwrap();
     pair.rebuilds
-        .begin(sealer(1), compact, &[], (0, PAUSE_MS), &find(&all[1..]));
+        .begin(sealer(1), compact, &[], (0, ROUND_MS), &find(&all[1..]));
     assert_eq!(pair.at(0, &[]), pair.rebuilt(99));
 }
 
@@ -142,7 +143,7 @@ fn small_blocks_and_unshared_transactions_travel_whole() {
 fn block_that_was_decoded_before_needs_no_pool() {
     let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
     let compact = pair.offer(&all, 90).unwrap();
-    pair.rebuilds.begin(sealer(1), compact, &all, (0, PAUSE_MS), &find(&[]));
+    pair.rebuilds.begin(sealer(1), compact, &all, (0, ROUND_MS), &find(&[]));
     assert_eq!(pair.at(0, &[]), pair.rebuilt(90));
 }
 
@@ -161,31 +162,57 @@ fn only_missing_transactions_are_requested_after_a_wait() {
 }
 
 #[test]
-fn nothing_is_requested_while_gossip_keeps_arriving() {
+fn nothing_is_requested_when_gossip_arrives_in_time() {
     let (mut pair, all) = (Pair::default(), transactions(0..8, 200_000));
     assert_eq!(pair.send(&all, &[], 0), None);
     for count in 1..8 {
-        assert_eq!(pair.at(count as u64 * PAUSE_MS, &all[8 - count..]), None);
+        assert_eq!(pair.at(count as u64 * 100, &all[8 - count..]), None);
     }
-    assert_eq!(pair.at(7_500, &all), pair.rebuilt(8));
+    assert_eq!(pair.at(800, &all), pair.rebuilt(8));
 }
 
 #[test]
-fn trickle_of_small_transactions_does_not_prolong_the_wait() {
-    let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
-    assert_eq!(pair.send(&all, &[], 0), None);
-    let asked = (1..100).find(|count| pair.at(*count as u64 * 10, &all[..*count]).is_some());
-    assert!(asked.is_some_and(|count| count < 20), "{asked:?}");
+fn no_arrivals_delay_the_request_beyond_a_third_of_the_round() {
+    let all = [transactions(0..100, 90), transactions(100..104, 250_000)].concat();
+    for (every_ms, repeats) in [10, 50, 250, 1_000]
+        .into_iter()
+        .flat_map(|ms| [(ms, false), (ms, true)])
+    {
+        let mut pair = Pair::default();
+        assert_eq!(pair.send(&all, &[], 0), None);
+        let asked_ms = (1..=100).find_map(|count| {
+            let (now_ms, pool) = (count as u64 * every_ms, &all[..count]);
+            let step = if repeats {
+                pair.send(&all, pool, now_ms)
+            } else {
+                pair.at(now_ms, pool)
+            };
+            matches!(step, Some(Step::Ask { .. })).then_some(now_ms)
+        });
+        assert_eq!(asked_ms, Some(WAIT_MAX_MS), "every {every_ms} ms");
+    }
 }
 
 #[test]
-fn wait_is_short_once_an_answer_has_shown_a_fast_line() {
+fn wait_is_short_once_the_sender_has_answered_fast() {
     let mut pair = Pair::default();
     assert_eq!(pair.send(&transactions(0..2, 200_000), &[], 0), None);
-    assert_eq!(pair.rebuilds.wake_ms(), Some(PAUSE_MS));
-    let step = pair.at(PAUSE_MS, &[]);
+    assert_eq!(pair.rebuilds.wake_ms(), Some(WAIT_MAX_MS));
+    let step = pair.at(WAIT_MAX_MS, &[]);
     let answer = pair.answer(step, 2);
-    assert_eq!(pair.take(&answer, PAUSE_MS + 5), pair.rebuilt(0));
+    assert_eq!(pair.take(&answer, WAIT_MAX_MS + 5), pair.rebuilt(0));
+
+    // Another sealer's slow answer changes nothing.
+    let compact = pair.offer(&transactions(9..10, 3_000), 1).unwrap();
+    pair.rebuilds.begin(sealer(3), compact, &[], (1_010, 0), &find(&[]));
+    let step = pair.at(1_010, &[]);
+    let answer = pair.answer(step, 1);
+    assert_eq!(
+        pair.rebuilds.answered(&node(3), &answer, 1_900, HASH),
+        Ok(Some(sealer(3)))
+    );
+    assert_eq!(pair.at(1_900, &[]), pair.rebuilt(0));
+
     assert_eq!(pair.send(&transactions(2..4, 200_000), &[], 2_000), None);
     assert_eq!(pair.rebuilds.wake_ms(), Some(2_040));
 }
@@ -195,10 +222,10 @@ fn whole_block_is_requested_when_a_short_id_collides() {
     let (mut pair, all, other) = (Pair::default(), transactions(0..100, 90), transactions(100..101, 90));
     let collides = |id: ShortId| find(&all[1..])(id).or_else(|| Some(other[0].as_ref()));
     let compact = pair.offer(&all, 100).unwrap();
-    pair.rebuilds.begin(sealer(1), compact, &[], (0, PAUSE_MS), &collides);
+    pair.rebuilds.begin(sealer(1), compact, &[], (0, ROUND_MS), &collides);
     let step = pair.at(0, &[]);
     let answer = pair.answer(step, 100);
-    pair.rebuilds.look((0, PAUSE_MS), &collides);
+    pair.rebuilds.look(0, &collides);
     assert_eq!(pair.take(&answer, 0), pair.rebuilt(0));
 }
 
@@ -206,12 +233,12 @@ fn whole_block_is_requested_when_a_short_id_collides() {
 fn sender_is_blamed_when_its_answer_differs_from_its_digest() {
     let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
     pair.send(&all, &[], 0);
-    let step = pair.at(PAUSE_MS, &[]);
+    let step = pair.at(WAIT_MAX_MS, &[]);
     let mut answer = pair.answer(step, 100);
     let mut changed = answer.transactions.to_vec();
     changed[50] ^= 1;
     answer.transactions = changed.into();
-    assert!(matches!(pair.take(&answer, PAUSE_MS), Some(Step::Failed(_))));
+    assert!(matches!(pair.take(&answer, WAIT_MAX_MS), Some(Step::Failed(_))));
     assert!(pair.rebuilds.is_empty());
 }
 
@@ -221,7 +248,7 @@ fn ids_do_not_expand_beyond_the_declared_bytes() {
     let mut compact = pair.offer(&vec![Arc::clone(&large[0]); 20], 20).unwrap();
     compact.bytes = 300_000;
     pair.rebuilds
-        .begin(sealer(1), compact, &[], (0, PAUSE_MS), &find(&large));
+        .begin(sealer(1), compact, &[], (0, ROUND_MS), &find(&large));
     let step = pair.at(0, &large);
     let answer = pair.answer(step, 20);
     assert!(matches!(pair.take(&answer, 0), Some(Step::Failed(_))));
@@ -231,7 +258,7 @@ fn ids_do_not_expand_beyond_the_declared_bytes() {
 fn request_is_repeated_when_its_message_is() {
     let (mut pair, all) = (Pair::default(), transactions(0..100, 90));
     pair.send(&all, &all[1..], 0);
-    assert!(matches!(pair.at(PAUSE_MS, &[]), Some(Step::Ask { .. })));
+    assert!(matches!(pair.at(WAIT_MAX_MS, &[]), Some(Step::Ask { .. })));
     let step = pair.send(&all, &[], 2_000);
     let answer = pair.answer(step, 1);
     assert_eq!(pair.take(&answer, 2_000), pair.rebuilt(98));
@@ -259,11 +286,11 @@ fn waiting_messages_are_bounded_and_end_with_their_height() {
         };
         for source in [sealer(1), sealer(3), observer] {
             pair.rebuilds
-                .begin(source, compact.clone(), &[], (0, PAUSE_MS), &find(&[]));
+                .begin(source, compact.clone(), &[], (0, ROUND_MS), &find(&[]));
         }
     }
     pair.rebuilds.retain(&(HEIGHT..=HEIGHT));
-    assert_eq!(std::iter::from_fn(|| pair.at(PAUSE_MS, &[])).count(), 9);
+    assert_eq!(std::iter::from_fn(|| pair.at(WAIT_MAX_MS, &[])).count(), 9);
     pair.rebuilds.retain(&(HEIGHT + 1..=HEIGHT + 1));
     assert!(pair.rebuilds.is_empty());
 }

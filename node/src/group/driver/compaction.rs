@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use althing_consensus::{BlockRole, MessageRefusal, To, open_envelope};
+use althing_consensus::{BlockRole, MessageRefusal, Settings, Timer, To, open_envelope};
 use althing_types::{Bytes, DecodeError, NodeId};
 
 use super::Driver;
@@ -13,8 +13,6 @@ use crate::halt_reason::HaltReason;
 
 /// The consensus keeps no message that is further ahead, so a node that catches up requests nothing for one.
 const HEIGHTS_AHEAD: u64 = 2;
-/// The part of the round timeout for which gossip may bring nothing. The rest is for the request and the votes.
-const PAUSES_OF_ROUND: u64 = 3;
 
 impl Driver {
     /// The compact form of a message of this node, if it has a block that gains from one.
@@ -115,10 +113,10 @@ impl Driver {
             return Ok(());
         }
         self.rebuilds.retain(&self.rebuilt_heights());
-        let times @ (now_ms, _) = self.rebuild_times();
+        let now_ms = self.context.clock.monotonic_ms();
         self.context.pool.with(|pool| {
             let pool = &*pool;
-            self.rebuilds.look(times, &|id| pool.only_with_prefix(&id));
+            self.rebuilds.look(now_ms, &|id| pool.only_with_prefix(&id));
         });
         loop {
             let cpu = CpuTimer::start();
@@ -145,9 +143,14 @@ impl Driver {
         height..=height + HEIGHTS_AHEAD
     }
 
-    /// The time, and the longest pause of gossip.
+    /// The time, and what is left of the round.
     fn rebuild_times(&self) -> (u64, u64) {
-        (self.context.clock.monotonic_ms(), self.timeout_ms / PAUSES_OF_ROUND)
+        let now_ms = self.context.clock.monotonic_ms();
+        let left_ms = match self.timers.deadline(Timer::Round) {
+            Some(end_ms) => end_ms.saturating_sub(now_ms),
+            None => Settings::with_timeout_ms(self.timeout_ms).round_ms(self.context.consensus.load().view),
+        };
+        (now_ms, left_ms)
     }
 
     fn charge_rebuild(&mut self, Source { peer, role, .. }: Source, cpu: &CpuTimer) {

@@ -22,6 +22,10 @@ impl Timers {
         self.0.clear();
     }
 
+    pub(super) fn deadline(&self, timer: Timer) -> Option<u64> {
+        self.0.get(&timer).copied()
+    }
+
     /// The next deadline.
     pub(super) fn next(&self) -> Option<u64> {
         self.0.values().min().copied()
